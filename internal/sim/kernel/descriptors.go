@@ -1,0 +1,278 @@
+//go:build linux && amd64
+
+package kernel
+
+import (
+	"syscall"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/sim/kernel/memfs"
+	"github.com/distkit/dist/internal/sim/kernel/netstack"
+	"github.com/distkit/dist/internal/sim/kernel/sched"
+)
+
+// This file has the calls that work on any descriptor.
+
+// A description is an open file, a socket or one end of a pipe. Duplicated descriptors share it.
+type description struct {
+	file    *memfs.File
+	socket  *netstack.Socket
+	isPipe  bool     // it is made of a socket, but is none
+	inotify *inotify // nil for anything else
+	flags   int
+	users   int
+}
+
+// isPath reports whether the description only names a file, and cannot be used to access it.
+func (d *description) isPath() bool { return d.flags&unix.O_PATH != 0 }
+
+type descriptor struct {
+	*description
+	closeOnExec bool
+	poller      poller
+}
+
+// maxDescriptors is RLIMIT_NOFILE.
+const maxDescriptors = 1 << 20
+
+func (p *Process) descriptor(fd int) *descriptor {
+	if fd < 0 || fd >= len(p.descriptors) {
+		return nil
+	}
+	return p.descriptors[fd]
+}
+
+// install gives a new description the lowest free descriptor. flags are those of open(2).
+func (p *Process) install(d *description, flags int) int {
+	d.flags = flags &^ (unix.O_CLOEXEC | unix.O_CREAT | unix.O_EXCL | unix.O_TRUNC | unix.O_NOCTTY)
+	return p.duplicate(d, 0, flags&unix.O_CLOEXEC != 0)
+}
+
+// duplicate gives a description the first free descriptor from fd on.
+func (p *Process) duplicate(d *description, fd int, closeOnExec bool) int {
+	for p.descriptor(fd) != nil {
+		fd++
+	}
+	for fd >= len(p.descriptors) {
+		p.descriptors = append(p.descriptors, nil)
+	}
+	d.users++
+	p.descriptors[fd] = &descriptor{description: d, closeOnExec: closeOnExec}
+	return fd
+}
+
+func (p *Process) close(fd int) {
+	d := p.descriptor(fd)
+	if d == nil {
+		return
+	}
+	p.descriptors[fd] = nil
+	if d.users--; d.file != nil && !d.isPath() {
+		d.file.CloseDescriptor()
+	}
+	switch {
+	case d.users > 0:
+	case d.file != nil:
+		d.file.Close()
+	case d.inotify != nil:
+		d.inotify.close()
+	default:
+		d.socket.Close()
+	}
+}
+
+// A target is the descriptor that a call has as its first argument.
+type target struct {
+	*descriptor
+	process *Process
+	offset  int64 // of a read or a write; usually memfs.Current
+}
+
+func onDescriptor(f func(target, Args) (int, syscall.Errno)) call {
+	return func(p *Process, a Args) (int, syscall.Errno) {
+		d := p.descriptor(a[0].int())
+		if d == nil {
+			return 0, unix.EBADF
+		}
+		return f(target{d, p, memfs.Current}, a)
+	}
+}
+
+// positioned turns a read or a write into the call that has an offset as its fourth argument.
+func positioned(f func(target, Args) (int, syscall.Errno)) call {
+	return onFile(func(t target, a Args) (int, syscall.Errno) {
+		if t.offset = a[3].int64(); t.offset < 0 {
+			return 0, unix.EINVAL
+		}
+		return f(t, a)
+	}, unix.ESPIPE)
+}
+
+func read(t target, a Args) (int, syscall.Errno)  { return t.read(array[byte](a[1], a[2])) }
+func write(t target, a Args) (int, syscall.Errno) { return t.write(array[byte](a[1], a[2])) }
+
+func readv(t target, a Args) (int, syscall.Errno) {
+	vectors := array[unix.Iovec](a[1], a[2])
+	b := gather(vectors)
+	n, errno := t.read(b)
+	scatter(vectors, b[:n])
+	return n, errno
+}
+
+func writev(t target, a Args) (int, syscall.Errno) {
+	return t.write(gather(array[unix.Iovec](a[1], a[2])))
+}
+
+func gather(vectors []unix.Iovec) (b []byte) {
+	for _, v := range vectors {
+		b = append(b, unsafe.Slice(v.Base, v.Len)...)
+	}
+	return b
+}
+
+func scatter(vectors []unix.Iovec, b []byte) {
+	for _, v := range vectors {
+		b = b[copy(unsafe.Slice(v.Base, v.Len), b):]
+	}
+}
+
+func (t target) read(b []byte) (int, syscall.Errno) {
+	switch {
+	case t.flags&unix.O_ACCMODE == unix.O_WRONLY:
+		return 0, unix.EBADF
+	case t.inotify != nil:
+		return t.readEvents(b)
+	case t.socket != nil && len(b) == 0:
+		return 0, 0
+	case t.socket != nil:
+		n, _, errno := t.receive(b, 0)
+		return min(n, len(b)), errno
+	case !t.file.Inode.Is(unix.S_IFCHR):
+		return t.file.Read(b, t.offset)
+	case t.file.Inode.Target == "null":
+		return 0, 0
+	case t.file.Inode.Target == "zero":
+		clear(b)
+	default:
+		t.process.readEntropy(b)
+	}
+	return len(b), 0
+}
+
+func (t target) write(b []byte) (int, syscall.Errno) {
+	switch {
+	case t.flags&unix.O_ACCMODE == unix.O_RDONLY:
+		return 0, unix.EBADF
+	case t.isPipe && len(b) == 0:
+		return 0, 0
+	case t.socket != nil:
+		return t.send(b, nil, 0)
+	case t.file.Inode.Is(unix.S_IFCHR):
+		return len(b), 0
+	}
+	return t.file.Write(b, t.offset)
+}
+
+// retries reports whether a call on a socket has to be made again, after it has waited for a signal. flags are those of recv(2).
+func (t target) retries(errno syscall.Errno, flags int, s *sched.Signal) bool {
+	if errno != unix.EAGAIN || t.flags&unix.O_NONBLOCK != 0 || flags&unix.MSG_DONTWAIT != 0 {
+		return false
+	}
+	t.process.kernel.Queue.Await(s, sched.Never)
+	return true
+}
+
+func closeDescriptor(t target, a Args) (int, syscall.Errno) {
+	t.process.close(a[0].int())
+	return 0, 0
+}
+
+func dup(t target, _ Args) (int, syscall.Errno) {
+	return t.process.duplicate(t.description, 0, false), 0
+}
+
+func dup2(t target, a Args) (int, syscall.Errno) {
+	if a[0].int() == a[1].int() {
+		return a[1].int(), 0
+	}
+	return dup3(t, Args{a[0], a[1]})
+}
+
+func dup3(t target, a Args) (int, syscall.Errno) {
+	switch fd := a[1].int(); {
+	case fd == a[0].int():
+		return 0, unix.EINVAL
+	case fd < 0 || fd >= maxDescriptors:
+		return 0, unix.EBADF
+	default:
+		t.process.close(fd)
+		return t.process.duplicate(t.description, fd, a[2].int()&unix.O_CLOEXEC != 0), 0
+	}
+}
+
+func fcntl(t target, a Args) (int, syscall.Errno) {
+	const settable = unix.O_APPEND | unix.O_NONBLOCK | unix.O_DIRECT
+	switch command, value := a[1].int(), a[2].int(); command {
+	case unix.F_DUPFD, unix.F_DUPFD_CLOEXEC:
+		if value < 0 || value >= maxDescriptors {
+			return 0, unix.EINVAL
+		}
+		return t.process.duplicate(t.description, value, command == unix.F_DUPFD_CLOEXEC), 0
+	case unix.F_GETFD:
+		if t.closeOnExec {
+			return unix.FD_CLOEXEC, 0
+		}
+	case unix.F_SETFD:
+		t.closeOnExec = value&unix.FD_CLOEXEC != 0
+	case unix.F_GETFL:
+		return t.flags, 0
+	case unix.F_SETFL:
+		if t.isPath() {
+			return 0, unix.EBADF
+		}
+		if t.flags = t.flags&^settable | value&settable; t.file != nil {
+			t.file.Flags = t.flags
+		}
+	case unix.F_GETLK, unix.F_SETLK, unix.F_SETLKW:
+		return 0, t.lockRange(memfs.ProcessLock, command, at[unix.Flock_t](a[2]))
+	case unix.F_OFD_GETLK, unix.F_OFD_SETLK, unix.F_OFD_SETLKW:
+		return 0, t.lockRange(memfs.FileLock, command-unix.F_OFD_GETLK+unix.F_GETLK, at[unix.Flock_t](a[2]))
+	case unix.F_GETPIPE_SZ, unix.F_SETPIPE_SZ: // the users of splice probe these
+		return 0, unix.EINVAL
+	default:
+		return 0, Unsupported
+	}
+	return 0, 0
+}
+
+// ioctl knows no device, so nothing is a terminal.
+func ioctl(t target, a Args) (int, syscall.Errno) {
+	if a[1].int() != unix.SIOCINQ || t.socket == nil {
+		return 0, unix.ENOTTY
+	}
+	*at[int32](a[2]) = int32(t.socket.Unread())
+	return 0, 0
+}
+
+func fstat(t target, a Args) (int, syscall.Errno) {
+	if t.file != nil {
+		return 0, stat(t.process, t.file.Inode, a[1])
+	}
+	st := unix.Stat_t{Mode: unix.S_IFSOCK | 0o777, Nlink: 1}
+	if t.isPipe {
+		st.Mode = unix.S_IFIFO | 0o600
+	}
+	*at[unix.Stat_t](a[1]) = st
+	return 0, 0
+}
+
+func pipe2(p *Process, a Args) (int, syscall.Errno) {
+	r, w := netstack.Pair(p.Host.Net, p.Host.Net)
+	*at[[2]int32](a[0]) = [2]int32{
+		int32(p.install(&description{socket: r, isPipe: true}, a[1].int()|unix.O_RDONLY)),
+		int32(p.install(&description{socket: w, isPipe: true}, a[1].int()|unix.O_WRONLY)),
+	}
+	return 0, 0
+}

@@ -1,0 +1,183 @@
+//go:build linux && amd64
+
+package kernel
+
+import (
+	"encoding/binary"
+	"io"
+	"math"
+	"slices"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/sim/kernel/memfs"
+)
+
+// This file has the calls on open files, and on their mappings.
+
+// onFile is like onDescriptor. For a socket, the call fails with an error.
+func onFile(f func(target, Args) (int, syscall.Errno), errno syscall.Errno) call {
+	return onDescriptor(func(t target, a Args) (int, syscall.Errno) {
+		if t.file == nil {
+			return 0, errno
+		}
+		if t.isPath() {
+			return 0, unix.EBADF
+		}
+		return f(t, a)
+	})
+}
+
+func lseek(t target, a Args) (int, syscall.Errno) {
+	offset, errno := t.file.SetOffset(a[1].int64(), a[2].int())
+	return int(offset), errno
+}
+
+func fsync(t target, _ Args) (int, syscall.Errno)     { return 0, t.file.Sync(false) }
+func fdatasync(t target, _ Args) (int, syscall.Errno) { return 0, t.file.Sync(true) }
+func ftruncate(t target, a Args) (int, syscall.Errno) { return 0, t.file.Truncate(a[1].int64()) }
+
+func fallocate(t target, a Args) (int, syscall.Errno) {
+	return 0, t.file.Allocate(uint32(a[1].Word), a[2].int64(), a[3].int64())
+}
+
+func syncDisk(p *Process, _ Args) (int, syscall.Errno) { return 0, p.files.SyncDisk(p.mappings) }
+
+func getdents(t target, a Args) (int, syscall.Errno) {
+	const header = 19 // of struct linux_dirent64
+	var entries []byte
+	room, full := a[2].int(), false
+	errno := t.file.ReadDir(func(name string, n *memfs.Inode, next int64) bool {
+		entry := make([]byte, (header+len(name)+8)&^7)
+		if full = len(entries)+len(entry) > room; full {
+			return false
+		}
+		binary.LittleEndian.PutUint64(entry, n.Number)
+		binary.LittleEndian.PutUint64(entry[8:], uint64(next))
+		binary.LittleEndian.PutUint16(entry[16:], uint16(len(entry)))
+		entry[18] = byte(n.Mode >> 12)
+		copy(entry[header:], name)
+		entries = append(entries, entry...)
+		return true
+	})
+	if full && entries == nil {
+		return 0, unix.EINVAL
+	}
+	return copy(array[byte](a[1], a[2]), entries), errno
+}
+
+func flock(t target, a Args) (int, syscall.Errno) {
+	l := memfs.Lock{Kind: memfs.Flock, Span: durable.WholeFile}
+	switch a[1].int() &^ unix.LOCK_NB {
+	case unix.LOCK_SH:
+		l.Type = unix.F_RDLCK
+	case unix.LOCK_EX:
+		l.Type = unix.F_WRLCK
+	case unix.LOCK_UN:
+		l.Type = unix.F_UNLCK
+	default:
+		return 0, unix.EINVAL
+	}
+	return 0, t.file.Lock(l, a[1].int()&unix.LOCK_NB == 0)
+}
+
+// lockRange executes F_GETLK, F_SETLK or F_SETLKW.
+func (t target) lockRange(kind memfs.LockKind, command int, request *unix.Flock_t) syscall.Errno {
+	if t.file == nil {
+		return unix.EINVAL
+	}
+	if t.isPath() {
+		return unix.EBADF
+	}
+	var base int64
+	switch request.Whence {
+	case io.SeekCurrent:
+		base, _ = t.file.SetOffset(0, io.SeekCurrent)
+	case io.SeekEnd:
+		base, _ = t.file.Inode.Usage()
+	}
+	l := memfs.Lock{Kind: kind, Type: int(request.Type)}
+	l.Off, l.End = base+request.Start+min(request.Len, 0), base+request.Start+max(request.Len, 0)
+	if request.Len == 0 {
+		l.End = math.MaxInt64
+	}
+	if l.Off < 0 || l.Type < unix.F_RDLCK || l.Type > unix.F_UNLCK {
+		return unix.EINVAL
+	}
+	if command != unix.F_GETLK {
+		return t.file.Lock(l, command == unix.F_SETLKW)
+	}
+	request.Type = unix.F_UNLCK
+	if held, ok := t.file.Conflict(l); ok {
+		*request = unix.Flock_t{Type: int16(held.Type), Start: held.Off, Pid: int32(held.PID)}
+		if held.End != math.MaxInt64 {
+			request.Len = held.End - held.Off
+		}
+	}
+	return 0
+}
+
+func mmap(p *Process, a Args) (int, syscall.Errno) {
+	var file *memfs.File
+	switch flags, d := a[3].int(), p.descriptor(a[4].int()); {
+	case flags&(unix.MAP_FIXED|unix.MAP_FIXED_NOREPLACE) != 0:
+		return 0, Unsupported
+	case flags&unix.MAP_ANONYMOUS != 0:
+	case d == nil, d.isPath():
+		return 0, unix.EBADF
+	case d.file == nil:
+		return 0, unix.ENODEV
+	default:
+		file = d.file
+	}
+	m, errno := p.kernel.FS.Map(file, a[1].Word, a[2].int(), a[3].int(), a[5].int64())
+	if errno != 0 {
+		return 0, errno
+	}
+	p.mappings = append(p.mappings, m)
+	return int(m.Addr), 0
+}
+
+// wholeMapping returns the index of the mapping that an address and a length describe, or -1. Mappings cannot be split.
+func (p *Process) wholeMapping(addr, length Arg) int {
+	return slices.IndexFunc(p.mappings, func(m *memfs.Mapping) bool {
+		return m.Addr == addr.Word && int64(m.Length) == durable.RoundUp(length.int64())
+	})
+}
+
+func munmap(p *Process, a Args) (int, syscall.Errno) {
+	i := p.wholeMapping(a[0], a[1])
+	if i < 0 {
+		return 0, Unsupported
+	}
+	p.mappings[i].Unmap()
+	p.mappings = slices.Delete(p.mappings, i, i+1)
+	return 0, 0
+}
+
+func mremap(p *Process, a Args) (int, syscall.Errno) {
+	i := p.wholeMapping(a[0], a[1])
+	if i < 0 || a[3].int() != unix.MREMAP_MAYMOVE {
+		return 0, Unsupported
+	}
+	errno := p.mappings[i].Resize(a[2].Word)
+	return int(p.mappings[i].Addr), errno
+}
+
+func msync(p *Process, a Args) (int, syscall.Errno) {
+	addr := a[0].Word
+	switch i := slices.IndexFunc(p.mappings, func(m *memfs.Mapping) bool { return addr-m.Addr < m.Length }); {
+	case addr%durable.BlockSize != 0:
+		return 0, unix.EINVAL
+	case a[1].Word == 0:
+		return 0, 0
+	case i < 0:
+		return 0, unix.ENOMEM
+	case a[2].int()&unix.MS_SYNC == 0:
+		return 0, 0
+	default:
+		return 0, p.mappings[i].Sync(addr, a[1].Word)
+	}
+}

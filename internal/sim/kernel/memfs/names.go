@@ -1,0 +1,235 @@
+//go:build linux && amd64
+
+package memfs
+
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/fault/point"
+)
+
+// This file changes names and attributes.
+
+// A Caller is a process that uses the file system.
+type Caller struct {
+	PID  int
+	Disk *Disk  // its own, whose faults it meets; may be nil. Its changes to any other disk count as synced.
+	Kill func() // ends the process, for a trigger
+
+	points point.Namer
+}
+
+// owns reports whether the caller's changes to an inode can fail, and be lost.
+func (c *Caller) owns(n *Inode) bool { return n.disk != nil && n.disk == c.Disk }
+
+// prepare runs the check of a change of names, applies the faults, and checks again, since time may have passed.
+// On a real disk, faults see only what Linux passes on to the file system, and that includes a directory that is not empty.
+func (c *Caller) prepare(verb string, check func() syscall.Errno, entries ...Entry) syscall.Errno {
+	if errno := check(); errno != 0 && errno != syscall.ENOTEMPTY || !c.owns(entries[0].dir) {
+		return errno
+	}
+	r := request{op: volume.Write, verb: verb, needsSpace: verb == "create" || verb == "link"}
+	for _, e := range entries {
+		r.names = append(r.names, e.pathFrom(c.Disk.root))
+	}
+	if errno := c.Disk.admit(c, r); errno != 0 {
+		return errno
+	}
+	return check()
+}
+
+// A binding is the new meaning of a name; a nil inode removes it.
+type binding struct {
+	link
+	inode *Inode
+}
+
+// rebind changes some names at once.
+func (c *Caller) rebind(verb string, bindings ...binding) {
+	var before []binding
+	var involved []*Inode
+	for _, b := range bindings {
+		old := b.dir.Child(b.name)
+		before, involved = append(before, binding{b.link, old}), append(involved, b.dir, b.inode, old)
+		b.dir.Modified = b.dir.fs.queue.Now()
+	}
+	apply := func(bindings []binding) {
+		for _, b := range bindings {
+			b.set(b.inode)
+		}
+	}
+	apply(bindings)
+	notifyRebind(before, bindings)
+	replaces := len(before) > 1 && before[1].inode != nil && bindings[0].inode == nil
+	if replaces { // for the report; the next entry undoes both
+		c.journal(change{undo: func() {}, what: func() string { return "remove " + before[1].pathFrom(c.Disk.root) }, involved: []*Inode{before[1].dir}})
+	}
+	c.journal(change{
+		joined: replaces,
+		undo:   func() { apply(before) },
+		what: func() string {
+			what := verb + " " + before[0].pathFrom(c.Disk.root)
+			if len(before) > 1 {
+				what += " to " + before[1].pathFrom(c.Disk.root)
+			}
+			return what
+		},
+		involved: involved,
+	})
+}
+
+// vacant returns an error unless a name can be created.
+func (e Entry) vacant(isDir bool) syscall.Errno {
+	switch {
+	case e.Inode() != nil:
+		return syscall.EEXIST
+	case e.dir.Links() == 0, e.mustBeDir && !isDir:
+		return syscall.ENOENT
+	}
+	return 0
+}
+
+// Create creates an inode of any type. target is that of a symbolic link.
+func (c *Caller) Create(e Entry, mode uint32, target string) (*Inode, syscall.Errno) {
+	if errno := c.prepare("create", func() syscall.Errno { return e.vacant(mode&syscall.S_IFMT == syscall.S_IFDIR) }, e); errno != 0 {
+		return nil, errno
+	}
+	n := e.dir.fs.newInode(mode)
+	n.Target = target
+	c.rebind("create", binding{e.link, n})
+	n.data.Blank, n.data.Layout = c.owns(n), n.changed
+	return n, 0
+}
+
+// Link gives an inode another name.
+func (c *Caller) Link(n *Inode, e Entry) syscall.Errno {
+	errno := c.prepare("link", func() syscall.Errno {
+		switch errno := e.vacant(false); {
+		case errno != 0:
+			return errno
+		case n.disk != e.dir.disk:
+			return syscall.EXDEV
+		case n.IsDir():
+			return syscall.EPERM
+		case n.Links() == 0:
+			return syscall.ENOENT
+		}
+		return 0
+	}, e)
+	if errno == 0 {
+		c.rebind("link", binding{e.link, n})
+	}
+	return errno
+}
+
+// replaceable returns an error unless an inode can be removed, or replaced, by a call that is or is not for a directory.
+func (n *Inode) replaceable(isDir bool) syscall.Errno {
+	switch {
+	case isDir && !n.IsDir():
+		return syscall.ENOTDIR
+	case !isDir && n.IsDir():
+		return syscall.EISDIR
+	case isDir && len(n.Names()) > 0:
+		return syscall.ENOTEMPTY
+	}
+	return 0
+}
+
+// Remove is rmdir(2) or unlink(2).
+func (c *Caller) Remove(e Entry, isDir bool) syscall.Errno {
+	if isDir && e.name == ".." {
+		return syscall.ENOTEMPTY
+	}
+	errno := c.prepare("remove", func() syscall.Errno {
+		switch n, errno := e.existing(); {
+		case errno != 0:
+			return errno
+		case isDir && e.name == ".":
+			return syscall.EINVAL
+		case isDir && c.owns(n) && n == c.Disk.root: // a mount point
+			return syscall.EBUSY
+		default:
+			return n.replaceable(isDir)
+		}
+	}, e)
+	if errno == 0 {
+		c.rebind("remove", binding{e.link, nil})
+	}
+	return errno
+}
+
+// Rename is renameat2(2).
+func (c *Caller) Rename(from, to Entry, flags int) syscall.Errno {
+	if old := to.Inode(); old != nil && (old == from.Inode() || from.dir.pathFrom(old) != "") { // Linux needs no file system for these
+		return c.checkRename(from, to, flags)
+	}
+	errno := c.prepare("rename", func() syscall.Errno { return c.checkRename(from, to, flags) }, from, to)
+	if errno != 0 || from.Inode() == to.Inode() {
+		return errno
+	}
+	var left *Inode
+	if flags == unix.RENAME_EXCHANGE {
+		left = to.Inode()
+	}
+	c.rebind("rename", binding{from.link, left}, binding{to.link, from.Inode()})
+	return 0
+}
+
+func (c *Caller) checkRename(from, to Entry, flags int) syscall.Errno {
+	isDots := func(e Entry) bool { return e.name == "." || e.name == ".." }
+	exchange, old := flags == unix.RENAME_EXCHANGE, to.Inode()
+	switch n := from.Inode(); {
+	case flags != 0 && flags != unix.RENAME_NOREPLACE && !exchange:
+		return syscall.EINVAL
+	case c.owns(from.dir) != c.owns(to.dir):
+		return syscall.EXDEV
+	case isDots(from), isDots(to) && flags != unix.RENAME_NOREPLACE:
+		return syscall.EBUSY
+	case n == nil && !isDots(to):
+		return syscall.ENOENT
+	case old != nil && flags == unix.RENAME_NOREPLACE:
+		return syscall.EEXIST
+	case old == nil && exchange, to.dir.Links() == 0:
+		return syscall.ENOENT
+	case !n.IsDir() && (from.mustBeDir || to.mustBeDir && !exchange), exchange && to.mustBeDir && !old.IsDir():
+		return syscall.ENOTDIR
+	case to.dir.pathFrom(n) != "", exchange && from.dir.pathFrom(old) != "":
+		return syscall.EINVAL
+	case old == nil, old == n, exchange:
+		return 0
+	case from.dir.pathFrom(old) != "":
+		return syscall.ENOTEMPTY
+	default:
+		return old.replaceable(n.IsDir())
+	}
+}
+
+// Chmod sets the permissions of an inode.
+func (c *Caller) Chmod(n *Inode, permissions uint32) syscall.Errno {
+	errno := c.ChangeAttributes(n)
+	if before := n.Mode; errno == 0 && before&^syscall.S_IFMT != permissions {
+		n.Mode = before&syscall.S_IFMT | permissions
+		n.notify(syscall.IN_ATTRIB)
+		c.journal(change{
+			undo: func() { n.Mode = before }, what: func() string { return "mode of " + n.pathFrom(n.disk.root) }, involved: []*Inode{n},
+		})
+	}
+	return errno
+}
+
+// Chown journals a change of owner, but keeps the owner: a simulation has one user.
+func (c *Caller) Chown(n *Inode) syscall.Errno {
+	errno := c.ChangeAttributes(n)
+	if errno == 0 {
+		c.journal(change{undo: func() {}, what: func() string { return "owner of " + n.pathFrom(n.disk.root) }, involved: []*Inode{n}})
+	}
+	return errno
+}
+
+// ChangeAttributes applies the faults to a change of an inode's times or owner.
+func (c *Caller) ChangeAttributes(n *Inode) syscall.Errno {
+	return c.admit(n, request{op: volume.Write, verb: "change attributes of"})
+}

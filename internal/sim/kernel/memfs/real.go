@@ -1,0 +1,84 @@
+//go:build linux && amd64
+
+package memfs
+
+import (
+	"maps"
+	"slices"
+	"syscall"
+	"time"
+)
+
+// This file reads the machine's files. It uses package syscall, since package os has variables of the calling process.
+
+// realAge is how old all real files seem, so that a new checkout changes no run.
+const realAge = 24 * time.Hour
+
+// copyReal returns an inode that stands for a real file, directory or symbolic link. For anything else it returns nil.
+func (fs *FS) copyReal(name string) (n *Inode) {
+	fs.bypass(func() {
+		var st syscall.Stat_t
+		if syscall.Lstat(name, &st) != nil {
+			return
+		}
+		n = fs.newInode(st.Mode)
+		n.Modified = -realAge
+		switch {
+		case n.IsDir():
+			n.origin = name
+		case n.Is(syscall.S_IFREG):
+			n.origin, n.size = name, st.Size
+		default:
+			target := make([]byte, syscall.PathMax)
+			if size, err := syscall.Readlink(name, target); err == nil {
+				n.Target = string(target[:size])
+			} else {
+				n = nil
+			}
+		}
+	})
+	return n
+}
+
+// load reads the contents or the entries of the inode's origin, if it still has one.
+func (n *Inode) load() syscall.Errno {
+	if n.origin == "" {
+		return 0
+	}
+	var names []string
+	var err error
+	n.fs.bypass(func() { names, err = n.readOrigin() })
+	slices.Sort(names)
+	for _, name := range names {
+		n.Child(name)
+	}
+	if err != nil {
+		return err.(syscall.Errno)
+	}
+	maps.DeleteFunc(n.entries, func(_ string, child *Inode) bool { return child == nil })
+	n.origin = ""
+	return 0
+}
+
+func (n *Inode) readOrigin() (names []string, err error) {
+	fd, err := syscall.Open(n.origin, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer syscall.Close(fd)
+	read, buffer := syscall.Read, make([]byte, 32<<10)
+	if n.IsDir() {
+		read = syscall.Getdents
+	}
+	for n.size = 0; ; {
+		switch size, err := read(fd, buffer); {
+		case err == syscall.EINTR:
+		case size <= 0:
+			return names, err
+		case n.IsDir():
+			_, _, names = syscall.ParseDirent(buffer[:size], -1, names)
+		default:
+			n.write(buffer[:size], n.size)
+		}
+	}
+}

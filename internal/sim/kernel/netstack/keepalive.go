@@ -1,0 +1,85 @@
+//go:build linux && amd64
+
+package netstack
+
+import (
+	"syscall"
+	"time"
+
+	"github.com/distkit/dist/internal/sim/kernel/sched"
+)
+
+// This file has half-open connections, and the keep-alives that find them. Probes that would be answered are not simulated.
+
+type keepAlive struct {
+	vanished   bool          // this end has forgotten the connection without a word
+	heard      time.Duration // when the last segment arrived
+	unanswered int           // probes
+	probe      *sched.Event
+}
+
+// vanish ends the connection at this end only.
+func (s *Socket) vanish(errno syscall.Errno) {
+	s.vanished = true
+	s.end(errno)
+	switch {
+	case s.peer.state == embryonic:
+		s.peer.end(0)
+	case s.peer.state == connecting, s.owesAck: // it would retransmit
+		s.abort()
+	default:
+		s.peer.watchPeer()
+	}
+}
+
+func (s *Socket) hasKeepAlives() bool {
+	return s.conn != nil && s.state == connected && !s.closed && s.option(syscall.SO_KEEPALIVE) != 0
+}
+
+func (s *Socket) isSevered() bool { return s.link.Severed || s.peer.link.Severed }
+
+func (s *Socket) seconds(option int) time.Duration {
+	return time.Duration(max(s.Option(Option{syscall.IPPROTO_TCP, option}), 1)) * time.Second
+}
+
+// watchPeer schedules the next probe, if that may fail.
+func (s *Socket) watchPeer() {
+	if s.hasKeepAlives() && (s.peer.vanished || s.isSevered()) && !s.probe.Pending() {
+		q, idle := s.host.net.queue, s.seconds(syscall.TCP_KEEPIDLE)
+		s.unanswered = 0
+		s.probe = q.At(q.Now()+idle-(q.Now()-s.heard)%idle, s.sendProbe)
+	}
+}
+
+func (s *Socket) sendProbe() {
+	q := s.host.net.queue
+	switch {
+	case !s.hasKeepAlives():
+	case q.Now()-s.heard < s.seconds(syscall.TCP_KEEPIDLE): // the other direction still works
+		s.watchPeer()
+	case s.isSevered() && s.unanswered >= s.Option(Option{syscall.IPPROTO_TCP, syscall.TCP_KEEPCNT}):
+		s.link.hit(Held, s.conn)
+		s.peer.link.hit(Held, s.conn)
+		s.vanish(syscall.ETIMEDOUT)
+	case s.isSevered():
+		s.unanswered++
+		s.probe = q.At(q.Now()+s.seconds(syscall.TCP_KEEPINTVL), s.sendProbe)
+	case s.peer.vanished:
+		s.peer.abort()
+	}
+}
+
+// IsHalfOpen reports whether one end still has a connection that the other has forgotten.
+func (c *Conn) IsHalfOpen() bool {
+	survives := func(s *Socket) bool { return s.peer.vanished && !s.isFinished() }
+	return survives(c.ends[0]) || survives(c.ends[1])
+}
+
+// ExpireKeepAlives lets the survivor of a half-open connection send its next probe now, if it has keep-alives.
+func (c *Conn) ExpireKeepAlives() {
+	for _, s := range c.ends {
+		if s.peer.vanished && s.hasKeepAlives() {
+			s.peer.abort()
+		}
+	}
+}

@@ -1,0 +1,172 @@
+//go:build linux && amd64
+
+// Package netstack is the network of a simulation: TCP and UDP on IPv4's loopback addresses, and Unix sockets.
+//
+// All hosts share one space of addresses, as real nodes do. What a socket sends crosses the [Link] from its host to that of the
+// receiver. No method blocks: it returns EAGAIN, and the socket signals when to try again. None keeps a slice that it is given.
+package netstack
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/sim/kernel/sched"
+)
+
+// A Net has the sockets of all hosts.
+type Net struct {
+	queue   *sched.Queue
+	latency time.Duration // the least between two hosts
+	bound   map[binding][]*Socket
+	routes  map[netip.AddrPort]route // by the address that is dialed
+	fronts  map[netip.AddrPort]netip.AddrPort
+	conns   []*Conn // of TCP, the oldest first
+	pruneAt int     // a length of conns
+
+	routedDatagrams bool
+}
+
+// New returns a Net without hosts.
+func New(q *sched.Queue) *Net {
+	return &Net{
+		queue: q, latency: sched.Between(q.Stream("latency"), 200*time.Microsecond, 800*time.Microsecond),
+		bound: make(map[binding][]*Socket), routes: make(map[netip.AddrPort]route), fronts: make(map[netip.AddrPort]netip.AddrPort),
+	}
+}
+
+// A Host is a node, or the test.
+type Host struct {
+	Name string
+
+	net      *Net
+	isClient bool
+	port     uint16 // the last ephemeral one
+	links    map[*Host]*Link
+	own      *Link // for traffic that no fault affects
+}
+
+// NewHost adds a host. A client's traffic meets faults only on the way to a routed address, so that its probes do not.
+func (n *Net) NewHost(name string, isClient bool) *Host {
+	h := &Host{Name: name, net: n, isClient: isClient, links: make(map[*Host]*Link), own: n.newLink(name)}
+	h.port = uint16(firstPort + h.own.random.IntN(ports))
+	return h
+}
+
+type route struct {
+	behind netip.AddrPort
+	host   *Host
+}
+
+// Route makes an address lead to another that a host binds, as the proxy in front of a real node does.
+func (n *Net) Route(front, behind netip.AddrPort, h *Host) {
+	n.routes[front], n.fronts[behind] = route{behind, h}, front
+}
+
+// CarriesDatagrams reports whether UDP is in use at a routed address.
+func (n *Net) CarriesDatagrams() bool { return n.routedDatagrams }
+
+// A Condition is the state of a link. The zero Condition has no faults.
+type Condition struct {
+	Cut           bool // TCP is held until the cut ends, and datagrams are lost
+	Severed       bool // keep-alive probes are lost too
+	Delay, Jitter time.Duration
+	Bandwidth     int64   // bytes a second for each connection; 0: unlimited
+	Loss          float64 // of datagrams, from 0 to 1
+}
+
+// An Effect is what a fault has done to traffic.
+type Effect int
+
+// The effects.
+const (
+	Held Effect = iota
+	Slowed
+	Dropped
+	Broken
+)
+
+// An Observer is told of the traffic on a link. It is called in any process, and must not block.
+type Observer interface {
+	// Dialed is called for a new connection, and for a datagram to a routed address.
+	Dialed()
+	// Hit is called with a nil Conn for a datagram.
+	Hit(Effect, *Conn)
+}
+
+// A Link carries what one host sends to another. After a change of its Condition, call Net.Update.
+type Link struct {
+	Condition
+	Observer Observer // may be nil
+
+	net          *Net
+	random       *rand.Rand
+	lastDatagram time.Duration // when it arrives
+}
+
+func (n *Net) newLink(name string) *Link {
+	return &Link{net: n, random: n.queue.Stream("link " + name)}
+}
+
+// To returns the link to another host.
+func (h *Host) To(other *Host) *Link {
+	if h.links[other] == nil {
+		h.links[other] = h.net.newLink(h.Name + " to " + other.Name)
+	}
+	return h.links[other]
+}
+
+func (l *Link) hit(e Effect, c *Conn) {
+	if l.Observer != nil {
+		l.Observer.Hit(e, c)
+	}
+}
+
+func (l *Link) dialed() {
+	if l.Observer != nil {
+		l.Observer.Dialed()
+	}
+}
+
+// arrival returns when something of a size arrives that is sent now, behind something that arrives at previous.
+func (l *Link) arrival(size int, previous time.Duration, c *Conn) time.Duration {
+	n := l.net
+	when := max(previous, n.queue.Now()+l.Delay+sched.Between(l.random, n.latency, 2*n.latency+l.Jitter))
+	if l.Bandwidth > 0 {
+		when += time.Duration(int64(size) * int64(time.Second) / l.Bandwidth)
+	}
+	if size > 0 && l.isSlow() {
+		l.hit(Slowed, c)
+	}
+	return when
+}
+
+func (l *Link) isSlow() bool { return l.Delay+l.Jitter > 0 || l.Bandwidth > 0 }
+
+// Update applies the conditions of the links to the open connections.
+func (n *Net) Update() {
+	for _, c := range n.Conns() {
+		for _, s := range c.ends {
+			s.resume()
+			s.watchPeer()
+		}
+	}
+}
+
+// Conns returns the TCP connections that either end still knows of.
+func (n *Net) Conns() []*Conn {
+	n.conns = slices.DeleteFunc(n.conns, func(c *Conn) bool { return c.ends[0].isFinished() && c.ends[1].isFinished() })
+	return n.conns
+}
+
+// PowerOff discards all that a host has not delivered yet, the ends of its connections included. Its sockets must be closed.
+func (h *Host) PowerOff() {
+	for _, c := range h.net.Conns() {
+		for _, s := range c.ends {
+			if s.host == h && s.state != embryonic && len(s.out) > 0 {
+				s.vanish(0)
+			}
+		}
+	}
+}

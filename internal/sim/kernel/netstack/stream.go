@@ -1,0 +1,340 @@
+//go:build linux && amd64
+
+package netstack
+
+import (
+	"bytes"
+	"maps"
+	"syscall"
+	"time"
+
+	"github.com/distkit/dist/internal/sim/kernel/sched"
+)
+
+// This file has connections, of TCP and of Unix sockets.
+
+// Sizes in bytes.
+const (
+	bufferSize  = 1 << 20 // the default for each of a socket's two buffers
+	segmentSize = 64 << 10
+)
+
+// A Conn is a connection.
+type Conn struct {
+	Tag any // for the observers of its links
+
+	ends       [2]*Socket // the dialer's, and the server's
+	unanswered bool       // the last data that arrived was the dialer's
+}
+
+// A stream is the state of one end of a connection.
+type stream struct {
+	conn     *Conn
+	peer     *Socket
+	link     *Link // to the peer
+	in       bytes.Buffer
+	eof      bool
+	out      []segment // not yet delivered
+	inFlight int       // the bytes in out
+	delivery *sched.Event
+	slowed   bool // a fault has delayed something in out
+	owesAck  bool // a cut holds the acknowledgment of something in in
+	keepAlive
+}
+
+type segment struct {
+	kind segmentKind
+	data []byte
+	due  time.Duration
+}
+
+type segmentKind int
+
+const (
+	payload segmentKind = iota
+	syn
+	synAck
+	fin
+	rst
+)
+
+// Listen is listen(2). The backlog has no limit.
+func (s *Socket) Listen() syscall.Errno {
+	switch errno := s.autobind(anyAddr); {
+	case s.Type != syscall.SOCK_STREAM:
+		return syscall.EOPNOTSUPP
+	case s.conn != nil, errno == 0 && !s.isBound:
+		return syscall.EINVAL
+	case errno != 0, s.conflicts(s.Local):
+		return syscall.EADDRINUSE
+	}
+	s.state = listening
+	return 0
+}
+
+// Accept is accept(2).
+func (s *Socket) Accept() (*Socket, Addr, syscall.Errno) {
+	switch {
+	case s.state != listening:
+		return nil, Addr{}, syscall.EINVAL
+	case len(s.backlog) == 0:
+		return nil, Addr{}, syscall.EAGAIN
+	}
+	accepted := s.backlog[0]
+	s.backlog = s.backlog[1:]
+	return accepted, accepted.remote, 0
+}
+
+// Pair returns two connected Unix sockets, on two hosts or on one.
+func Pair(a, b *Host) (*Socket, *Socket) {
+	s := a.NewSocket(syscall.AF_UNIX, syscall.SOCK_STREAM)
+	s.pair(path{host: b, there: a.own, back: b.own})
+	s.state, s.peer.state = connected, connected
+	return s, s.peer
+}
+
+// pair creates the other end of a connection.
+func (s *Socket) pair(p path) {
+	peer := p.host.NewSocket(s.Family, s.Type)
+	c := &Conn{ends: [2]*Socket{s, peer}}
+	s.conn, s.peer, s.link, s.state = c, peer, p.there, connecting
+	peer.conn, peer.peer, peer.link, peer.state = c, s, p.back, embryonic
+	peer.Local, peer.remote = p.to, s.Local
+}
+
+func (s *Socket) dial(p path) syscall.Errno {
+	s.pair(p)
+	if s.Family == syscall.AF_UNIX {
+		s.state = connected
+		s.peer.enqueue()
+		return 0
+	}
+	n := s.host.net
+	if n.conns = append(n.conns, s.conn); len(n.conns) > n.pruneAt {
+		n.pruneAt = 2 * len(n.Conns())
+	}
+	n.queue.Record(s.host.Name, "dials", p.host.Name, nil)
+	s.link.dialed()
+	s.transmit(segment{kind: syn})
+	return syscall.EINPROGRESS
+}
+
+// enqueue passes the server's end of a new connection to its listener, and reports whether there is one.
+func (s *Socket) enqueue() bool {
+	listener := s.receiverAt(s.Local)
+	if listener == nil {
+		return false
+	}
+	s.state, s.host, s.options = connected, listener.host, maps.Clone(listener.options)
+	listener.backlog = append(listener.backlog, s)
+	listener.Readable.Broadcast()
+	return true
+}
+
+// window returns how many more bytes the buffers of both ends can take.
+func (s *Socket) window() int {
+	return s.option(syscall.SO_SNDBUF) + s.peer.option(syscall.SO_RCVBUF) - s.inFlight - s.peer.in.Len()
+}
+
+func (s *Socket) write(b []byte) (int, syscall.Errno) {
+	switch {
+	case s.state == connecting:
+		return 0, syscall.EAGAIN
+	case s.state != connected:
+		return 0, syscall.EPIPE
+	case len(b) == 0:
+		return 0, 0
+	}
+	if b = b[:max(0, min(len(b), s.window()))]; len(b) == 0 {
+		return 0, syscall.EAGAIN
+	}
+	if q := s.host.net.queue; s.isUnixStream() { // the control channel carries logs, which are no part of a fingerprint
+		q.Record(s.host.Name, "writes locally to", s.peer.host.Name, nil)
+	} else {
+		q.Record(s.host.Name, "sends to", s.peer.host.Name, b)
+	}
+	size := segmentSize
+	if rate := s.link.Bandwidth; rate > 0 { // so that the bytes trickle
+		size = int(min(rate/20+1, segmentSize))
+	}
+	for rest := bytes.Clone(b); len(rest) > 0; rest = rest[min(len(rest), size):] {
+		s.transmit(segment{data: rest[:min(len(rest), size)]})
+	}
+	return len(b), 0
+}
+
+func (s *Socket) read(b []byte, peek bool) (int, syscall.Errno) {
+	switch {
+	case s.conn == nil && s.isUnixStream():
+		return 0, syscall.EINVAL
+	case s.conn == nil:
+		return 0, syscall.ENOTCONN
+	case s.in.Len() > 0 && peek:
+		return copy(b, s.in.Bytes()), 0
+	case s.in.Len() > 0:
+		s.peer.Writable.Broadcast()
+		return copy(b, s.in.Next(len(b))), 0
+	case s.eof && !s.isUnixStream(), len(b) == 0:
+		return 0, 0
+	case s.eof, s.err != 0, s.state == ended, s.readShut:
+		return 0, s.takeError()
+	}
+	return 0, syscall.EAGAIN
+}
+
+// transmit sends a segment behind the others.
+func (s *Socket) transmit(seg segment) {
+	var previous time.Duration
+	if len(s.out) > 0 {
+		previous = s.out[len(s.out)-1].due
+	}
+	seg.due = s.link.arrival(len(seg.data), previous, s.conn)
+	s.out, s.inFlight, s.slowed = append(s.out, seg), s.inFlight+len(seg.data), s.slowed || s.link.isSlow()
+	s.schedule()
+}
+
+// obstacle returns the cut link that holds the next segment, or nil. As with real nodes, a new connection needs both directions,
+// unless it is a client's.
+func (s *Socket) obstacle() *Link {
+	switch kind := s.out[0].kind; {
+	case kind == synAck && s.peer.host.isClient:
+	case s.link.Cut:
+		return s.link
+	case kind == syn && s.peer.link.Cut && !s.host.isClient:
+		return s.peer.link
+	}
+	return nil
+}
+
+func (s *Socket) schedule() {
+	if len(s.out) == 0 {
+		s.slowed = false
+	} else if cut := s.obstacle(); cut != nil {
+		cut.hit(Held, s.conn)
+	} else if !s.delivery.Pending() {
+		s.delivery = s.host.net.queue.At(s.out[0].due, s.deliver)
+	}
+}
+
+// resume follows a change of the link. What a cut has held, or a fault that has ended has delayed, is sent again.
+func (s *Socket) resume() {
+	s.owesAck = s.owesAck && s.link.Cut
+	if len(s.out) > 0 && s.obstacle() == nil && (!s.delivery.Pending() || s.slowed && !s.link.isSlow()) {
+		held := s.out
+		s.discard()
+		for _, seg := range held {
+			s.transmit(seg)
+		}
+	}
+	s.schedule()
+}
+
+func (s *Socket) discard() {
+	s.host.net.queue.Cancel(s.delivery)
+	s.out, s.inFlight, s.slowed = nil, 0, false
+}
+
+func (s *Socket) deliver() {
+	for len(s.out) > 0 && s.out[0].due <= s.host.net.queue.Now() && s.obstacle() == nil {
+		seg := s.out[0]
+		s.out, s.inFlight = s.out[1:], s.inFlight-len(seg.data)
+		s.peer.receive(seg)
+	}
+	s.schedule()
+}
+
+func (s *Socket) receive(seg segment) {
+	s.heard = s.host.net.queue.Now()
+	switch {
+	case seg.kind == rst:
+		s.reset()
+	case s.state == ended && s.isUnixStream(): // its RST cannot be lost
+	case s.state == ended, seg.kind == syn && !s.enqueue(), seg.kind == payload && s.closed:
+		s.abort()
+	case seg.kind == payload && s.readShut && s.writeShut && !s.isUnixStream(): // see tcp_rcv_state_process in Linux
+		s.reset()
+		s.abort()
+	case seg.kind == syn:
+		s.transmit(segment{kind: synAck})
+	case seg.kind == synAck:
+		s.state = connected
+		s.Writable.Broadcast()
+	case seg.kind == fin:
+		s.eof = true
+		s.Readable.Broadcast()
+	default:
+		s.conn.unanswered = s == s.conn.ends[1]
+		s.owesAck = s.link.Cut
+		s.in.Write(seg.data)
+		s.Readable.Broadcast()
+	}
+}
+
+// abort forgets the connection, and tells the peer.
+func (s *Socket) abort() {
+	s.state = ended
+	if len(s.out) == 0 || s.out[len(s.out)-1].kind != rst {
+		s.transmit(segment{kind: rst})
+	}
+}
+
+// reset acts on an RST, as tcp_reset does in Linux. What has been received can still be read.
+func (s *Socket) reset() {
+	switch {
+	case s.isUnixStream(): // it stays connected
+		s.eof, s.err = true, syscall.ECONNRESET
+		s.discard()
+		s.wake()
+	case s.state == connecting:
+		s.end(syscall.ECONNREFUSED)
+	case s.eof:
+		s.end(syscall.EPIPE)
+	default:
+		s.end(syscall.ECONNRESET)
+	}
+}
+
+func (s *Socket) end(errno syscall.Errno) {
+	if s.state != ended {
+		s.state, s.err = ended, errno
+	}
+	s.discard()
+	s.wake()
+}
+
+// hangUp ends the connection of a socket that has been closed.
+func (s *Socket) hangUp() {
+	switch {
+	case s.state == ended:
+	case s.peer.state == embryonic: // the SYN is not sent again
+		s.end(0)
+		s.peer.end(0)
+	case s.state == connected && !s.isConnected(): // both ends have sent their FIN
+	case s.state == connecting, s.in.Len() > 0, s.option(syscall.SO_LINGER) == 0 && !s.isUnixStream():
+		s.abort()
+	case !s.writeShut:
+		s.transmit(segment{kind: fin})
+	}
+	s.in = bytes.Buffer{}
+	s.peer.Writable.Broadcast()
+}
+
+func (s *Socket) isFinished() bool { return (s.closed || s.state == ended) && len(s.out) == 0 }
+
+// Links returns the link from the dialer to the server, and the one back.
+func (c *Conn) Links() (up, down *Link) { return c.ends[0].link, c.ends[1].link }
+
+// HoldsReply reports whether something from the server has not arrived yet.
+func (c *Conn) HoldsReply() bool { return len(c.ends[1].out) > 0 }
+
+// Reset ends the connection at once, as if both ends had received an RST.
+func (c *Conn) Reset() {
+	up, down := c.Links()
+	up.hit(Broken, c)
+	if !c.ends[0].host.isClient || c.unanswered { // an idle client has lost no reply
+		down.hit(Broken, c)
+	}
+	for _, s := range c.ends {
+		s.end(syscall.ECONNRESET)
+	}
+}

@@ -1,0 +1,280 @@
+//go:build linux && amd64
+
+package kernel
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/sim/kernel/memfs"
+)
+
+// This file has the calls that take a path.
+
+// base returns the directory that a path is relative to.
+func (p *Process) base(dirfd Arg, name string) (*memfs.Inode, syscall.Errno) {
+	switch d := p.descriptor(dirfd.int()); {
+	case dirfd.int() == unix.AT_FDCWD, strings.HasPrefix(name, "/"):
+		return p.dir, 0
+	case d == nil:
+		return nil, unix.EBADF
+	case d.file == nil:
+		return nil, unix.ENOTDIR
+	default:
+		return d.file.Inode, 0
+	}
+}
+
+// entry resolves a path without following a symbolic link at its end.
+func (p *Process) entry(dirfd, path Arg) (memfs.Entry, syscall.Errno) {
+	name := path.string()
+	dir, errno := p.base(dirfd, name)
+	if errno != 0 {
+		return memfs.Entry{}, errno
+	}
+	return p.kernel.FS.Resolve(dir, name, false)
+}
+
+// lookup resolves a path that has to exist. flags are those of fstatat(2).
+func (p *Process) lookup(dirfd, path Arg, flags int) (*memfs.Inode, syscall.Errno) {
+	name := path.string()
+	dir, errno := p.base(dirfd, name)
+	if errno != 0 || path.isNil() || name == "" && flags&unix.AT_EMPTY_PATH != 0 {
+		return dir, errno
+	}
+	return p.kernel.FS.Lookup(dir, name, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
+}
+
+func openat(p *Process, a Args) (int, syscall.Errno) {
+	name := a[1].string()
+	dir, errno := p.base(a[0], name)
+	if errno != 0 {
+		return 0, errno
+	}
+	return p.open(dir, name, a[2].int(), uint32(a[3].Word))
+}
+
+func (p *Process) open(dir *memfs.Inode, name string, flags int, mode uint32) (int, syscall.Errno) {
+	switch standard := p.descriptor(slices.Index([]string{"/dev/stdin", "/dev/stdout", "/dev/stderr"}, name)); {
+	case standard != nil:
+		return p.duplicate(standard.description, 0, flags&unix.O_CLOEXEC != 0), 0
+	case flags&unix.O_TMPFILE == unix.O_TMPFILE:
+		return 0, unix.EOPNOTSUPP
+	case name == "/dev/fd", name == "/proc/self/fd":
+		name = p.listDescriptors()
+	}
+	if flags&unix.O_PATH != 0 {
+		flags &= unix.O_PATH | unix.O_CLOEXEC | unix.O_DIRECTORY | unix.O_NOFOLLOW
+	}
+	const exclusive = unix.O_CREAT | unix.O_EXCL
+	follow := flags&unix.O_NOFOLLOW == 0 && flags&exclusive != exclusive
+	if strings.HasSuffix(name, "/") {
+		follow = flags&unix.O_CREAT == 0
+	}
+	e, errno := p.kernel.FS.Resolve(dir, name, follow)
+	if errno != 0 {
+		return 0, errno
+	}
+	f, errno := p.files.Open(e, flags, mode&0o7777&^p.umask)
+	if errno != 0 {
+		return 0, errno
+	}
+	return p.install(&description{file: f}, flags), 0
+}
+
+// listDescriptors returns a directory with an entry for each open descriptor.
+func (p *Process) listDescriptors() (dir string) {
+	dir = fmt.Sprintf("/proc/%d/fd", p.PID())
+	p.kernel.FS.Install(dir, unix.S_IFDIR|0o500, nil)
+	for fd, d := range p.descriptors {
+		if d != nil {
+			p.kernel.FS.Install(fmt.Sprint(dir, "/", fd), unix.S_IFSOCK, nil)
+		}
+	}
+	return dir
+}
+
+func mkdirat(p *Process, a Args) (int, syscall.Errno) {
+	e, errno := p.entry(a[0], a[1])
+	if errno == 0 {
+		_, errno = p.files.Create(e, unix.S_IFDIR|uint32(a[2].Word)&0o1777&^p.umask, "")
+	}
+	return 0, errno
+}
+
+func symlinkat(p *Process, a Args) (int, syscall.Errno) {
+	target := a[0].string()
+	if target == "" {
+		return 0, unix.ENOENT
+	}
+	e, errno := p.entry(a[1], a[2])
+	if errno == 0 {
+		_, errno = p.files.Create(e, unix.S_IFLNK|0o777, target)
+	}
+	return 0, errno
+}
+
+func linkat(p *Process, a Args) (int, syscall.Errno) {
+	flags := a[4].int()
+	if flags&unix.AT_SYMLINK_FOLLOW == 0 {
+		flags |= unix.AT_SYMLINK_NOFOLLOW
+	}
+	n, oldErrno := p.lookup(a[0], a[1], flags)
+	e, newErrno := p.entry(a[2], a[3])
+	if errno := cmp.Or(oldErrno, newErrno); errno != 0 {
+		return 0, errno
+	}
+	return 0, p.files.Link(n, e)
+}
+
+func unlinkat(p *Process, a Args) (int, syscall.Errno) {
+	e, errno := p.entry(a[0], a[1])
+	if errno != 0 {
+		return 0, errno
+	}
+	return 0, p.files.Remove(e, a[2].int()&unix.AT_REMOVEDIR != 0)
+}
+
+func renameat(p *Process, a Args) (int, syscall.Errno) {
+	return renameat2(p, Args{a[0], a[1], a[2], a[3]})
+}
+
+func renameat2(p *Process, a Args) (int, syscall.Errno) {
+	from, oldErrno := p.entry(a[0], a[1])
+	to, newErrno := p.entry(a[2], a[3])
+	if errno := cmp.Or(oldErrno, newErrno); errno != 0 {
+		return 0, errno
+	}
+	return 0, p.files.Rename(from, to, a[4].int())
+}
+
+func readlinkat(p *Process, a Args) (int, syscall.Errno) {
+	b := array[byte](a[2], a[3])
+	switch n, errno := p.lookup(a[0], a[1], unix.AT_SYMLINK_NOFOLLOW); {
+	case len(b) == 0:
+		return 0, unix.EINVAL
+	case a[1].string() == "/proc/self/exe":
+		return copy(b, p.executable), 0
+	case errno != 0:
+		return 0, errno
+	case !n.Is(unix.S_IFLNK):
+		return 0, unix.EINVAL
+	default:
+		return copy(b, n.Target), 0
+	}
+}
+
+func getcwd(p *Process, a Args) (int, syscall.Errno) {
+	switch b, name := array[byte](a[0], a[1]), p.dir.Path(); {
+	case name == "":
+		return 0, unix.ENOENT
+	case len(name) >= len(b):
+		return 0, unix.ERANGE
+	default:
+		return copy(b, name+"\x00"), 0
+	}
+}
+
+// An inodeCall is a call that several system calls share, which name its inode in different ways. It gets the argument
+// that follows the name.
+type inodeCall func(*Process, *memfs.Inode, Arg) syscall.Errno
+
+const noFlags = -1
+
+// byName is for a directory and a path. flagsAt is the index of the argument with the flags of fstatat(2), or noFlags.
+func byName(f inodeCall, flagsAt int) call {
+	return func(p *Process, a Args) (int, syscall.Errno) {
+		flags := 0
+		if flagsAt != noFlags {
+			flags = a[flagsAt].int()
+		}
+		n, errno := p.lookup(a[0], a[1], flags)
+		if errno != 0 {
+			return 0, errno
+		}
+		return 0, f(p, n, a[2])
+	}
+}
+
+func byPath(f inodeCall) call {
+	named, cwd := byName(f, noFlags), unix.AT_FDCWD
+	return func(p *Process, a Args) (int, syscall.Errno) { return named(p, Args{{Word: uintptr(cwd)}, a[0], a[1]}) }
+}
+
+func byDescriptor(f inodeCall) call {
+	return onDescriptor(func(t target, a Args) (int, syscall.Errno) {
+		if t.file == nil {
+			return 0, unix.EINVAL
+		}
+		return 0, f(t.process, t.file.Inode, a[1])
+	})
+}
+
+func stat(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
+	size, allocated := n.Usage()
+	if n.Is(unix.S_IFLNK) {
+		size = int64(len(n.Target))
+	} else if n.IsDir() {
+		size = durable.BlockSize
+	}
+	modified := unix.NsecToTimespec(Epoch.Add(n.Modified).UnixNano())
+	*at[unix.Stat_t](result) = unix.Stat_t{
+		Dev: 1, Ino: n.Number, Nlink: uint64(n.Links()), Mode: n.Mode, Uid: uint32(p.kernel.uid), Gid: uint32(p.kernel.gid),
+		Size: size, Blksize: durable.BlockSize, Blocks: allocated / durable.SectorSize, Atim: modified, Mtim: modified, Ctim: modified,
+	}
+	return 0
+}
+
+func statfs(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
+	const blocks = 100 << 30 / durable.BlockSize
+	st := unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC, Bsize: durable.BlockSize, Frsize: durable.BlockSize, Blocks: blocks, Files: blocks, Ffree: blocks, Namelen: unix.NAME_MAX}
+	if !p.files.IsFull(n) {
+		st.Bfree, st.Bavail = blocks, blocks
+	}
+	*at[unix.Statfs_t](result) = st
+	return 0
+}
+
+func access(_ *Process, n *memfs.Inode, mode Arg) syscall.Errno {
+	if mode.int()&unix.X_OK != 0 && n.Mode&0o111 == 0 && !n.IsDir() {
+		return unix.EACCES
+	}
+	return 0
+}
+
+func chmod(p *Process, n *memfs.Inode, mode Arg) syscall.Errno {
+	return p.files.Chmod(n, uint32(mode.Word)&0o7777)
+}
+
+func chown(p *Process, n *memfs.Inode, _ Arg) syscall.Errno { return p.files.Chown(n) }
+
+func utimens(p *Process, n *memfs.Inode, times Arg) syscall.Errno {
+	errno := p.files.ChangeAttributes(n)
+	switch t := at[[2]unix.Timespec](times); {
+	case errno != 0:
+	case t == nil, t[1].Nsec == unix.UTIME_NOW:
+		n.Modified = p.kernel.Queue.Now()
+	case t[1].Nsec != unix.UTIME_OMIT:
+		n.Modified = time.Duration(t[1].Nano() - Epoch.UnixNano())
+	}
+	return errno
+}
+
+func truncate(p *Process, n *memfs.Inode, size Arg) syscall.Errno {
+	return p.files.Truncate(n, size.int64())
+}
+
+func chdir(p *Process, n *memfs.Inode, _ Arg) syscall.Errno {
+	if !n.IsDir() {
+		return unix.ENOTDIR
+	}
+	p.dir = n
+	return 0
+}

@@ -1,0 +1,148 @@
+//go:build linux && amd64
+
+package kernel
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"syscall"
+
+	"github.com/distkit/dist/internal/sim/kernel/memfs"
+	"github.com/distkit/dist/internal/sim/kernel/netstack"
+)
+
+// A Body runs the goroutines of a process.
+type Body interface {
+	SetPaused(bool)
+	SetClock(Clock)
+	// Signal passes a signal to Go's handler, and returns false if the signal has to kill the process.
+	Signal(syscall.Signal) bool
+	// Kill makes sure that no goroutine runs again. It may still write to the process's descriptors.
+	Kill()
+}
+
+// A Process is a simulated process.
+type Process struct {
+	Host *Host
+	Body Body
+	Done chan struct{} // closed when it has exited
+
+	// After Done, one of these says how it has ended.
+	Status int
+	Killer syscall.Signal
+
+	kernel      *Kernel
+	files       memfs.Caller
+	executable  string
+	dir         *memfs.Inode
+	umask       uint32
+	descriptors []*descriptor
+	mappings    []*memfs.Mapping
+	entropy     *rand.Rand
+	pending     []syscall.Signal // while it is stopped
+	stopped     bool
+	exited      bool
+}
+
+// A Command says how a process starts. Its paths are absolute.
+type Command struct {
+	Executable     string
+	Dir            string
+	Stdout, Stderr string // files, which are appended to
+}
+
+// Start creates a process. run gets it with a seed for its goroutines, and must not let them run before Start has returned.
+func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Process, error) {
+	k := h.kernel
+	k.pids++
+	h.lives++
+	p := &Process{
+		Host: h, Done: make(chan struct{}), kernel: k, executable: c.Executable, umask: 0o022,
+		entropy: k.Queue.Stream(fmt.Sprint("process ", h.lives, " of ", h.Net.Name)),
+	}
+	p.files = memfs.Caller{PID: k.pids, Disk: h.disk, Kill: func() { p.Signal(syscall.SIGKILL) }}
+	if h.disk != nil {
+		h.disk.Remount()
+	}
+	var errno syscall.Errno
+	if p.dir, errno = k.FS.Lookup(k.FS.Root, c.Dir, true); errno != 0 {
+		return nil, fmt.Errorf("chdir %s: %w", c.Dir, errno)
+	}
+	for _, name := range []string{"/dev/null", c.Stdout, c.Stderr} {
+		if _, errno := p.open(p.dir, name, syscall.O_RDWR|syscall.O_CREAT|syscall.O_APPEND, 0o600); errno != 0 {
+			return nil, fmt.Errorf("open %s: %w", name, errno)
+		}
+	}
+	k.processes = append(slices.Clip(k.processes), p)
+	k.Queue.Record(h.Net.Name, "starts", "a process", nil)
+	p.Body = run(p, p.entropy.Uint64())
+	p.Body.SetClock(h.clock)
+	return p, nil
+}
+
+// PID returns the ID of the process.
+func (p *Process) PID() int { return p.files.PID }
+
+// Exited reports whether Done is closed.
+func (p *Process) Exited() bool { return p.exited }
+
+// Connect gives two processes the ends of a Unix socket, and returns their descriptors.
+func Connect(a, b *Process) (int, int) {
+	ours, theirs := netstack.Pair(a.Host.Net, b.Host.Net)
+	return a.install(&description{socket: ours}, syscall.O_RDWR), b.install(&description{socket: theirs}, syscall.O_RDWR)
+}
+
+// Print writes to the process's standard error, if that cannot block.
+func (p *Process) Print(b []byte) {
+	if d := p.descriptor(syscall.Stderr); d != nil && d.file != nil {
+		d.file.Append(b)
+	}
+}
+
+// Signal sends a signal to the process, unless it has exited.
+func (p *Process) Signal(signal syscall.Signal) {
+	switch {
+	case p.exited, signal == 0:
+	case signal == syscall.SIGKILL:
+		p.exit(0, signal)
+	case signal == syscall.SIGSTOP:
+		p.stopped = true
+		p.Body.SetPaused(true)
+	case signal == syscall.SIGCONT:
+		pending := p.pending
+		p.stopped, p.pending = false, nil
+		p.Body.SetPaused(false)
+		p.Body.Signal(signal)
+		for _, signal := range pending {
+			p.Signal(signal)
+		}
+	case p.stopped:
+		if !slices.Contains(p.pending, signal) {
+			p.pending = append(p.pending, signal)
+		}
+	case !p.Body.Signal(signal):
+		p.exit(0, signal)
+	}
+}
+
+// Exit ends the process with a status.
+func (p *Process) Exit(status int) { p.exit(status&0xff, 0) }
+
+func (p *Process) exit(status int, killer syscall.Signal) {
+	if p.exited {
+		return
+	}
+	p.exited, p.Status, p.Killer = true, status, killer
+	p.Body.Kill()
+	for _, m := range p.mappings {
+		m.Unmap()
+	}
+	for fd := range p.descriptors {
+		p.close(fd)
+	}
+	k := p.kernel
+	k.processes = slices.DeleteFunc(slices.Clone(k.processes), func(other *Process) bool { return other == p })
+	k.Queue.Record(p.Host.Net.Name, "exits with", fmt.Sprintf("status %d, signal %d", status, killer), nil)
+	close(p.Done)
+}

@@ -1,0 +1,174 @@
+//go:build linux && amd64
+
+package kernel
+
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// Unsupported is the error of a call that the kernel lacks. It must end the simulation, and never reach the program.
+const Unsupported syscall.Errno = 4095
+
+// Call executes a system call of the process. It may block.
+func (p *Process) Call(trap uintptr, a Args) (int, syscall.Errno) {
+	if trap >= uintptr(len(calls)) || calls[trap] == nil {
+		return 0, Unsupported
+	}
+	return calls[trap](p, a)
+}
+
+type call func(*Process, Args) (int, syscall.Errno)
+
+// The calls by which the edited package internal/poll replaces the runtime's poller.
+const (
+	trapPollOpen = 500 + iota
+	trapPollUnblock
+	trapPollReset
+	trapPollWait
+	trapPollSetDeadline
+)
+
+var calls = [...]call{
+	// Descriptors.
+	unix.SYS_READ:       onDescriptor(read),
+	unix.SYS_WRITE:      onDescriptor(write),
+	unix.SYS_READV:      onDescriptor(readv),
+	unix.SYS_WRITEV:     onDescriptor(writev),
+	unix.SYS_PREAD64:    positioned(read),
+	unix.SYS_PWRITE64:   positioned(write),
+	unix.SYS_PREADV:     positioned(readv),
+	unix.SYS_PWRITEV:    positioned(writev),
+	unix.SYS_CLOSE:      onDescriptor(closeDescriptor),
+	unix.SYS_DUP:        onDescriptor(dup),
+	unix.SYS_DUP2:       onDescriptor(dup2),
+	unix.SYS_DUP3:       onDescriptor(dup3),
+	unix.SYS_FCNTL:      onDescriptor(fcntl),
+	unix.SYS_IOCTL:      onDescriptor(ioctl),
+	unix.SYS_FSTAT:      onDescriptor(fstat),
+	unix.SYS_PIPE2:      pipe2,
+	unix.SYS_PPOLL:      ppoll,
+	trapPollOpen:        onDescriptor(pollOpen),
+	trapPollUnblock:     onDescriptor(pollUnblock),
+	trapPollReset:       onDescriptor(pollReset),
+	trapPollWait:        onDescriptor(pollWait),
+	trapPollSetDeadline: onDescriptor(pollSetDeadline),
+
+	// Open files.
+	unix.SYS_LSEEK:      onFile(lseek, unix.ESPIPE),
+	unix.SYS_FSYNC:      onFile(fsync, unix.EINVAL),
+	unix.SYS_FDATASYNC:  onFile(fdatasync, unix.EINVAL),
+	unix.SYS_FTRUNCATE:  onFile(ftruncate, unix.EINVAL),
+	unix.SYS_FALLOCATE:  onFile(fallocate, unix.ENODEV),
+	unix.SYS_GETDENTS64: onFile(getdents, unix.ENOTDIR),
+	unix.SYS_FLOCK:      onFile(flock, unix.EINVAL),
+	unix.SYS_SYNC:       syncDisk,
+	unix.SYS_SYNCFS:     syncDisk,
+	unix.SYS_MMAP:       mmap,
+	unix.SYS_MUNMAP:     munmap,
+	unix.SYS_MREMAP:     mremap,
+	unix.SYS_MSYNC:      msync,
+
+	// Names.
+	unix.SYS_OPENAT:     openat,
+	unix.SYS_MKDIRAT:    mkdirat,
+	unix.SYS_SYMLINKAT:  symlinkat,
+	unix.SYS_LINKAT:     linkat,
+	unix.SYS_UNLINKAT:   unlinkat,
+	unix.SYS_RENAMEAT:   renameat,
+	unix.SYS_RENAMEAT2:  renameat2,
+	unix.SYS_READLINKAT: readlinkat,
+	unix.SYS_GETCWD:     getcwd,
+
+	// Inodes.
+	unix.SYS_NEWFSTATAT: byName(stat, 3),
+	unix.SYS_FACCESSAT:  byName(access, noFlags),
+	unix.SYS_FACCESSAT2: byName(access, 3),
+	unix.SYS_FCHMODAT:   byName(chmod, noFlags),
+	unix.SYS_FCHMODAT2:  byName(chmod, 3),
+	unix.SYS_FCHOWNAT:   byName(chown, 4),
+	unix.SYS_UTIMENSAT:  byName(utimens, 3),
+	unix.SYS_TRUNCATE:   byPath(truncate),
+	unix.SYS_STATFS:     byPath(statfs),
+	unix.SYS_CHDIR:      byPath(chdir),
+	unix.SYS_FCHMOD:     byDescriptor(chmod),
+	unix.SYS_FCHOWN:     byDescriptor(chown),
+	unix.SYS_FSTATFS:    byDescriptor(statfs),
+	unix.SYS_FCHDIR:     byDescriptor(chdir),
+
+	unix.SYS_INOTIFY_INIT1:     inotifyInit,
+	unix.SYS_INOTIFY_ADD_WATCH: onDescriptor(inotifyAddWatch),
+	unix.SYS_INOTIFY_RM_WATCH:  onDescriptor(inotifyRemoveWatch),
+
+	// Sockets.
+	unix.SYS_SOCKET:      socket,
+	unix.SYS_SOCKETPAIR:  socketpair,
+	unix.SYS_BIND:        onSocket(bind),
+	unix.SYS_LISTEN:      onSocket(listen),
+	unix.SYS_ACCEPT4:     onSocket(accept4),
+	unix.SYS_CONNECT:     onSocket(connect),
+	unix.SYS_SHUTDOWN:    onSocket(shutdown),
+	unix.SYS_GETSOCKNAME: onSocket(getsockname),
+	unix.SYS_GETPEERNAME: onSocket(getpeername),
+	unix.SYS_GETSOCKOPT:  onSocket(getsockopt),
+	unix.SYS_SETSOCKOPT:  onSocket(setsockopt),
+	unix.SYS_SENDTO:      onSocket(sendto),
+	unix.SYS_RECVFROM:    onSocket(recvfrom),
+	unix.SYS_SENDMSG:     onSocket(sendmsg),
+	unix.SYS_RECVMSG:     onSocket(recvmsg),
+
+	// The process and its machine.
+	unix.SYS_GETPID:        getpid,
+	unix.SYS_GETTID:        getpid,
+	unix.SYS_GETPGID:       getpid,
+	unix.SYS_GETPPID:       returns(1),
+	unix.SYS_GETUID:        getuid,
+	unix.SYS_GETEUID:       getuid,
+	unix.SYS_GETGID:        getgid,
+	unix.SYS_GETEGID:       getgid,
+	unix.SYS_GETGROUPS:     returns(0),
+	unix.SYS_UMASK:         umask,
+	unix.SYS_KILL:          kill,
+	unix.SYS_EXIT_GROUP:    exitGroup,
+	unix.SYS_UNAME:         uname,
+	unix.SYS_SYSINFO:       sysinfo,
+	unix.SYS_PRLIMIT64:     prlimit,
+	unix.SYS_GETRLIMIT:     getrlimit,
+	unix.SYS_SETRLIMIT:     returns(0),
+	unix.SYS_GETRUSAGE:     getrusage,
+	unix.SYS_GETRANDOM:     getrandom,
+	unix.SYS_CLOCK_GETTIME: clockGettime,
+	unix.SYS_GETTIMEOFDAY:  gettimeofday,
+	unix.SYS_NANOSLEEP:     nanosleep,
+
+	// Hints, which change nothing that a program can see.
+	unix.SYS_FADVISE64:       returns(0),
+	unix.SYS_READAHEAD:       returns(0),
+	unix.SYS_SYNC_FILE_RANGE: returns(0),
+	unix.SYS_MADVISE:         returns(0),
+	unix.SYS_MLOCK:           returns(0),
+	unix.SYS_MUNLOCK:         returns(0),
+	unix.SYS_MLOCKALL:        returns(0),
+	unix.SYS_SETPRIORITY:     returns(0),
+
+	// Libraries probe these, and do without them on an older Linux or another file system.
+	unix.SYS_STATX:           fails(unix.ENOSYS),
+	unix.SYS_OPENAT2:         fails(unix.ENOSYS),
+	unix.SYS_PIDFD_OPEN:      fails(unix.ENOSYS),
+	unix.SYS_IO_URING_SETUP:  fails(unix.ENOSYS),
+	unix.SYS_COPY_FILE_RANGE: fails(unix.EXDEV),
+	unix.SYS_SENDFILE:        fails(unix.EINVAL),
+	unix.SYS_SPLICE:          fails(unix.EINVAL),
+	unix.SYS_GETXATTR:        fails(unix.ENOTSUP),
+	unix.SYS_FGETXATTR:       fails(unix.ENOTSUP),
+	unix.SYS_LGETXATTR:       fails(unix.ENOTSUP),
+}
+
+func returns(result int) call {
+	return func(*Process, Args) (int, syscall.Errno) { return result, 0 }
+}
+
+func fails(errno syscall.Errno) call {
+	return func(*Process, Args) (int, syscall.Errno) { return 0, errno }
+}
