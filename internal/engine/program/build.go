@@ -215,6 +215,14 @@ type build struct {
 	gob string // the go command
 
 	overlay goflags.Overlay // the user's
+	variant *variant        // nil for an ordinary build
+}
+
+// A variant changes a build just before the go command runs. The result is cached like any other.
+type variant struct {
+	key []string // stands for the changes
+	// prepare changes the flags, the overlay and the patterns of instrument. It may write to dir, and returns the files that it has read.
+	prepare func(ctx context.Context, b *build, env *goEnv, dir string) (inputs []string, err error)
 }
 
 func (b *build) fail(op string, err error) error {
@@ -243,7 +251,11 @@ func (b *build) run(ctx context.Context) (*Executable, error) {
 
 	begin := time.Now()
 	x := &Executable{}
-	s, err := b.compile(ctx, env, outputOf(dir))
+	compile := b.compile
+	if b.variant != nil {
+		compile = b.compileVariant
+	}
+	s, err := compile(ctx, env, outputOf(dir))
 	if s != nil {
 		x.Inputs = s.Inputs
 	}
@@ -257,16 +269,44 @@ func (b *build) run(ctx context.Context) (*Executable, error) {
 	return x, nil
 }
 
+func (b *build) compileVariant(ctx context.Context, env *goEnv, output string) (*sources, error) {
+	dir := filepath.Join(filepath.Dir(output), sourceDir+"-variant")
+	defer os.RemoveAll(dir)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, b.fail("create a directory for the sources of program "+b.p.Name, err)
+	}
+	inputs, err := b.variant.prepare(ctx, b, env, dir)
+	if err != nil {
+		return nil, err
+	}
+	s, err := b.compile(ctx, env, output)
+	if s != nil {
+		isOverlaid := func(name string) bool { return existing(name, "") == "" }
+		s.Inputs = slices.Compact(slices.Sorted(slices.Values(append(slices.DeleteFunc(s.Inputs, isOverlaid), inputs...))))
+	}
+	return s, err
+}
+
+// withOverlay writes the overlay to a file, if there is one, and returns the flags with it.
+func (b *build) withOverlay(file string) ([]string, error) {
+	args := slices.Clip(b.o.Flags.Args)
+	if len(b.overlay) == 0 {
+		return args, nil
+	}
+	if err := b.overlay.Write(file); err != nil {
+		return nil, b.fail("write the overlay of program "+b.p.Name, err)
+	}
+	return append(args, "-overlay="+file), nil
+}
+
 // compile builds the program and lists its sources, which it returns as far as they are
 // known even if there is an error.
 func (b *build) compile(ctx context.Context, env *goEnv, output string) (*sources, error) {
-	if len(b.overlay) > 0 {
-		file := filepath.Join(filepath.Dir(output), "overlay.json")
-		if err := b.overlay.Write(file); err != nil {
-			return nil, b.fail("write the overlay of program "+b.p.Name, err)
-		}
-		b.o.Flags.Args = append(b.o.Flags.Args, "-overlay="+file)
+	withOverlay, err := b.withOverlay(filepath.Join(filepath.Dir(output), "overlay.json"))
+	if err != nil {
+		return nil, err
 	}
+	b.o.Flags.Args = withOverlay
 	type listing struct {
 		*sources
 		err error
@@ -314,7 +354,7 @@ func (b *build) compile(ctx context.Context, env *goEnv, output string) (*source
 		return nil, b.fail("list the packages of program "+b.p.Name, l.broken)
 	case l.Name != "main" && !b.isTestBinary():
 		return l.sources, b.buildError([]string{fmt.Sprintf("%s is package %s, not main: name the package of a command", b.p.Package, l.Name)}, errors.New("not a command"))
-	case selected != nil:
+	case selected != nil && b.variant == nil: // its patterns are single packages, which need not have sites
 		err = b.checkSites(selected, output)
 	}
 	return l.sources, cmp.Or(err, b.checkOverlay(l.packages))

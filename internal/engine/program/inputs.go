@@ -120,17 +120,21 @@ type listed struct {
 	DepOnly    bool
 	Error      *struct{ Err string }
 	Module     *struct {
-		Path    string
-		Version string
-		Main    bool
-		Dir     string
-		GoMod   string
-		Replace *struct{ Version, Dir, GoMod string }
+		Path      string
+		Version   string
+		Main      bool
+		Dir       string
+		GoMod     string
+		GoVersion string
+		Replace   *struct{ Version, Dir, GoMod string }
 	}
 	GoFiles, CgoFiles, CFiles, CXXFiles, MFiles, HFiles, FFiles, SFiles, SwigFiles, SwigCXXFiles, SysoFiles, EmbedFiles []string
+
+	Imports, TestGoFiles []string
+	DefaultGODEBUG       string
 }
 
-const listFields = "-json=Dir,ImportPath,Name,Standard,DepOnly,Error,Module," +
+const listFields = "-json=Dir,ImportPath,Name,Standard,DepOnly,Error,Module,Imports,TestGoFiles,DefaultGODEBUG," +
 	"GoFiles,CgoFiles,CFiles,CXXFiles,MFiles,HFiles,FFiles,SFiles,SwigFiles,SwigCXXFiles,SysoFiles,EmbedFiles"
 
 // list runs go list. If the program has errors, the result has everything that the go

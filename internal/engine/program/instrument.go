@@ -22,9 +22,11 @@ import (
 )
 
 // instrumentKey changes with the code that instruments programs.
-var instrumentKey = sync.OnceValue(func() string {
-	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, preempt.Module())))
-})
+var instrumentKey = sync.OnceValue(func() string { return moduleKey(preempt.Module()) })
+
+func moduleKey(files map[string][]byte) string {
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%s", files)))
+}
 
 // isTestBinary reports whether the build is for its package's test binary. The name of a program has no dot.
 func (b *build) isTestBinary() bool { return strings.HasSuffix(b.p.Name, ".test") }
@@ -133,7 +135,7 @@ func (b *build) instrument(ctx context.Context, env *goEnv, selected instrumenta
 	if goflags.Value(b.o.Flags.Args, "compiler") == "gccgo" || goflags.IsOn(b.o.Flags.Args, "linkshared") {
 		return nil, b.refuse("instrument works with neither -compiler=gccgo nor -linkshared: remove the flag or the setting")
 	}
-	tools, toolexec, err := b.buildToolexec(ctx, env)
+	tools, toolexec, err := b.buildTool(ctx, env, "toolexec", preempt.Module(), "./toolexec")
 	if err != nil {
 		return nil, err
 	}
@@ -165,11 +167,11 @@ func (b *build) instrument(ctx context.Context, env *goEnv, selected instrumenta
 	return flags, nil
 }
 
-// buildToolexec writes the module of package preempt to the cache, and builds its command, once for each
+// buildTool writes the files of a module to the cache, and runs go build there with args, once for each
 // toolchain. It returns a build in that module.
-func (b *build) buildToolexec(ctx context.Context, env *goEnv) (tools *build, toolexec string, err error) {
+func (b *build) buildTool(ctx context.Context, env *goEnv, tool string, module map[string][]byte, args ...string) (tools *build, path string, err error) {
 	tools = &build{
-		p:   &config.Program{Name: "toolexec", Package: instrumentKey() + env.version},
+		p:   &config.Program{Name: tool, Package: moduleKey(module) + env.version},
 		gob: filepath.Join(env.root, "bin", "go"),
 		o:   &Options{Env: append(b.o.env(), "GOROOT="+env.root, "GOTOOLCHAIN=local", "GOWORK=off"), Root: b.o.Root},
 	}
@@ -179,20 +181,20 @@ func (b *build) buildToolexec(ctx context.Context, env *goEnv) (tools *build, to
 	}
 	defer unlock()
 	tools.o.Dir = dir
-	if toolexec, _, ok := tools.kept(dir); ok {
-		return tools, toolexec, nil
+	if path, _, ok := tools.kept(dir); ok {
+		return tools, path, nil
 	}
-	for name, text := range preempt.Module() {
+	for name, text := range module {
 		name = filepath.Join(dir, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, text, 0o600)); err != nil {
-			return nil, "", b.fail("instrument program "+b.p.Name, err)
+			return nil, "", b.fail("build the tools for program "+b.p.Name, err)
 		}
 	}
-	if out, err := tools.command(ctx, "build", "-ldflags=-s", "-o", outputOf(dir), "./toolexec").CombinedOutput(); err != nil {
+	if out, err := tools.command(ctx, append([]string{"build", "-ldflags=-s", "-o", outputOf(dir)}, args...)...).CombinedOutput(); err != nil {
 		return nil, "", b.buildError(lines(out), err)
 	}
-	if toolexec, _, err = tools.keep(dir); err != nil {
-		return nil, "", b.fail("instrument program "+b.p.Name, err)
+	if path, _, err = tools.keep(dir); err != nil {
+		return nil, "", b.fail("build the tools for program "+b.p.Name, err)
 	}
-	return tools, toolexec, nil
+	return tools, path, nil
 }

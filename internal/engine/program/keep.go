@@ -35,6 +35,9 @@ func (b *build) dir() (string, error) {
 	if len(b.p.Instrument) > 0 {
 		with = slices.Concat(with, []string{instrumentKey()}, b.p.Instrument)
 	}
+	if b.variant != nil {
+		with = append(with, b.variant.key...)
+	}
 	h := sha256.New()
 	for _, part := range slices.Concat(
 		[]string{gob, b.o.Dir, b.p.Package, "args"}, b.o.Flags.Args, []string{"env"}, b.o.Flags.Env,

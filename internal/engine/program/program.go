@@ -24,6 +24,7 @@ import (
 	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/noproxy"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/text/shellword"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -406,7 +407,7 @@ func (st *start) ours(ctx context.Context, n engine.Node) bool {
 		patience = timer.C
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, maxPause) {
-		if st.Program.Image != "" || st.Away != nil || len(st.check.addrs) == 0 || listensOn(n.PID(), st.check.addrs) {
+		if st.Program.Image != "" || st.Away != nil || simulated.On || len(st.check.addrs) == 0 || listensOn(n.PID(), st.check.addrs) {
 			return true
 		}
 		select {

@@ -108,6 +108,14 @@ func ReadSites(executable string) (sites []Site, err error) {
 	return slices.Compact(sites), nil
 }
 
+// Describe returns the contents of a file in which [ReadSites] finds the sites.
+func Describe(sites []Site) (text []byte) {
+	for _, s := range sites {
+		text = fmt.Appendf(text, "%s%08x\t%s\t%s\t%s\t%d\t%s\n", marker, s.ID, s.Package, s.Name, s.File, s.Line, s.Source)
+	}
+	return text
+}
+
 // splitDescriptions is a [bufio.SplitFunc] for the text between a marker and the next newline.
 func splitDescriptions(data []byte, atEOF bool) (advance int, token []byte, err error) {
 	const longest = 4096

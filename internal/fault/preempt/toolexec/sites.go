@@ -317,7 +317,11 @@ func (r *rewriter) call(n ast.Node, side, what string) string {
 
 // arguments returns the ID and the description of a new site. Package preempt reads the description.
 func (r *rewriter) arguments(n ast.Node, side, what string) string {
-	name := fmt.Sprintf("%s.%s: %s %s", r.pkg, r.function, side, what)
+	pkg := r.pkg
+	if strings.HasPrefix(filepath.Base(pkg), "distsim_") { // a program that is linked into a simulation
+		pkg = "main"
+	}
+	name := fmt.Sprintf("%s.%s: %s %s", pkg, r.function, side, what)
 	if r.seen[name]++; r.seen[name] > 1 {
 		name += fmt.Sprintf(" #%d", r.seen[name])
 	}

@@ -1,0 +1,294 @@
+package program
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/simulated"
+	"github.com/distkit/dist/internal/text/lazy"
+)
+
+// This file builds the binary of simulated trials: a package's tests with an edited runtime, and with programs linked in.
+
+// A Simulation describes such a binary.
+type Simulation struct {
+	Package    string // the import path of the tests
+	Instrument []string
+	Programs   []*config.Program
+	ConfigDir  string            // what their packages and all patterns are relative to
+	Tool       map[string][]byte // the module of the -toolexec program with the edits
+}
+
+// LinkName returns the name under which a program is linked into a simulation. The linker and the instrumenter know its prefix.
+func LinkName(p *config.Program) string {
+	return fmt.Sprintf("distsim_%.4x", sha256.Sum256([]byte(p.Package)))
+}
+
+// BuildSimulation is like [Build]. It also fails for code or flags that need real processes.
+func BuildSimulation(ctx context.Context, s Simulation, o Options) (*Executable, error) {
+	for _, flag := range []string{"-race", "-msan", "-asan", "-linkshared"} {
+		if o.Flags.Has(flag) {
+			return nil, errors.New(flag + " cannot be simulated: run the search without it")
+		}
+	}
+	if strings.HasPrefix(s.Package, "command-line-arguments") {
+		return nil, errors.New("go test was given files, which cannot be built again: give it a package")
+	}
+	b := &build{p: &config.Program{Name: path.Base(s.Package) + ".simulated.test", Package: s.Package}, o: &o}
+	b.variant = &variant{key: s.key(), prepare: s.prepare}
+	return b.orPrebuilt(ctx, b.fromSource)
+}
+
+func (s Simulation) key() []string {
+	key := []string{moduleKey(s.Tool), instrumentKey(), firstTestFile, s.ConfigDir, fmt.Sprintf("%q", s.Instrument)}
+	for _, p := range s.Programs {
+		key = append(key, fmt.Sprintf("%q %q", p.Package, p.Instrument))
+	}
+	return key
+}
+
+// prepare implements variant.prepare.
+func (s Simulation) prepare(ctx context.Context, b *build, env *goEnv, dir string) (inputs []string, err error) {
+	b.o.Flags.Args = goflags.Without(b.o.Flags.Args, append([]string{"buildmode"}, goflags.Coverage...)...)
+	l := &linking{build: b, env: env, dir: dir, configDir: s.ConfigDir, user: *b.o, overlay: make(goflags.Overlay)}
+	if l.user.Flags.Args, err = b.withOverlay(filepath.Join(dir, "user.json")); err != nil {
+		return nil, err
+	}
+	maps.Copy(l.overlay, b.overlay)
+	tests, _, err := l.survey(ctx, config.Program{Name: b.p.Name, Package: s.Package, Instrument: s.Instrument})
+	if err != nil {
+		return nil, err
+	}
+	// The go command compiles a program against the package under test, with its test files, only if the tests import it.
+	imports := "package " + tests.Name + "_test\n"
+	for _, p := range s.Programs {
+		importPath, err := l.addProgram(ctx, p, tests)
+		if err != nil {
+			return l.inputs, err
+		}
+		imports += fmt.Sprintf("import _ %q\n", importPath)
+	}
+	if err := l.addFile(filepath.Join(tests.Dir, "distsim_test.go"), []byte(imports)); err != nil {
+		return nil, err
+	}
+	if len(s.Programs) > 0 && len(tests.TestGoFiles) > 0 {
+		first := fmt.Appendf(nil, firstTestFile, tests.Name, strings.TrimPrefix(fmt.Sprintf("%#v", []byte(strings.Join(tests.Imports, " "))), "[]byte"))
+		if err := l.addFile(filepath.Join(tests.Dir, "0-distsim_test.go"), first); err != nil {
+			return nil, err
+		}
+	}
+	b.overlay = l.overlay
+	return l.inputs, b.editToolchain(ctx, env, s.Tool)
+}
+
+// firstTestFile hides the test files of a package, and their imports, from the programs that import it. The edited runtime and linker
+// know its names.
+const firstTestFile = `package %s
+
+import _ "unsafe"
+
+var distsimImports = [...]byte%s
+
+//go:linkname distsimLeave runtime.simLeaveTests
+func distsimLeave(stage int) bool
+
+var _ = distsimLeave(1)
+
+func init() { distsimLeave(2) }
+`
+
+// A linking adds programs to the build of a test binary.
+type linking struct {
+	build          *build
+	env            *goEnv
+	dir, configDir string
+	user           Options // as for a real build
+	overlay        goflags.Overlay
+	inputs         []string
+	godebug        string // the default of the test binary
+}
+
+// survey lists a program, or the tests, as for a real build, and selects the same packages for sites. It returns the program's own
+// package, and whether that is a main package that gets sites.
+func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, instrumented bool, err error) {
+	absolute := func(pattern string) string {
+		if goflags.IsRelative(pattern) {
+			return filepath.Join(l.configDir, pattern)
+		}
+		return pattern
+	}
+	p.Package, p.Instrument = absolute(p.Package), slices.Clone(p.Instrument)
+	for i, pattern := range p.Instrument {
+		p.Instrument[i] = absolute(pattern)
+	}
+	b := &build{p: &p, o: &l.user, gob: l.build.gob}
+	s, err := b.list(ctx, l.env)
+	if err != nil {
+		return nil, false, b.buildError(said(err), err)
+	}
+	if l.inputs = append(l.inputs, s.Inputs...); s.broken != nil {
+		return nil, false, b.compileError(lines([]byte(s.broken.Error())), s.broken)
+	}
+	for i, pkg := range s.packages {
+		if len(pkg.CgoFiles) > 0 {
+			return nil, false, fmt.Errorf("package %s uses cgo, which cannot be simulated: if it also works without, set CGO_ENABLED=0", pkg.path())
+		}
+		if pkg.ImportPath == p.Package+".test" {
+			l.godebug = pkg.DefaultGODEBUG
+		}
+		if own == nil && !pkg.DepOnly && (!b.isTestBinary() || pkg.ImportPath == p.Package) {
+			own = &s.packages[i]
+		}
+	}
+	if own == nil || own.Name != "main" && !b.isTestBinary() {
+		return nil, false, b.refuse(p.Package + " is not package main: name the package of a command")
+	}
+	selected, err := b.selectPackages(s.packages)
+	if err != nil && !b.isTestBinary() { // the patterns of [cluster] may be for the tests of other packages
+		return nil, false, err
+	}
+	for _, pattern := range p.Instrument {
+		for _, pkg := range selected[pattern] {
+			if pkg == own && !b.isTestBinary() {
+				instrumented = true
+			} else {
+				l.build.p.Instrument = append(l.build.p.Instrument, pkg.path())
+			}
+		}
+	}
+	return own, instrumented, nil
+}
+
+// addProgram overlays a copy of a program's main package that can be imported, and returns its path.
+func (l *linking) addProgram(ctx context.Context, p *config.Program, tests *listed) (importPath string, err error) {
+	main, instrumented, err := l.survey(ctx, *p)
+	if err != nil {
+		return "", err
+	}
+	if len(main.SFiles) > 0 {
+		return "", fmt.Errorf("the main package of program %s has assembly files, which cannot be linked in: move them to another package", p.Name)
+	}
+	if main.DefaultGODEBUG != l.godebug {
+		return "", fmt.Errorf("program %s has GODEBUG=%q and the tests have %q, but one binary has one default: give both the same //go:debug lines", p.Name, main.DefaultGODEBUG, l.godebug)
+	}
+	dir, importPath, err := l.place(LinkName(p), main, tests)
+	if err != nil {
+		return "", err
+	}
+	b := l.build
+	source := func(name string) string {
+		return cmp.Or(b.overlay[filepath.Join(main.Dir, name)], filepath.Join(main.Dir, name))
+	}
+	for _, name := range main.EmbedFiles {
+		l.overlay[filepath.Join(dir, name)] = source(name)
+	}
+	for _, name := range main.GoFiles {
+		text, err := os.ReadFile(source(name))
+		if err != nil {
+			return "", b.fail("read the source of program "+p.Name, err)
+		}
+		if err := l.addFile(filepath.Join(dir, name), importable(filepath.Join(main.Dir, name), text)); err != nil {
+			return "", err
+		}
+	}
+	b.markForEdits(importPath, "main", func(pattern string) bool { return b.matches(pattern, main) })
+	if instrumented {
+		b.p.Instrument = append(b.p.Instrument, importPath)
+	}
+	return importPath, nil
+}
+
+// place returns the directory and the import path for the copy of a main package. That path is below the original's, so that the copy
+// can import the same internal packages.
+func (l *linking) place(name string, main, tests *listed) (dir, importPath string, err error) {
+	dir, importPath = filepath.Join(tests.Dir, name), path.Join(main.path(), name)
+	switch {
+	case main.vendored(): // nothing can be added to a vendor directory
+		return dir, path.Join(tests.path(), name), nil
+	case main.local():
+		return filepath.Join(main.Dir, name), importPath, nil
+	}
+	// The go command allows no overlay in the module cache, so the copy is a module of its own.
+	dir = filepath.Join(l.dir, name+"-module")
+	own := fmt.Appendf(nil, "module %s\ngo %s\n", importPath, cmp.Or(main.Module.GoVersion, "1.16"))
+	text, err := os.ReadFile(cmp.Or(l.overlay[tests.Module.GoMod], tests.Module.GoMod))
+	if err = errors.Join(err, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "go.mod"), own, 0o600)); err != nil {
+		return "", "", l.build.fail("add "+main.path()+" to the simulation", err)
+	}
+	if !bytes.Contains(text, []byte(importPath)) { // programs may share a package
+		text = fmt.Appendf(text, "\nrequire %s v0.0.0\nreplace %[1]s => %q\n", importPath, dir)
+	}
+	return dir, importPath, l.addFile(tests.Module.GoMod, text)
+}
+
+// packageClause matches a Go file up to the name of its package.
+var packageClause = lazy.Regexp(`^(?:\s|//.*|/\*(?s:.*?)\*/)*package\s+`)
+
+// importable renames the package of a main package's file, until toolexec restores it. Only a main package may set GODEBUG.
+func importable(name string, text []byte) []byte {
+	text = bytes.TrimPrefix(text, []byte("\ufeff"))
+	header := packageClause().Find(text)
+	return fmt.Appendf(nil, "//line %s:1:1\n%sdistsim_%s", name, bytes.ReplaceAll(header, []byte("//go:debug"), []byte("//")), text[len(header):])
+}
+
+func (l *linking) addFile(name string, text []byte) error {
+	dir := filepath.Join(l.dir, "overlay", filepath.Base(filepath.Dir(name)))
+	l.overlay[name] = filepath.Join(dir, filepath.Base(name))
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(l.overlay[name], text, 0o600)); err != nil {
+		return l.build.fail("write the sources of the simulation", err)
+	}
+	return nil
+}
+
+// markForEdits has toolexec change a package. matches says whether a pattern of the user's -gcflags applies to it.
+func (b *build) markForEdits(pkg, key string, matches func(pattern string) bool) {
+	own := goflags.ForPackage(b.o.Flags.Args, "gcflags", matches)
+	b.o.Flags.Args = append(b.o.Flags.Args, "-gcflags="+pkg+"="+own+" -dist-simulate="+key)
+}
+
+// editToolchain builds toolexec and the linker, and adds the flags that use them.
+func (b *build) editToolchain(ctx context.Context, env *goEnv, module map[string][]byte) error {
+	_, toolexec, err := b.buildTool(ctx, env, "simulate", module, "./toolexec")
+	if err != nil {
+		return err
+	}
+	packages, err := exec.CommandContext(ctx, toolexec, "packages").Output()
+	if err != nil {
+		return b.buildError(said(err), err)
+	}
+	linkerArgs := []string{"-toolexec=" + goflags.Join([]string{toolexec, "-", "0"})}
+	for line := range strings.Lines(string(packages)) {
+		pkg, key, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if strings.HasPrefix(pkg, "cmd/") {
+			linkerArgs = append(linkerArgs, "-gcflags="+pkg+"=-dist-simulate="+key)
+		} else {
+			b.markForEdits(pkg, key, func(pattern string) bool { return pattern == "all" || pattern == pkg })
+		}
+	}
+	_, linker, err := b.buildTool(ctx, env, "link", module, append(linkerArgs, "cmd/link")...)
+	if err != nil {
+		return err
+	}
+	flags := &b.o.Flags
+	own := goflags.Split(goflags.Value(flags.Args, "toolexec"))
+	tags := append(strings.Fields(strings.ReplaceAll(goflags.Value(flags.Args, "tags"), ",", " ")), simulated.Tag)
+	flags.Args = slices.Concat([]string{"-ldflags=-w"}, goflags.Without(flags.Args, "toolexec", "tags", "pgo"), []string{
+		"-toolexec=" + goflags.Join(append([]string{toolexec, linker, strconv.Itoa(len(own))}, own...)), "-tags=" + strings.Join(tags, ","), "-pgo=off",
+	})
+	flags.Env = append(slices.Clip(flags.Env), "CGO_ENABLED=0")
+	return nil
+}

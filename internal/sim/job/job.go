@@ -1,0 +1,61 @@
+// Package job is what passes between a search and the process of one simulated trial: a [Job] on its standard input, and a
+// [Report] on its standard output, as JSON. Both ends are built from the same source, so neither is a stored format.
+package job
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// A Job describes one trial.
+type Job struct {
+	Seed    uint64
+	Verbose bool // fill in Report.Trace, even if the trial leaves no artifacts
+
+	// How the test process starts.
+	Args, Env []string
+	Dir       string
+
+	Test  string            // the name of the test whose explore.Run is meant
+	Spec  json.RawMessage   // a trial.Spec
+	Sites map[string][]byte // by linked program; see preempt.Describe
+
+	Discard bool // leave out Report.Files. The trial does not know that, so it runs alike.
+}
+
+// A Report says how a trial has ended. Exactly one of the first three fields is set.
+type Report struct {
+	Result  json.RawMessage `json:",omitempty"` // a trial.Result
+	Needs   string          // a program of the configuration that is not linked in
+	Problem string          // why the simulation could not go on
+	Stack   string          // of the goroutine that has met the Problem
+
+	Files       map[string][]byte // the artifacts, by their paths below the Result's directory
+	Fingerprint uint64
+	Trace       []string
+}
+
+// TestProgram is the name under which the test itself is linked.
+const TestProgram = "main"
+
+// Directories that exist only in a simulation.
+const (
+	BinDir       = "/simulation/bin"
+	TempDir      = "/simulation/tmp"
+	ArtifactsDir = "/simulation/artifacts"
+)
+
+// The limits of a trial.
+const (
+	MaxTurn   = 5 * time.Second  // of CPU time, for a goroutine that does not block
+	MaxCPU    = 10 * time.Minute // for the whole trial
+	MaxMemory = 2 << 30          // resident bytes
+)
+
+// The exit statuses with which the edited runtime gives up. It prints stack traces, and no Report.
+const (
+	ExitSpinning = 70 + iota
+	ExitDeadlock
+	ExitMemory
+	ExitCPU
+)

@@ -1,0 +1,159 @@
+//go:build linux && amd64
+
+// Package machine joins the edited runtime to the kernel, and boots a simulation. It links only with that runtime.
+//
+// Its function main is the first simulated process, and the only one whose system calls are real. It reads the job, starts the
+// test as a second process, and writes the report. All processes share the variables of this package.
+package machine
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/kernel"
+	"github.com/distkit/dist/internal/sim/kernel/sched"
+)
+
+// These are set before the test process runs.
+var (
+	Job    job.Job
+	Kernel *kernel.Kernel
+	Test   *kernel.Process
+)
+
+var (
+	reports     = make(chan job.Report)
+	provisional *job.Report // see FinishWithTest
+)
+
+// checkers has the prefixes of the functions that may compute for longer than job.MaxTurn.
+var checkers = []string{
+	"github.com/distkit/dist/internal/check.", "github.com/distkit/dist/internal/check/isolation.", "github.com/anishathalye/porcupine.",
+}
+
+const testLog = job.TempDir + "/test.log"
+
+//lint:ignore U1000 the linker makes it the entry point
+func main() {
+	if err := json.NewDecoder(os.Stdin).Decode(&Job); err != nil {
+		fmt.Fprintln(os.Stderr, "this binary runs one simulated trial for explore.Run, and cannot read its job:", err)
+		os.Exit(1)
+	}
+	confine()
+	if err := json.NewEncoder(os.Stdout).Encode(run()); err != nil {
+		os.Exit(1)
+	}
+}
+
+func run() (r job.Report) {
+	Kernel = kernel.New(sched.New(driver{}, Job.Seed), bypass)
+	Kernel.FS.Install(job.TempDir, syscall.S_IFDIR|0o777, nil)
+	Kernel.FS.Install(Job.Args[0], syscall.S_IFREG|0o755, Job.Sites[job.TestProgram])
+	log := Kernel.FS.Install(testLog, syscall.S_IFREG|0o600, nil)
+	setKernel((*body).call)
+	setLimits(job.MaxTurn, job.MaxCPU, job.MaxMemory, checkers)
+	spawnBare(runEvents)
+
+	var err error
+	command := kernel.Command{Executable: Job.Args[0], Dir: Job.Dir, Stdout: testLog, Stderr: testLog}
+	if Test, err = Start(Kernel.NewHost("the test", true), job.TestProgram, command, Job.Args, Job.Env); err != nil {
+		return job.Report{Problem: "the test cannot start: " + err.Error()}
+	}
+	select {
+	case r = <-reports:
+		return r
+	case <-Test.Done:
+	}
+	output := log.Tail(8 << 10)
+	switch {
+	case provisional == nil:
+		r.Problem = fmt.Sprintf("the simulated test binary exited before the trial had ended: each trial runs the test again, so its set-up and its name have to be repeatable\n%s", output)
+	case Test.Status != 0 || Test.Killer != 0:
+		r.Problem = fmt.Sprintf("the trial passed, but the test around it failed: check everything inside the trial, and with the trial's t\n%s", output)
+	default:
+		r = *provisional
+	}
+	return r
+}
+
+func withTrace(r job.Report) job.Report {
+	r.Fingerprint = Kernel.Queue.Trace.Sum
+	if Job.Verbose || r.Files != nil {
+		r.Trace = Kernel.Queue.Trace.Lines()
+	}
+	return r
+}
+
+// runEvents is the kernel's own goroutine, which no fault affects.
+func runEvents() {
+	for {
+		if news := awaitAlarm(); news {
+			for _, p := range Kernel.Processes() {
+				b := p.Body.(*body)
+				b.flush()
+				if status, ok := exited(b.handle); ok {
+					p.Exit(status)
+				}
+			}
+		}
+		Kernel.Queue.RunDue()
+	}
+}
+
+// call executes a system call. What the kernel lacks, or gets wrong, must not look like a failure of the program.
+func (b *body) call(trap uintptr, args kernel.Args) (int, syscall.Errno) {
+	defer func() {
+		if v := recover(); v != nil {
+			Refuse(fmt.Sprintf("the simulated kernel failed in system call %d of %s: %v", trap, b.process.Host.Net.Name, v))
+		}
+	}()
+	b.flush()
+	result, errno := b.process.Call(trap, args)
+	if errno == kernel.Unsupported {
+		what := fmt.Sprint("made system call ", trap)
+		if trap == syscall.SYS_EXECVE {
+			what = "started another program"
+		}
+		Refuse(fmt.Sprintf("unsupported: %s %s, which the simulated kernel lacks", b.process.Host.Net.Name, what))
+	}
+	return result, errno
+}
+
+// IsLinked reports whether a program can be started.
+func IsLinked(program string) bool { return findProgram(program) >= 0 }
+
+// Start starts a program that is linked in. It first runs when the caller blocks.
+func Start(h *kernel.Host, program string, c kernel.Command, args, env []string) (*kernel.Process, error) {
+	return h.Start(c, func(p *kernel.Process, seed uint64) kernel.Body {
+		b := &body{process: p}
+		b.handle = spawn(findProgram(program), slices.Clone(args), slices.Clone(env), seed, b)
+		return b
+	})
+}
+
+// CPU returns the real CPU time of the trial so far.
+func CPU() time.Duration {
+	cpu, _ := usage()
+	return cpu
+}
+
+// Finish ends the simulation. It does not return.
+func Finish(r job.Report) {
+	reports <- withTrace(r)
+	select {}
+}
+
+// FinishWithTest sets the report for the case that the test binary goes on to pass.
+func FinishWithTest(r job.Report) { provisional = new(withTrace(r)) }
+
+// Refuse ends the simulation without a verdict, for a problem that the calling goroutine has met. It does not return.
+func Refuse(problem string) {
+	stack := make([]byte, 16<<10)
+	Finish(job.Report{Problem: problem, Stack: string(stack[:runtime.Stack(stack, false)])})
+}

@@ -1,0 +1,93 @@
+//go:build linux && amd64
+
+package machine
+
+import (
+	"syscall"
+	"time"
+	"unsafe"
+
+	"github.com/distkit/dist/internal/sim/kernel"
+)
+
+// These functions exist only in the edited runtime, and are documented there: see internal/sim/toolchain/toolexec/added.
+
+// A handle is the runtime's process.
+type handle unsafe.Pointer
+
+//go:linkname now runtime.simNow
+func now() time.Duration
+
+//go:linkname setAlarm runtime.simSetAlarm
+func setAlarm(when time.Duration)
+
+//go:linkname awaitAlarm runtime.simAwaitAlarm
+func awaitAlarm() (news bool)
+
+//go:linkname findProgram runtime.simFindProgram
+func findProgram(name string) int
+
+//go:linkname spawn runtime.simSpawn
+func spawn(program int, args, env []string, seed uint64, owner *body) handle
+
+//go:linkname spawnBare runtime.simSpawnBare
+func spawnBare(f func())
+
+//go:linkname pause runtime.simPause
+func pause(p handle, paused bool)
+
+//go:linkname kill runtime.simKill
+func kill(p handle)
+
+//go:linkname exited runtime.simExited
+func exited(p handle) (status int, exited bool)
+
+//go:linkname signal runtime.simSignal
+func signal(p handle, signal uint32) (handled bool)
+
+//go:linkname setClock runtime.simSetClock
+func setClock(p handle, since, base time.Duration, rate float64, wall time.Duration)
+
+//go:linkname takeOutput runtime.simTakeOutput
+func takeOutput(p handle) []byte
+
+//go:linkname setKernel runtime.simSetKernel
+func setKernel(call func(*body, uintptr, kernel.Args) (int, syscall.Errno))
+
+//go:linkname bypass runtime.simBypass
+func bypass(f func())
+
+//go:linkname setLimits runtime.simSetLimits
+func setLimits(turn, cpu time.Duration, memory int64, patient []string)
+
+//go:linkname usage runtime.simUsage
+func usage() (cpu time.Duration, memory int64)
+
+// driver implements sched.Driver.
+type driver struct{}
+
+func (driver) Now() time.Duration          { return now() }
+func (driver) SetAlarm(when time.Duration) { setAlarm(when) }
+func (driver) Wait(done <-chan struct{})   { <-done }
+
+// body implements kernel.Body.
+type body struct {
+	process *kernel.Process
+	handle  handle
+}
+
+func (b *body) SetPaused(paused bool)        { pause(b.handle, paused) }
+func (b *body) SetClock(c kernel.Clock)      { setClock(b.handle, c.Since, c.Base, c.Rate, c.Wall) }
+func (b *body) Signal(s syscall.Signal) bool { return signal(b.handle, uint32(s)) }
+
+func (b *body) Kill() {
+	b.flush()
+	kill(b.handle)
+}
+
+// flush passes on what the runtime has printed for the process.
+func (b *body) flush() {
+	if output := takeOutput(b.handle); len(output) > 0 {
+		b.process.Print(output)
+	}
+}

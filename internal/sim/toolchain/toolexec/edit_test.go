@@ -1,0 +1,65 @@
+//go:build linux && amd64
+
+package main
+
+import (
+	"go/parser"
+	"go/token"
+	"os/exec"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/sim/support"
+)
+
+// TestEditsApply is the first check of a new release of Go.
+func TestEditsApply(t *testing.T) {
+	if err := support.Platform(runtime.GOOS, runtime.GOARCH, runtime.Version()); err != nil {
+		t.Skip(err)
+	}
+	list := exec.Command("go", append([]string{"list", `-f={{.ImportPath}}{{range .GoFiles}}{{"\t"}}{{$.Dir}}/{{.}}{{end}}`}, editedPackages()...)...)
+	list.Env = append(list.Environ(), "CGO_ENABLED=0")
+	out, err := list.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(out)) {
+		fields := strings.Split(strings.TrimSpace(line), "\t")
+		var files []*file
+		for _, name := range fields[1:] {
+			f, err := readFile(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			files = append(files, f)
+		}
+		if files, err = editPackage(fields[0], files); err != nil {
+			t.Error(err)
+		}
+		for _, f := range files {
+			if _, err := parser.ParseFile(token.NewFileSet(), f.path, f.text, parser.SkipObjectResolution); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+}
+
+func TestEditsKeepLines(t *testing.T) {
+	for pkg, list := range edits {
+		for _, e := range list {
+			if strings.Count(e.anchor, "\n") != strings.Count(e.replacement, "\n") {
+				t.Errorf("%s: the edit of %q moves the lines that follow", pkg, e.anchor)
+			}
+		}
+	}
+}
+
+func TestAnchorMustBeUnique(t *testing.T) {
+	anchor := edits["math/rand"][0].anchor
+	for _, text := range []string{"", anchor + anchor} {
+		if _, err := editPackage("math/rand", []*file{{text: text}}); err == nil || !strings.Contains(err.Error(), anchor) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}

@@ -1,0 +1,101 @@
+//go:build linux
+
+// Toolexec runs between the go command and its tools, and builds a test binary that simulates processes:
+//
+//	toolexec packages
+//	go build -toolexec='toolexec LINKER N [WORD ...]' -gcflags=PACKAGE=-dist-simulate=KEY
+//
+// The first form prints each package that has edits, and its KEY. In the second, the flag selects such a package, and puts KEY
+// into its key in the build cache. It is compiled from edited copies in the go command's work directory, so nothing in GOROOT
+// is written. With the KEY "main", the package is a program that an overlay has made importable, and gets its name back.
+//
+// LINKER is a linker that was built in this way, or "-" for the stock one. The N words are the user's own -toolexec.
+//
+// dist embeds this program, so it may import only the standard library.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+const marker = "-dist-simulate="
+
+func main() {
+	log.SetFlags(0)
+	log.SetPrefix("dist: simulate: ")
+	if slices.Equal(os.Args[1:], []string{"packages"}) {
+		for _, pkg := range editedPackages() {
+			fmt.Println(pkg, keyOf(pkg))
+		}
+		return
+	}
+	command, err := prepare(os.Args[1:])
+	if err != nil {
+		log.Fatal(err)
+	}
+	path, err := exec.LookPath(command[0])
+	if err == nil {
+		err = syscall.Exec(path, command, os.Environ())
+	}
+	log.Fatalf("run %s: %v", command[0], err)
+}
+
+// prepare returns the command to run for the go command.
+func prepare(args []string) ([]string, error) {
+	usage := errors.New("usage: toolexec LINKER N [WORD ...] TOOL [ARGUMENT ...]")
+	if len(args) < 3 {
+		return nil, usage
+	}
+	n, err := strconv.Atoi(args[1])
+	if err != nil || n < 0 || n > len(args)-3 {
+		return nil, usage
+	}
+	linker, wrapper, command := args[0], args[2:2+n], args[2+n:]
+	if i := slices.IndexFunc(command, func(arg string) bool { return strings.HasPrefix(arg, marker) }); i >= 0 {
+		isProgram := command[i] == marker+"main"
+		command, err = compile(slices.Delete(command, i, i+1), isProgram)
+	} else if filepath.Base(command[0]) == "link" && linker != "-" && slices.Contains(command, "-importcfg") {
+		command[0] = linker
+	}
+	return slices.Concat(wrapper, command), err
+}
+
+// compile returns a compiler command that reads edited copies of its files.
+func compile(command []string, isProgram bool) ([]string, error) {
+	value := func(flag string) string { return command[slices.Index(command, flag)+1] }
+	var files []*file
+	for len(command) > 0 && strings.HasSuffix(command[len(command)-1], ".go") {
+		f, err := readFile(command[len(command)-1])
+		if err != nil {
+			return nil, err
+		}
+		files, command = append(files, f), command[:len(command)-1]
+	}
+	slices.Reverse(files)
+	var err error
+	if isProgram {
+		restoreMain(files)
+	} else if files, err = editPackage(value("-p"), files); err != nil {
+		return nil, err
+	}
+	for _, f := range files {
+		if f.changed {
+			text := fmt.Sprintf("//line %s:1:1\n%s", f.path, f.text)
+			f.path = filepath.Join(filepath.Dir(value("-importcfg")), "sim_"+filepath.Base(f.path))
+			if err := os.WriteFile(f.path, []byte(text), 0o600); err != nil {
+				return nil, err
+			}
+		}
+		command = append(command, f.path)
+	}
+	return command, nil
+}

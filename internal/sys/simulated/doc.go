@@ -1,0 +1,5 @@
+// Package simulated tells dist's own code that it runs in a simulation. There it has the machine to itself, and no /proc.
+package simulated
+
+// Tag is the build tag of that binary.
+const Tag = "distsim"
