@@ -121,7 +121,11 @@ func examine(ctx context.Context, fix bool) *examination {
 		e.Checks = append(e.Checks, c)
 	}
 	cfg, cfgErr := config.Load("")
-	add("go", func(c *check) *check { return checkGo(ctx, c) })
+	var goVersion string
+	add("go", func(c *check) *check {
+		c, goVersion = checkGo(ctx, c)
+		return c
+	})
 	if runtime.GOOS != "linux" {
 		add("system", func(c *check) *check {
 			return c.warn("%s has no network, disk or clock faults; %s", runtime.GOOS, platform.Remedy)
@@ -144,6 +148,7 @@ func examine(ctx context.Context, fix bool) *examination {
 	add("network faults", func(c *check) *check { return checkFaults(c, cfg) })
 	add("disks", checkDisks)
 	add("clocks", checkClocks)
+	add("simulation", func(c *check) *check { return checkSimulation(c, cfg, runtime.GOOS, runtime.GOARCH, goVersion) })
 	add("containers", daemon.check)
 	add("host", func(c *check) *check { return checkHost(ctx, c) })
 	return e
@@ -173,12 +178,14 @@ func diagnose(ctx context.Context, f diagnostics.Failure) *diagnostics.Diagnosis
 	return diagnostics.Diagnose(f)
 }
 
-func checkGo(ctx context.Context, c *check) *check {
+// checkGo also returns the version of the go command, or "" if the command does not run.
+func checkGo(ctx context.Context, c *check) (*check, string) {
 	path, err := exec.LookPath("go")
 	if err == nil {
 		var out []byte
 		if out, err = exec.CommandContext(ctx, path, "env", "GOVERSION").Output(); err == nil {
-			return c.ok("%s, %s", strings.TrimSpace(string(out)), path)
+			version := strings.TrimSpace(string(out))
+			return c.ok("%s, %s", version, path), version
 		}
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && len(exit.Stderr) > 0 {
 			err = errors.New(strings.TrimSpace(string(exit.Stderr)))
@@ -187,7 +194,7 @@ func checkGo(ctx context.Context, c *check) *check {
 	if path == "" {
 		path = "go"
 	}
-	return c.fail(diagnose(ctx, diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "run the go command", Path: path, Err: err}))
+	return c.fail(diagnose(ctx, diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "run the go command", Path: path, Err: err})), ""
 }
 
 func checkConfig(c *check, cfg *config.Config, err error) *check {
