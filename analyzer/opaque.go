@@ -13,7 +13,10 @@ import (
 // method, keeps it in a variable or a struct, gives it, as testing suites want,
 // to a foreign function together with something of this package, or has t.Run
 // call a function that comes from elsewhere.
-func (s *source) opaque(fn *function) bool {
+func (s *source) opaque(fn *function) bool { return s.opaqueBeyond(fn, s.follows) }
+
+// opaqueBeyond is like opaque, but follows decides which calls have a known effect on a testing.TB.
+func (s *source) opaqueBeyond(fn *function, follows func(*ast.CallExpr) bool) bool {
 	seen := make(map[*function]bool)
 	values, elsewhere := false, false
 	var visit func(fn *function) bool
@@ -24,7 +27,7 @@ func (s *source) opaque(fn *function) bool {
 		seen[fn] = true
 		if fn.decl.Body != nil {
 			runs := s.runs(fn.decl.Body)
-			if runs == runsMethod || s.losesTB(fn.decl.Body) {
+			if runs == runsMethod || s.losesTB(fn.decl.Body, follows) {
 				return true
 			}
 			values = values || runs == runsValue
@@ -156,7 +159,7 @@ func holdsTests(t types.Type, pkg *types.Package) bool {
 }
 
 // losesTB looks for a use of a testing.TB in body that cannot be followed.
-func (s *source) losesTB(body *ast.BlockStmt) (lost bool) {
+func (s *source) losesTB(body *ast.BlockStmt, follows func(*ast.CallExpr) bool) (lost bool) {
 	info := s.pass.TypesInfo
 	followed := make(map[*ast.Ident]bool)
 	ast.Inspect(body, func(n ast.Node) bool {
@@ -166,7 +169,7 @@ func (s *source) losesTB(body *ast.BlockStmt) (lost bool) {
 				followed[id] = true // t.Run, t.Context
 			}
 		case *ast.CallExpr:
-			if s.follows(n) {
+			if follows(n) {
 				for _, arg := range n.Args {
 					if id, ok := arg.(*ast.Ident); ok {
 						followed[id] = true

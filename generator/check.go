@@ -14,6 +14,7 @@ import (
 
 	"github.com/distkit/dist/analyzer"
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -123,6 +124,9 @@ func (c *projectConfig) check(fset *token.FileSet, tests []analyzer.Test, errs *
 			errs.add(fset.Position(t.Pos), msg)
 		}
 		for _, name := range t.Requirement.Programs() {
+			if msg := c.cannotSimulate(t, name); msg != "" {
+				errs.add(fset.Position(t.Pos), msg)
+			}
 			if msg := c.unknownProgram(t, name); msg != "" {
 				errs.add(fset.Position(t.Pos), msg)
 			}
@@ -166,4 +170,24 @@ func (c *projectConfig) unknownProgram(t *analyzer.Test, name string) string {
 		return fmt.Sprintf("%s needs the program %q, but %s defines none: add [program.%[2]s]", t.Name, name, config.FileName)
 	}
 	return fmt.Sprintf("%s needs the program %q, but %s defines only %s", t.Name, name, config.FileName, strings.Join(known, ", "))
+}
+
+// cannotSimulate explains why a simulated test cannot use the named program. It returns "" if the test can.
+func (c *projectConfig) cannotSimulate(t *analyzer.Test, name string) string {
+	if !t.Requirement.Simulate {
+		return ""
+	}
+	if c.config.Attach[name] != nil {
+		return fmt.Sprintf("%s: cluster %s cannot be simulated, because it is attached: use a program that is built from a Go package, or remove the word simulate", t.Name, name)
+	}
+	// An override applies to this environment only, so the test reports its effect when it runs.
+	overridden := slices.ContainsFunc(c.config.Settings(), func(s config.Setting) bool {
+		return strings.HasPrefix(s.Key, "program."+name+".") && s.Source == s.Env
+	})
+	if p := c.config.Programs[name]; p != nil && !overridden {
+		if err := support.Program(p); err != nil {
+			return fmt.Sprintf("%s: %v, or remove the word simulate", t.Name, err)
+		}
+	}
+	return ""
 }

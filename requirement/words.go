@@ -21,10 +21,11 @@ const (
 	WordShared   = "shared"
 	WordOptional = "optional"
 	WordTimeout  = "timeout"
+	WordSimulate = "simulate"
 )
 
 // A Word is one word of a directive. The field of [Requirement] that it sets, and
-// the option of package dist, are spelled the same way.
+// the option of package dist if there is one, are spelled the same way.
 type Word struct {
 	Name  string
 	Shape string // how a directive has it
@@ -66,6 +67,9 @@ var Words = []Word{
 	{WordTimeout, "timeout=DURATION",
 		"How long to wait for the cluster. The value is a Go duration, such as 30s or 1m30s.",
 		func(r *Requirement) any { return &r.Timeout }, func(v any) error { return CheckTimeout(v.(time.Duration)) }},
+	{WordSimulate, "simulate",
+		"Simulate the trials of the test's explore.Run. They run deterministically, in virtual time. Programs must be built from Go packages.",
+		func(r *Requirement) any { return &r.Simulate }, nil},
 }
 
 // OfNodes reports whether w is about nodes: where there are groups, each says it for itself.
@@ -213,7 +217,7 @@ func (w Word) Same(a, b *Requirement) bool {
 
 // String returns r as the words of a directive, in canonical order:
 //
-//	nodes=3 min=2 program=etcd ports=client,peer reuse shared optional timeout=30s
+//	nodes=3 min=2 program=etcd ports=client,peer reuse shared optional timeout=30s simulate
 //
 // What r does not name is left out; the zero Requirement is "". With groups, there are
 // as many directives, and "; " between them.

@@ -29,7 +29,8 @@
 //   - a package that cannot be read, or whose calls of package dist do not compile;
 //   - a directive, or a call of dist.Require, that leaves in doubt what a test needs;
 //   - a need that distributed.toml rules out everywhere: more nodes than max_nodes
-//     without a min that fits, or a program that is not there;
+//     without a min that fits, or a program that is not there or, with the word
+//     simulate, cannot be simulated;
 //   - a mistake in distributed.toml itself;
 //   - a function that a generated file cannot name, such as an unexported one of another
 //     package, or an instance whose type argument is declared inside a function.

@@ -38,8 +38,8 @@ func TestParse(t *testing.T) {
 	for _, test := range []struct{ text, want string }{
 		// Right.
 		{"//dist:nodes=3", "<nodes=3>"},
-		{"//dist:nodes=3 min=2 program=etcd ports=client,peer reuse shared optional timeout=30s",
-			"<nodes=3 min=2 program=etcd ports=client,peer reuse shared optional timeout=30s>"},
+		{"//dist:nodes=3 min=2 program=etcd ports=client,peer reuse shared simulate optional timeout=30s",
+			"<nodes=3 min=2 program=etcd ports=client,peer reuse shared optional timeout=30s simulate>"},
 		{"//dist:timeout=90s optional nodes=5", "<nodes=5 optional timeout=1m30s>"},
 		{"//dist:program=3-node_db", "<program=3-node_db>"},
 		{"//dist:nodes=4096", "<nodes=4096>"},
@@ -158,7 +158,7 @@ func TestParse(t *testing.T) {
 func TestMessages(t *testing.T) {
 	for text, want := range map[string]string{
 		"//dist:node=3":         `"node=3" is not a word of a dist directive; did you mean nodes=3?`,
-		"//dist:size=3":         `"size=3" is not a word of a dist directive; the words are nodes=N, min=N, program=NAME, ports=NAME,NAME, late, group=NAME, reuse, shared, optional, timeout=DURATION`,
+		"//dist:size=3":         `"size=3" is not a word of a dist directive; the words are nodes=N, min=N, program=NAME, ports=NAME,NAME, late, group=NAME, reuse, shared, optional, timeout=DURATION, simulate`,
 		"//dist:nodes=100000":   `nodes=100000: a cluster has at most 4096 nodes`,
 		"//dist:nodes=0":        `nodes=0: a cluster has at least 1 node`,
 		"//dist:nodes=+3":       `nodes=+3: a size has no sign; did you mean nodes=3?`,

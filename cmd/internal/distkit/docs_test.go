@@ -60,7 +60,7 @@ With ` + "`-json`" + ` the line is an object: ` + "`summary`" + ` with ` + "`pac
 
 With an ` + "`-overlay`" + ` of your own, distkit cannot generate a missing bootstrap for the run. It says so; run ` + "`distgen ./...`" + ` first. If distkit is killed, go test and its nodes exit too (on
 Linux); ` + "`distkit clean`" + ` removes the directory that is left.`,
-	"plan": `JSON: ` + "`limit`" + ` (` + "`nodes`, `source`" + `), ` + "`ci`" + ` (the service that was detected) or ` + "`ci_limit`" + `, and ` + "`tests`" + `, each with ` + "`package`, `test`, `nodes`, `min`, `program`, `ports`, `groups` (`name`, `nodes`, `min`, `program`, `ports`), `reuse`, `shared`, `optional`, `timeout`, `why`, `at`, `decision`" + `
+	"plan": `JSON: ` + "`limit`" + ` (` + "`nodes`, `source`" + `), ` + "`ci`" + ` (the service that was detected) or ` + "`ci_limit`" + `, and ` + "`tests`" + `, each with ` + "`package`, `test`, `nodes`, `min`, `program`, `ports`, `groups` (`name`, `nodes`, `min`, `program`, `ports`), `reuse`, `shared`, `optional`, `timeout`, `simulate`, `why`, `at`, `decision`" + `
 (` + "`action`, `rule`, `nodes`, `reason`, `code`" + `) and, if the decision would differ in CI, ` + "`under_ci`" + ` in the form of ` + "`decision`" + `.
 With ` + "`-config`" + `: ` + "`file`, `ci`, `max_nodes`, `start_timeout`, `stop_timeout`, `unavailable`" + ` with their effective values, and ` + "`settings`" + `, each with ` + "`key`, `value`, `source`, `env`" + ` (the variable that overrides the key).`,
 	"down": `JSON: an array of ` + "`cluster`" + ` and, if a cluster was not stopped, ` + "`refused`" + `.`,

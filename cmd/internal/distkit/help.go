@@ -104,10 +104,13 @@ func wordHelp(w requirement.Word) string {
 	if w.OfNodes() {
 		scope = "In a test with several groups, it applies per group."
 	}
-	option := "dist." + strings.ToUpper(w.Name[:1]) + w.Name[1:]
+	option := "As an option of dist.Require, it is dist." + strings.ToUpper(w.Name[:1]) + w.Name[1:]
+	if w.Name == requirement.WordSimulate {
+		option = "dist.Require has no such option, because it is called after a trial has started"
+	}
 	return "//dist:" + w.Shape + "\n\n" +
 		wrap("", w.Doc+" "+scope) +
-		"\nAs an option of dist.Require, it is " + option + ".\nRun go tool distkit help directives for the other words.\n"
+		"\n" + option + ".\nRun go tool distkit help directives for the other words.\n"
 }
 
 func helpTopics() []string {

@@ -44,6 +44,9 @@ func TestHelpTopics(t *testing.T) {
 			t.Errorf("help %s has the Markdown %q:\n%s", topic, mark, text)
 		}
 	}
+	if text := helpOn("simulate"); strings.Contains(text, "dist.Simulate") {
+		t.Errorf("help simulate names an option that does not exist:\n%s", text)
+	}
 	for _, w := range requirement.Words {
 		if !strings.Contains(w.Doc, ". ") {
 			t.Errorf("the Doc of %s lacks a summary or details: %q", w.Name, w.Doc)

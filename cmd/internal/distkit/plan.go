@@ -72,6 +72,7 @@ type plannedTest struct {
 	Shared   bool           `json:"shared,omitempty"`
 	Optional bool           `json:"optional,omitempty"`
 	Timeout  string         `json:"timeout,omitempty"`
+	Simulate bool           `json:"simulate,omitempty"`
 	Why      string         `json:"why"`
 	At       string         `json:"at"` // file:line
 	Decision decision       `json:"decision"`
@@ -229,7 +230,7 @@ func planned(t generator.Test, d decision) plannedTest {
 	pt := plannedTest{
 		Package: t.Package, Test: t.Name,
 		Nodes: r.Nodes, Min: r.Min, Program: r.Program, Ports: r.Ports,
-		Reuse: r.Reuse, Shared: r.Shared, Optional: r.Optional,
+		Reuse: r.Reuse, Shared: r.Shared, Optional: r.Optional, Simulate: r.Simulate,
 		Why: t.Why, At: t.Pos.Filename + ":" + strconv.Itoa(t.Pos.Line),
 		Decision: d,
 	}

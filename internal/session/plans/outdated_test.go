@@ -62,6 +62,7 @@ func TestDiffers(t *testing.T) {
 		"ports=a":     {"ports=a"},
 		"program=x":   {"nodes=3", "program=x"},
 		"optional":    {"reuse", "optional"},
+		"simulate":    {"nodes=3", "simulate"},
 		"reuse=yes":   {"reuse=yes"},
 		"timeout=91s": {"timeout=91s"},
 	} {
@@ -83,6 +84,7 @@ func TestDiffersByGroup(t *testing.T) {
 		{"", [][]string{{"nodes=3", "group=a", "reuse"}, {"nodes=4", "program=b"}}},
 		{"nodes=4", [][]string{{"nodes=4", "group=a"}}},
 		{"nodes=3", [][]string{{"nodes=3", "program=b"}}},
+		{"simulate", [][]string{{"nodes=4", "program=b", "simulate"}}},
 		{"group=c", [][]string{{"group=c", "nodes=3"}}},
 		{"nodes=3", [][]string{{"nodes=3"}}},
 	} {

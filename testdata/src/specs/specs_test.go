@@ -10,5 +10,5 @@ import (
 
 var _ = ginkgo.It(func() { dist.Require(ginkgo.TB()) })
 
-//dist:nodes=2
+//dist:nodes=2 simulate
 func TestSpecs(t *testing.T) { ginkgo.RunSpecs(t, "specs") }
