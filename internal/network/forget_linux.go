@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/sockets"
 )
 
@@ -18,7 +19,7 @@ import (
 // Connections whose peer has not closed its end yet remain. Behind a cut the peer never will, so forget waits for such
 // connections only if the last listener did not set SO_REUSEADDR.
 func forget(addr netip.AddrPort) {
-	if !sockets.InUse(addr, false) {
+	if simulated.On || !sockets.InUse(addr, false) {
 		return
 	}
 	diag, err := sockets.Open()

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sys/inspect"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -51,7 +52,7 @@ func (i *inspector) Remove(h *tenant.Tenant) { i.tenants.Delete(h.Test()) }
 func (i *inspector) ListenSoon(pkg string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.timer != nil {
+	if i.timer != nil || simulated.On {
 		return
 	}
 	i.timer = time.AfterFunc(inspectDelay, func() {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/pool"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/session/plans"
 	"github.com/distkit/dist/internal/session/recording"
@@ -51,6 +52,9 @@ type Session struct {
 	configFor uint64 // fingerprint of the environment it was read with; 0: not read inside m.Run yet
 }
 
+// NewEngine returns the engine whose nodes of the test binary start in dir. A simulation replaces it.
+var NewEngine = func(dir string) engine.Engine { return process.NewIn(dir) }
+
 // Load adds the plan of a package, before Begin.
 func (s *Session) Load(p requirement.Plan) {
 	s.mu.Lock()
@@ -66,7 +70,7 @@ func (s *Session) Begin() {
 		return
 	}
 	s.began, s.start = true, time.Now()
-	engine := process.NewIn(workdir.Start())
+	engine := NewEngine(workdir.Start())
 	standby.Enable(engine)
 	s.dir, s.configDir = directories()
 	s.shared.report = summary.Open(s.plans.All())
@@ -78,6 +82,10 @@ func (s *Session) Begin() {
 	s.manager.LeaseFrom(owner)
 	scope.TempRoot, scope.Skipped = s.manager.Root, s.shared.report.Unable
 	scope.NotCovered, scope.ConfigDir = s.notCovered, s.configDir
+	scope.Planned = func(top string) requirement.Requirement {
+		test, _ := s.plans.Find(top)
+		return test.Requirement
+	}
 	var tests []requirement.Test
 	for _, p := range s.plans.All() {
 		tests = append(tests, p.Tests...)

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/private"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -97,13 +98,13 @@ func (r *Request) apart() bool {
 		p := r.Config.Programs[g.Program]
 		return len(g.Ports) > 0 || p != nil && len(p.Ports) > 0
 	})
-	return isAway(r.Config) || r.Disks || r.Faults && ports && (backend.Apart(r.Config.Network.Faults) || nettrace.Enabled(r.Config.Network.Trace))
+	return simulated.On || isAway(r.Config) || r.Disks || r.Faults && ports && (backend.Apart(r.Config.Network.Faults) || nettrace.Enabled(r.Config.Network.Trace))
 }
 
 // Spares returns how many nodes a test may take from the warm pool: the nodes of the test binary that were started ahead of time.
 func Spares(t requirement.Test, c *config.Config, short bool) int {
 	r := Request{Requirement: t.Requirement, Faults: t.Faults, Disks: t.Disks, Config: c}
-	if t.Requirement.RunsPrograms() || r.apart() {
+	if t.Requirement.RunsPrograms() || t.Requirement.Simulate || r.apart() {
 		return 0
 	}
 	n := 0

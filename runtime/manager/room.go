@@ -20,15 +20,16 @@ import (
 	"github.com/distkit/dist/internal/core/legacy"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/allowance"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // newAllowance returns this process's access to the limit that all test binaries share. It
 // is nil for a worker of go test -fuzz, because the coordinator has asked for the nodes of
-// its workers.
+// its workers, and in a simulation.
 func newAllowance(giveUp func()) *allowance.Allowance {
-	if slices.Contains(os.Args, "-test.fuzzworker") {
+	if simulated.On || slices.Contains(os.Args, "-test.fuzzworker") {
 		return nil
 	}
 	return allowance.New(filepath.Base(os.Args[0]), allowance.Place, giveUp)

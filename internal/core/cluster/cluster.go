@@ -6,7 +6,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -19,7 +18,6 @@ import (
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/core/warm"
 	"github.com/distkit/dist/internal/core/witness"
-	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/failure/exit"
@@ -110,24 +108,16 @@ func binaryGroup(r *lease.Request) lease.Group {
 // layOut gives each node its name, site and directory.
 func (c *Cluster) layOut() {
 	r := c.spec.Request
-	noDisk := lease.ErrNoDisks
-	if r.Pods != nil {
-		noDisk = errors.New(`nodes in pods have no disks that can fail: set engine = "process" in [cluster]`)
-	} else if r.Disks {
-		noDisk = volume.Try() // without disks the cluster still starts, and disk faults are refused
-	}
 	for _, spec := range r.Groups {
 		g := &group{Group: spec}
 		for index := range spec.Nodes {
 			name := nodeproto.NodeName(spec.Name, index)
-			n := &node{index: index, noDisk: noDisk, Node: runner.Node{
+			n := &node{index: index, Node: runner.Node{
 				Name: name, Dir: filepath.Join(c.spec.Dir, name), Site: c.placement.Site(len(c.nodes), spec.Ports),
 				Group: spec, Request: r, Host: c.spec.Host,
 			}}
-			if noDisk == nil && !n.Site.Local() {
-				n.noDisk = lease.ErrNoDisks
-			} else if noDisk == nil {
-				n.Disk = volume.New(n.Dir)
+			// Without disks the cluster still starts, and disk faults are refused.
+			if n.Disk, n.noDisk = c.placement.Disk(len(c.nodes), n.Dir); n.Disk != nil {
 				n.Dir = n.Disk.Dir()
 			}
 			g.nodes, c.nodes = append(g.nodes, n), append(c.nodes, n)

@@ -169,6 +169,9 @@ func (l Lease) Proxy() (fault.Proxy, error) {
 	if err != nil {
 		return fault.Proxy{}, err
 	}
+	if own, ok := unwrap(net).(proxied); ok {
+		return own.Proxy(), nil
+	}
 	between, ok := unwrap(net).(*proxies.Network)
 	switch {
 	case net.Backend() == namespaces.Backend:
@@ -183,6 +186,9 @@ func (l Lease) Proxy() (fault.Proxy, error) {
 	}
 	return proxy, nil
 }
+
+// A proxied network sees all traffic without links, as a simulated one does.
+type proxied interface{ Proxy() fault.Proxy }
 
 // unwrap returns the backend that was chosen.
 func unwrap(net network.Faults) network.Faults {
@@ -211,7 +217,7 @@ func (l Lease) relayed(backend string, targets []fault.Target) bool {
 // deliversFIN returns fault.Result.DeliversFIN. Only a proxy that sees the survivor's socket can keep it half-open.
 func (l Lease) deliversFIN(backend string, e fault.Entry) (nodes []string) {
 	for _, t := range e.Targets {
-		if e.Kind.Effect&fault.Held != 0 && t.From != fault.Client && (backend != proxies.Backend || l.relayed(backend, []fault.Target{t})) {
+		if e.Kind.Effect&fault.Held != 0 && t.From != fault.Client && (backend == namespaces.Backend || l.relayed(backend, []fault.Target{t})) {
 			nodes = append(nodes, l.Info.Nodes[t.From].Name)
 		}
 	}
@@ -221,6 +227,9 @@ func (l Lease) deliversFIN(backend string, e fault.Entry) (nodes []string) {
 // meterOf returns the meter of a network, or nil for a backend that cannot count hits.
 func meterOf(net network.Faults) *fault.Meter {
 	net = unwrap(net)
+	if own, ok := net.(proxied); ok {
+		return own.Proxy().Meter
+	}
 	if behind, ok := net.(interface{ Front() *proxies.Network }); ok {
 		net = behind.Front()
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/fault"
@@ -55,8 +56,13 @@ func (l Lease) probeNetwork(e fault.Entry) error {
 	if byKernel(net, e.Targets) {
 		return fault.Unavailable(namespaces.TryShaping())
 	}
-	if proxy, ok := unwrap(net).(*proxies.Network); ok {
+	if proxy, ok := unwrap(net).(receiver); ok {
 		return proxies.CheckLoss(conditions(fault.Ledger{e}), func() bool { return proxy.Receives(nil) })
 	}
 	return nil
+}
+
+// A receiver is a network that can lose only datagrams, and knows whether there are any.
+type receiver interface {
+	Receives(others func(netip.AddrPort) bool) bool
 }

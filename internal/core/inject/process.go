@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // processes executes the ops on a node's processes.
@@ -93,6 +94,8 @@ func (p processes) count(node int, s lease.State) int64 {
 	switch {
 	case !s.Up:
 		return 0
+	case simulated.On:
+		return 1
 	case p.Info.Nodes[node].In != "":
 		return fault.Unknown
 	}

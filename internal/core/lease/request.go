@@ -10,6 +10,7 @@ import (
 	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // A Request describes the cluster that a test needs.
@@ -111,7 +112,7 @@ func (r *Request) Containers() int {
 // to their own network, be traced, get a disk, or be instrumented.
 func (r *Request) Warm() int {
 	n := r.count(func(g Group) bool { return g.Program == nil && !g.Late })
-	if n > 0 && (r.Disks || r.Instrumented(nil) != nil || r.Pods != nil || r.Linked() && (backend.Apart(r.Network.Faults) || nettrace.Enabled(r.Network.Trace))) {
+	if n > 0 && (simulated.On || r.Disks || r.Instrumented(nil) != nil || r.Pods != nil || r.Linked() && (backend.Apart(r.Network.Faults) || nettrace.Enabled(r.Network.Trace))) {
 		return 0
 	}
 	return n

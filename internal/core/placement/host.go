@@ -94,13 +94,16 @@ func (h *Host) Close() {
 
 // Builder returns the Builder for the host's clusters.
 func (h *Host) Builder() Builder {
-	return Builder{Root: func() (string, error) { return h.Engine.Root() }, Images: h.Containers}
+	linked, _ := h.Engine.(Simulator)
+	return Builder{Root: func() (string, error) { return h.Engine.Root() }, Images: h.Containers, linked: linked}
 }
 
 // A Builder builds programs, and pulls or builds images.
 type Builder struct {
 	Root   func() (string, error) // a directory to build in if the user's cache cannot be written
 	Images *plugin.Engine         // nil: images are not looked at
+
+	linked Simulator // nil outside a simulation
 }
 
 // BuildAll builds the programs of a request, all at once. The result has an element for each group,
@@ -128,6 +131,9 @@ func (b Builder) BuildAll(ctx context.Context, r *lease.Request) ([]*program.Exe
 // Build builds a program with the flags and the environment of a request. dir is the directory of the distributed.toml that
 // defines the program.
 func (b Builder) Build(ctx context.Context, r *lease.Request, p *config.Program, dir string) (*program.Executable, error) {
+	if b.linked != nil {
+		return b.linked.Executable(p), nil
+	}
 	if p.Instrument != nil {
 		p = new(*p)
 		p.Instrument = r.Instrumented(p)
@@ -150,6 +156,9 @@ var testBinaries sync.Map
 
 // testBinary builds the tests of this process again, instrumented.
 func (b Builder) testBinary(ctx context.Context, r *lease.Request) (*program.Executable, error) {
+	if b.linked != nil {
+		return b.linked.Executable(nil), nil
+	}
 	p := &config.Program{Name: path.Base(r.Package) + ".test", Package: r.Package}
 	for _, pattern := range r.Binary.Instrument {
 		if goflags.IsRelative(pattern) { // distributed.toml may be outside the module

@@ -23,6 +23,7 @@ type Placement struct {
 	addrs      *network.Lease    // on this machine
 	containers *containerNetwork // nil if no node is a container
 	pods       *away.Network     // nil if the nodes are on this machine
+	simulated  []Simulator       // by node; nil outside a simulation
 	podEnv     func([]string) []string
 	network    *backend.Network // nil if nodes are reached directly
 	noNetwork  error            // why network is nil although faults were requested
@@ -38,7 +39,7 @@ type Cluster struct {
 
 // Place allocates addresses for a cluster, and creates its network. The caller has to close the result.
 func (h *Host) Place(ctx context.Context, c Cluster) (*Placement, error) {
-	p := &Placement{Engine: h.Engine, request: c.Request}
+	p := &Placement{Engine: h.Engine, request: c.Request, simulated: simulatedNodes(h.Engine, c.Request)}
 	if err := p.connect(ctx, h, c); err != nil {
 		p.Close()
 		return nil, err
@@ -106,6 +107,8 @@ func (p *Placement) connect(ctx context.Context, h *Host, c Cluster) error {
 			}
 		}
 		return p.containers.wire(ctx, r, p.network, nodes)
+	case linked && p.simulated != nil:
+		p.network = backend.Of(h.Engine.(Simulator).Network(p.simulated, nodes), nodes)
 	case linked:
 		return p.link(nodes)
 	}

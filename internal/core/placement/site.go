@@ -2,11 +2,14 @@ package placement
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net"
 	"net/netip"
 	"slices"
 
+	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/network/links"
@@ -44,6 +47,8 @@ func (p *Placement) Site(node int, ports []string) Site {
 		s.Addr[port], s.Listen[port] = p.addr(node, port), p.listen(node, port)
 	}
 	switch {
+	case p.simulated != nil:
+		s.Engine = p.simulated[node]
 	case p.pods != nil:
 		s.Pod = p.pods.Away(node)
 	case p.containers.has(node):
@@ -56,6 +61,23 @@ func (p *Placement) Site(node int, ports []string) Site {
 		s.traced = s.links != nil && nettrace.Enabled(p.request.Network.Trace)
 	}
 	return s
+}
+
+// Disk returns a disk for the directory of a node, or why it cannot have one.
+func (p *Placement) Disk(node int, dir string) (*volume.Volume, error) {
+	switch {
+	case p.pods != nil:
+		return nil, errors.New(`nodes in pods have no disks that can fail: set engine = "process" in [cluster]`)
+	case !p.request.Disks:
+		return nil, lease.ErrNoDisks
+	case p.simulated != nil:
+		return p.simulated[node].Disk(dir), nil
+	case volume.Try() != nil:
+		return nil, volume.Try()
+	case p.containers.has(node):
+		return nil, lease.ErrNoDisks
+	}
+	return volume.New(dir), nil
 }
 
 // Plain reports whether the site needs no special setup, so that a process that is already running on this machine can be the

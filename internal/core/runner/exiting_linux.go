@@ -9,11 +9,12 @@ import (
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/procfs"
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // Exiting implements [Runner].
 func (r *Program) Exiting(_ context.Context, p *supervisor.Process) bool {
-	if p.Node.PID() == 0 { // a container whose process is not visible on this machine
+	if simulated.On || p.Node.PID() == 0 { // it exits at once, or is a container whose process is not visible on this machine
 		return false
 	}
 	if fatalSignalPending(p.Node.PID()) { // check this first: once the signal is delivered, the process is exiting

@@ -2,9 +2,11 @@ package clock
 
 import (
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/distkit/dist/internal/fault/clock/vdso"
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // A Clock is the clock of one node, across all its restarts. It is safe for concurrent use.
@@ -15,6 +17,7 @@ type Clock struct {
 	timeline timeline
 	tracer   *tracer // of the latest process; nil before the first
 	status   Status
+	driven   []Follower // in a simulation, which needs no tracer
 }
 
 // A Status describes the effect that a clock has had.
@@ -46,11 +49,14 @@ var ErrRange = errors.New("the wall clock must stay within the years 1970 to 214
 // first process, or 0 if the node is down.
 func Check(s Setting, first int) error {
 	now := readMachine()
-	if err := Try(); err != nil {
-		return err
-	}
 	if !newTimeline().with(s, now).inRange(now) {
 		return ErrRange
+	}
+	if simulated.On {
+		return nil
+	}
+	if err := Try(); err != nil {
+		return err
 	}
 	return checkRate(s.Rate, first)
 }
@@ -83,6 +89,23 @@ func (c *Clock) Follow(first int, netTraced bool) error {
 	return err
 }
 
+// A Follower is a simulated process.
+type Follower interface {
+	// SetClock sets the clock of the process's node, even if the process has exited.
+	SetClock(Setting)
+	Exited() bool
+}
+
+// Drive is like Follow, for a simulated process.
+func (c *Clock) Drive(f Follower) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !slices.Contains(c.driven, f) {
+		c.driven = append(c.driven, f)
+		f.SetClock(c.timeline.Setting)
+	}
+}
+
 // Set changes the clock, and returns when no process of the node can read the old time any more.
 func (c *Clock) Set(s Setting) error {
 	c.acting.Lock()
@@ -96,6 +119,9 @@ func (c *Clock) Set(s Setting) error {
 			return ErrRange
 		}
 		c.timeline = next
+		if n := len(c.driven); n > 0 {
+			c.driven[n-1].SetClock(s)
+		}
 		return nil
 	})
 }
@@ -125,6 +151,16 @@ func (c *Clock) Status() (s Status) {
 	t := c.current()
 	if !t.do(func() { c.note(read); s.GoRunning, s.NotGo = t.census() }) {
 		c.note(read)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, f := range c.driven {
+		if s.Started++; f.Exited() {
+			s.Exited++
+			s.GoExited++
+		} else {
+			s.GoRunning++
+		}
 	}
 	return s
 }

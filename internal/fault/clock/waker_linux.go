@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/procfs"
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // A waker keeps the timers of a Go process on time while its clock runs fast. An idle runtime sleeps in epoll_wait until its next
@@ -124,7 +125,7 @@ func reopen(pid, pidfd, fd int) (ours int, err error) {
 // admits returns an error if a node cannot have a rate, given whether any of its processes runs Go.
 func admits(rate float64, anyGo bool) error {
 	switch {
-	case rate == 0 || rate == 1:
+	case rate == 0 || rate == 1 || simulated.On:
 	case !anyGo:
 		return errors.New("a rate works only for Go programs, and the node runs none: other programs pass their deadlines to the kernel, whose clock keeps its rate; Step moves their wall clock, but nothing hurries their monotonic timeouts: configure shorter ones")
 	case rate > 1:

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/source"
+	"github.com/distkit/dist/requirement"
 )
 
 // A Scope is one test, subtest or trial. It is safe for concurrent use.
@@ -168,3 +169,6 @@ var ConfigDir = source.WorkDir
 // TempRoot returns the directory for the files of trials. The session sets it, before any test, to the run's directory, which is
 // removed even if the test binary is killed.
 var TempRoot = func() (string, error) { return os.TempDir(), nil }
+
+// Planned returns what the bootstrap says of a top-level test. The session sets it.
+var Planned = func(top string) requirement.Requirement { return requirement.Requirement{} }

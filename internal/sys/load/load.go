@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // A State says whether the machine's load has starved the processes during a span of time.
@@ -39,7 +41,7 @@ type Watch struct {
 // Follow takes samples until Stop, often enough to judge a wait with the given timeout.
 func Follow(limit time.Duration, nodes Nodes) *Watch {
 	w := &Watch{nodes: nodes, done: make(chan struct{})}
-	if inBubble() {
+	if simulated.On || inBubble() {
 		return w
 	}
 	every := max(min(limit/4, interval), 10*time.Millisecond)
@@ -75,6 +77,9 @@ func Judge(limit time.Duration, nodes Nodes) State { return judge(limit, nodes, 
 var Assumed State
 
 func judge(limit time.Duration, nodes Nodes, before *map[int]time.Duration) State {
+	if simulated.On {
+		return Calm
+	}
 	if inBubble() || Assumed != 0 {
 		return cmp.Or(Assumed, Unmeasured)
 	}
