@@ -89,7 +89,7 @@ func (s *Search) owe(items ...owed.Item) { s.Owed = s.Owed.With(items...) }
 
 func (s *Search) add(r *Result, code string) {
 	s.Begun = true
-	if r.Verdict == judge.Skipped.String() {
+	if r.Verdict == judge.Skipped.String() && len(r.Failures) == 0 {
 		s.owe(Skipped(r.Reason))
 	} else {
 		s.owe(searched)
