@@ -19,6 +19,8 @@ type Goal struct {
 	// For is how long a search starts new trials, not counting the setup of the first trial, which builds the programs. At least
 	// one trial always runs.
 	For time.Duration
+	// Least is the number of trials that a search runs in any case.
+	Least int
 	// MayMiss says that the trials need not hit anything. The one trial of a plain go test may miss by chance.
 	MayMiss bool
 	// Expected says that the first known failure ends the series.
@@ -73,7 +75,7 @@ func (s *Searcher) Run(ctx context.Context, strategy Strategy, t *Tally) {
 func (r *series) wantsMore(ctx context.Context) bool {
 	t := r.tally
 	switch {
-	case r.started == 0:
+	case r.started < max(t.goal.Least, 1):
 		return true
 	case t.goal.Tries > 0:
 		return r.started < t.goal.Tries

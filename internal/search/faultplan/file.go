@@ -21,8 +21,9 @@ import (
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
-// Version is the version of the file format that this release writes, and the newest that it reads.
-const Version = 3
+// Version is the newest version of the file format. The plan of a real failure is still written in the one before, which its checksum
+// covers and older releases read.
+const Version = 4
 
 // Limits of a file.
 const (
@@ -50,13 +51,21 @@ type File struct {
 // Format returns the contents of the file.
 func (f File) Format() []byte {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "{\n  \"version\": %d,\n", Version)
+	version := Version
+	if !f.IsSimulated() {
+		version = 3
+	}
+	fmt.Fprintf(&b, "{\n  \"version\": %d,\n", version)
 	for _, field := range slices.Concat(
 		textField("known", f.Known), textField("failure", f.Failure), IdentityFields(f.Identity), textField("checksum", f.Checksum), textField("repeats", f.Repeats),
+		textField("origin", f.Origin),
 	) {
 		fmt.Fprintf(&b, "  %s\n", field)
 	}
 	fmt.Fprintf(&b, "  \"tries\": %d,\n  \"seed\": %d,\n", max(f.Tries, 1), f.Seed)
+	if f.Schedule != 0 {
+		fmt.Fprintf(&b, "  \"schedule\": %d,\n", f.Schedule)
+	}
 	if f.Unshrunk {
 		b.WriteString("  \"unshrunk\": true,\n")
 	}
@@ -91,6 +100,7 @@ func textField(key, text string) []string {
 func (f *File) text(key string) *string {
 	return map[string]*string{
 		"known": &f.Known, "failure": &f.Failure, "signature": &f.Identity.Signature, "detail": &f.Identity.Detail, "checksum": &f.Checksum, "repeats": &f.Repeats,
+		"origin": &f.Origin,
 	}[key]
 }
 
@@ -170,7 +180,7 @@ const (
 	repair = "correct the file, restore it from version control, or delete it"
 )
 
-var fields = []string{"version", "known", "failure", "signature", "code", "detail", "checksum", "repeats", "tries", "seed", "unshrunk", "nodes", "choices", "steps"}
+var fields = []string{"version", "known", "failure", "signature", "code", "detail", "checksum", "repeats", "origin", "tries", "seed", "schedule", "unshrunk", "nodes", "choices", "steps"}
 
 // A parser walks through the tokens of a file, because package json does not report line numbers.
 type parser struct {
@@ -258,7 +268,7 @@ func (p *parser) field(f *File, key string) (err error) {
 		if p.dec.Decode(&p.version) != nil || p.version < 1 {
 			return fmt.Errorf(`"version" is not a version: write %d`, Version)
 		}
-	case "known", "failure", "signature", "detail", "checksum", "repeats":
+	case "known", "failure", "signature", "detail", "checksum", "repeats", "origin":
 		if p.dec.Decode(f.text(key)) != nil {
 			return fmt.Errorf("%q is not a string: put it in quotes, or remove it", key)
 		}
@@ -272,6 +282,10 @@ func (p *parser) field(f *File, key string) (err error) {
 	case "seed":
 		if p.dec.Decode(&f.Seed) != nil || f.Seed == 0 {
 			return errors.New(`"seed" is out of range: write a number from 1 to 18446744073709551615`)
+		}
+	case "schedule":
+		if p.dec.Decode(&f.Schedule) != nil {
+			return errors.New(`"schedule" is not a whole number: restore it from version control, or remove it`)
 		}
 	case "code":
 		if p.dec.Decode(&f.Identity.Code) != nil {

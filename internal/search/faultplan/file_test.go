@@ -58,6 +58,10 @@ func TestFileVersions(t *testing.T) {
 	}
 	want.Nodes, want.Choices[0].Code = []string{"node-1"}, `Choose(t, "a")`
 	want.Identity, want.Unshrunk = finding.Identity{Signature: "a", Code: []string{"", `b("c")`}, Detail: "d"}, true
+	want.Schedule, want.Origin = 3, "opaque"
+	if !strings.Contains(string(want.Format()), `"version": 4`) {
+		t.Error("an older release would not ask for an upgrade")
+	}
 	want.Checksum = want.Sum()
 	got, err := Parse("p", want.Format())
 	got.ChoiceLines, got.StepLines = want.ChoiceLines, want.StepLines
@@ -73,7 +77,7 @@ func TestFileDamaged(t *testing.T) {
 		{sampleFile, "null", "p:1: not a plan"},
 		{sampleFile, "\xff\xfe{\x00", "p:1: not text in UTF-8"},
 		{sampleFile, sampleFile + sampleFile, "p:15: text after the end"},
-		{`"version": 3`, `"new": 0, "version": 4`, "p:2: the plan has version 4"},
+		{`"version": 3`, `"new": 0, "version": 5`, "p:2: the plan has version 5"},
 		{`"version": 3`, `"version": "1"`, `p:2: "version" is not a version`},
 		{`"version": 3,`, ``, `p:14: "version" is missing`},
 		{`"tries"`, `"trys"`, `p:5: unknown field "trys"`},

@@ -5,11 +5,16 @@ package faultplan
 
 // A Plan is everything about a trial that is not left to the scheduling of real processes.
 type Plan struct {
-	Seed    uint64   // seeds the clients and the faults' random choices
-	Choices []Choice // one for each call of explore.Choose, in order
-	Nodes   []string // the nodes that the steps were drawn for; nil if unknown
-	Steps   []Step
+	Seed     uint64   // seeds the clients and the faults' random choices
+	Schedule uint64   // with Seed, it decides all that is left in a simulation
+	Origin   string   // lets a simulation repeat the trial that has drawn the steps; opaque, and "" once a replay stands in for that trial
+	Choices  []Choice // one for each call of explore.Choose, in order
+	Nodes    []string // the nodes that the steps were drawn for; nil if unknown
+	Steps    []Step
 }
+
+// IsSimulated reports whether the plan is that of a simulated failure.
+func (p Plan) IsSimulated() bool { return p.Schedule != 0 || p.Origin != "" }
 
 // A Choice is the result of one call of explore.Choose.
 type Choice struct {

@@ -38,6 +38,9 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 			t.abort(context.Cause(ctx))
 			cutOff, alive = nil, time.Now()
 		case <-tick.C:
+			if age := time.Since(t.began); age > defaultLimit { // or a simulated day would cost seconds
+				tick.Reset(tickEvery * (age / defaultLimit))
+			}
 		}
 		_, inRuntime := t.scope.Due()
 		t.phases.update(inRuntime)
@@ -81,7 +84,9 @@ type hangWatch struct {
 
 func (t *Trial) abortIfHung(w *hangWatch) {
 	limit := t.spec.Limit
-	if time.Since(t.Deadline()) <= time.Duration(w.rounds-1)*limit {
+	if age := time.Since(t.began); t.exhausted != nil && age > defaultLimit && t.exhausted() {
+		limit = age.Truncate(time.Second)
+	} else if time.Since(t.Deadline()) <= time.Duration(w.rounds-1)*limit {
 		return
 	}
 	state := w.load.Judge(limit)

@@ -20,12 +20,16 @@ type Test struct {
 	Deadline     time.Time // of -timeout; zero if there is none
 	Instrumented bool      // the configuration asks for preemptions of some nodes
 	Body         func(*Trial)
+
+	// Exhausted, if not nil, reports whether a trial that has outlasted the default limit counts as hung before its own limit.
+	Exhausted func() bool
 }
 
 // A Trial is one run of a Test's body. It is safe for concurrent use.
 type Trial struct {
 	spec         trial.Spec
 	instrumented bool
+	exhausted    func() bool
 	began        time.Time
 	scope        *scope.Scope
 
@@ -71,7 +75,7 @@ func (test Test) Run(ctx context.Context, s trial.Spec, enter func(trial.Phase))
 	if ctx.Err() != nil {
 		return trial.Result{Plan: s.Plan, Aborted: true}
 	}
-	t := &Trial{spec: s, instrumented: test.Instrumented, began: time.Now(), exits: newExits(s.Known)}
+	t := &Trial{spec: s, instrumented: test.Instrumented, exhausted: test.Exhausted, began: time.Now(), exits: newExits(s.Known)}
 	t.phases.tell = enter
 	t.choices.load(s)
 	// The body's context has no deadline: a wait that is cut short by one would look like a failure.

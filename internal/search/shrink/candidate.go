@@ -9,13 +9,14 @@ import (
 
 // A candidate is a plan that was tried while shrinking.
 type candidate struct {
-	plan           faultplan.Plan
-	failures, runs int
-	otherDetail    int // runs that failed in the same way, except for the Detail of the identity
-	running        int
-	simplified     int              // how many times Step.Simpler was applied to get this plan
-	variants       []faultplan.Plan // plans with one step simplified, yet to be tried
-	recorded       *search.Outcome  // a failure that was run with artifacts
+	plan             faultplan.Plan
+	failures, runs   int
+	otherDetail      int // runs that failed in the same way, except for the Detail of the identity
+	running, started int
+	witness          *search.Outcome  // its first failure; may be nil
+	simplified       int              // how many times Step.Simpler was applied to get this plan
+	variants         []faultplan.Plan // plans with one step simplified, yet to be tried
+	recorded         *search.Outcome  // a failure that was run with artifacts
 }
 
 // repeats returns how often the candidate has failed again, in how many runs. The first failure is left out: it is why the

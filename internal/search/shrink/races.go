@@ -85,7 +85,7 @@ func (k *shrinker) findAgain(ctx context.Context, until time.Time) (found bool) 
 	}, func(_ trial.Spec, o search.Outcome) bool {
 		found = k.recognize(o) && len(sitesOf(o.Plan.Steps)) > 0
 		if found {
-			k.startFrom(o.Plan)
+			k.startFrom(o)
 		}
 		return !found
 	})

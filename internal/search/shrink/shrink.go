@@ -3,6 +3,7 @@
 package shrink
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -29,6 +30,7 @@ type Result struct {
 	Failures, Runs int             // how often the plan failed again, in how many runs; Runs is 0 if there was no time to measure that
 	Tries          int             // the number of tries that a replay needs
 	Finished       bool            // more shrinking is unlikely to help
+	Exact          bool            // a simulation has failed with the plan's schedule, so the first try of a replay fails
 	Broad          bool            // the reruns did not repeat the Detail of the failure's identity
 	Recorded       *search.Outcome // a failure of the plan, with artifacts; may be nil
 	Other          *search.Outcome // the first failure of any candidate that differs from the original failure; may be nil
@@ -51,7 +53,26 @@ func Run(ctx context.Context, s *search.Searcher, failure search.Outcome, budget
 	k := newShrinker(s, failure)
 	defer k.showProgress(progress)()
 	c := k.shrink(ctx, budget)
+	k.recordWitness(ctx, c)
 	return k.result(c, ctx.Err() == nil && c.runs > 1)
+}
+
+// recordWitness repeats a simulated failure for its artifacts, if the candidate has none. Other schedules may fail too rarely.
+func (k *shrinker) recordWitness(ctx context.Context, c *candidate) {
+	if c == k.original || c.recorded != nil || c.witness == nil || c.witness.Fingerprint == "" {
+		return
+	}
+	k.searcher.Each(ctx, true, func() (trial.Spec, bool) {
+		return trial.Spec{Plan: c.witness.Plan, Replay: true}, true
+	}, func(_ trial.Spec, o search.Outcome) bool {
+		if k.recognize(o) {
+			c.recorded = &o
+		} else {
+			c.witness = nil // it does not repeat
+			o.Discard()
+		}
+		return false
+	})
 }
 
 func (k *shrinker) showProgress(progress func(best Result)) (stop func()) {
@@ -62,6 +83,10 @@ func (k *shrinker) showProgress(progress func(best Result)) (stop func()) {
 
 func (k *shrinker) result(c *candidate, finished bool) Result {
 	r := Result{Plan: c.plan, Finished: finished, Broad: k.broad, Recorded: c.recorded, Other: k.other}
+	if failed := cmp.Or(c.recorded, c.witness); failed != nil {
+		r.Plan.Schedule, r.Plan.Origin = failed.Plan.Schedule, failed.Plan.Origin
+		r.Exact = failed.Fingerprint != "" && failed.Diverged == ""
+	}
 	r.Failures, r.Runs = c.repeats()
 	r.Tries = min(triesFor(r.Failures, r.Runs)+len(c.plan.Neighbors()), maxTries)
 	if !finished {
@@ -87,15 +112,15 @@ type shrinker struct {
 
 func newShrinker(s *search.Searcher, failure search.Outcome) *shrinker {
 	k := &shrinker{searcher: s, failure: failure, rand: rand.New(rand.NewPCG(failure.Plan.Seed, 1)), byKey: make(map[string]*candidate)}
-	k.startFrom(failure.Plan)
+	k.startFrom(failure)
 	k.original = k.start
 	return k
 }
 
 // startFrom makes the plan of a failed trial the starting point.
-func (k *shrinker) startFrom(p faultplan.Plan) {
-	k.start = k.candidate(p)
-	k.start.failures, k.start.runs = 1, 1
+func (k *shrinker) startFrom(failure search.Outcome) {
+	k.start = k.candidate(failure.Plan)
+	k.start.failures, k.start.runs, k.start.witness = 1, 1, &failure
 }
 
 // recognize reports whether a trial has failed as the original did, and remembers the first trial that failed differently.
@@ -234,13 +259,15 @@ func (k *shrinker) try(ctx context.Context, r round) {
 			return trial.Spec{}, false
 		}
 		c.running++
-		return trial.Spec{Plan: c.plan, Replay: true, Brief: !k.failure.Waited, Discard: !r.record || c.recorded != nil}, true
+		c.started++
+		return trial.Spec{Plan: c.plan, Replay: true, Try: c.started, Brief: !k.failure.Waited, Discard: !r.record || c.recorded != nil}, true
 	}, func(sp trial.Spec, o search.Outcome) bool {
 		c, same := k.candidate(sp.Plan), k.recognize(o)
 		c.running--
 		c.runs++
 		if same {
 			c.failures++
+			c.witness = cmp.Or(c.witness, &o)
 		} else if o.Verdict == judge.Failed && k.failure.Failure.Broad().Covers(o.Failure.Identity) {
 			c.otherDetail++
 			k.doubtDetail()

@@ -55,6 +55,10 @@ type Result struct {
 	Starved bool   // it was cut off on an overloaded machine
 	Stack   string // what the trial was doing, if it was cut off after MinStuck
 
+	// Only for a simulated trial.
+	Fingerprint string // equal for equal runs
+	Diverged    string // why a failure is not known to repeat exactly; "" if it is
+
 	Log       string // indented as package testing does
 	Artifacts string // the trial's own directory; "" if nothing was kept
 }

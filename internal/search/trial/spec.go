@@ -25,7 +25,7 @@ type Spec struct {
 	Brief  bool          // leave out the checks that have to wait, such as for a lease to expire
 
 	// These fields describe the replay of a saved plan.
-	Try    int    // from 0; selects the values for the calls of Choose that the plan lacks
+	Try    int    // from 0; selects the values for the calls of Choose that the plan lacks, and the schedule of a simulation
 	Change string // how Plan differs from the saved one; "" if it does not
 
 	Keep    bool // keep the trial's artifacts, even if it passes
@@ -48,6 +48,7 @@ const (
 	Injecting
 	Checking
 	Stopping
+	Simulating // instead of all others
 )
 
 // String returns a phrase that completes "the trial is".
@@ -59,5 +60,6 @@ func (p Phase) String() string {
 		Injecting:       "injecting faults",
 		Checking:        "checking after Faults",
 		Stopping:        "stopping a cluster",
+		Simulating:      "being simulated",
 	}[p]
 }
