@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/harness"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/trial"
@@ -46,6 +47,9 @@ import (
 // that variable is set, a plain go test does not shrink: it only checks whether the failure repeats, and whether it
 // needs faults.
 //
+// With the word simulate in the test's directive, or with DIST_SIMULATE=on, the trials run in a deterministic simulation, and
+// a saved plan repeats its failure exactly. The whole test then runs again for each trial. See docs/simulation.md.
+//
 // To accept a failure for now, add "known": "why" to its plan. The plan is then expected to fail, and the
 // search continues past that failure.
 //
@@ -62,6 +66,10 @@ func Run(t testing.TB, body func(t *T)) {
 	if err != nil {
 		t.Fatalf("explore.Run: %v", err)
 	}
+	if runSimulated != nil {
+		runSimulated(e.harness)
+		return
+	}
 	if interrupted.Load() {
 		account.Report(t, owed.List{shard.Skipped("Ctrl-C has ended an earlier one")})
 		t.Skip("explore: interrupted")
@@ -70,10 +78,13 @@ func Run(t testing.TB, body func(t *T)) {
 	call := shard.Call{Name: t.Name(), At: fmt.Sprintf("%s:%d", filepath.Base(file), line)}
 	call.Test, call.Flags = e.id.Selector()
 	if shard.Enlist(call) {
-		if err := prebuild(t); err != nil {
+		if err := e.prebuild(); err != nil {
 			t.Fatalf("explore.Run: %v", err)
 		}
 		t.Skip("explore: only listed")
+	}
+	if err := e.simulate(); err != nil {
+		t.Fatalf("explore.Run: %v", err)
 	}
 	e.shard.open(e)
 	plans := e.load()
@@ -134,7 +145,9 @@ type exploration struct {
 	test     testing.TB
 	id       scope.ID
 	corpus   corpus.Corpus
+	harness  harness.Test
 	searcher *search.Searcher
+	real     *search.Searcher // for real processes, if searcher simulates them; otherwise nil
 
 	marks   []*corpus.Entry          // the marks: saved plans whose failure is marked "known"
 	struck  sync.Map                 // the set of marks whose failure has occurred in some trial
@@ -171,20 +184,25 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	test := newTest(t, body)
 	test.Instrumented = s.instrumented
 	e := &exploration{
-		settings: s, test: t, id: scope.Identify(t), replays: make(map[string]*search.Tally),
+		settings: s, test: t, harness: test, id: scope.Identify(t), replays: make(map[string]*search.Tally),
 		corpus:   corpus.Corpus{Base: source.WorkDir, Dir: filepath.Join(packageHome().dir, corpus.Dir(name))},
 		searcher: &search.Searcher{Parallel: s.parallel, Overloaded: load.Overloaded},
 	}
-	e.searcher.Runner = func(ctx context.Context, spec trial.Spec, enter func(trial.Phase)) trial.Result {
-		spec.Keep = s.keep && !spec.Replay
-		r := test.Run(ctx, spec, enter)
-		e.noteStruck(r)
-		return r
-	}
+	e.searcher.Runner = e.observed(test.Run)
 	if s.adaptive {
 		e.searcher.Parallel, e.searcher.Most = 1, s.parallel
 	}
 	return e, nil
+}
+
+// observed adds to a Runner what all trials of the exploration need.
+func (e *exploration) observed(run trial.Runner) trial.Runner {
+	return func(ctx context.Context, spec trial.Spec, enter func(trial.Phase)) trial.Result {
+		spec.Keep = e.settings.keep && !spec.Replay
+		r := run(ctx, spec, enter)
+		e.noteStruck(r)
+		return r
+	}
 }
 
 // conclude reports the verdict of a subtest in which the system under test did not fail.
@@ -225,8 +243,12 @@ func (e *exploration) live(t testing.TB) func(format string, args ...any) {
 
 // command returns the command that runs only one subtest.
 func (e *exploration) command(subtest string) string {
+	command := rerun.Command(e.test.Name() + "/" + subtest)
 	if _, ok := e.test.(*testing.T); !ok {
-		return e.id.Command()
+		command = e.id.Command()
 	}
-	return rerun.Command(e.test.Name() + "/" + subtest)
+	if e.settings.simulate != "" {
+		return envSimulate + "=" + e.settings.simulate + " " + command
+	}
+	return command
 }

@@ -31,6 +31,7 @@ type discovery struct {
 	plan       faultplan.Plan
 	shrunkFrom int      // the number of steps before shrinking
 	repeats    string   // how often the plan fails, as text; "" if not known
+	onReal     string   // the same for a simulated failure on real processes
 	adapted    []string // how the plan differs from the saved one
 	notes      []string
 	saved      *corpus.Entry   // nil if the failure has no file
@@ -114,6 +115,15 @@ func (f discovery) String() string {
 	}
 	if f.repeats != "" {
 		b.WriteString("\n" + f.repeats)
+	}
+	if f.failure.Fingerprint != "" {
+		b.WriteString("\nsimulated, with fingerprint " + f.failure.Fingerprint)
+	}
+	if f.failure.Diverged != "" {
+		b.WriteString("\nthe simulation may not repeat exactly: " + f.failure.Diverged)
+	}
+	if f.onReal != "" {
+		b.WriteString("\n" + f.onReal)
 	}
 	if f.other != nil {
 		fmt.Fprintf(&b, "\nshrinking also found a different failure: %s", oneLine(f.other.Failure))

@@ -21,7 +21,8 @@ var prebuilding sync.Mutex
 
 // prebuild builds the programs that trials may run, if distkit search is going to ship them to pods. It builds
 // every package in the configuration, because a trial may choose any program, or upgrade to it.
-func prebuild(t testing.TB) error {
+func (e *exploration) prebuild() error {
+	t := e.test
 	if !prebuilt.Filling() {
 		return nil
 	}
@@ -51,5 +52,5 @@ func prebuild(t testing.TB) error {
 	if _, err := builder.BuildAll(t.Context(), r); err != nil {
 		return failure.Diagnose(failure.Of(err, diagnostics.Failure{Phase: diagnostics.PhasePrepare, Op: "build programs for the pods"}))
 	}
-	return nil
+	return e.simulate()
 }

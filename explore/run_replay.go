@@ -89,10 +89,22 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 // replay runs a saved plan until it fails or has used up its tries. If the plan was replayed before, it returns the
 // earlier result.
 func (e *exploration) replay(ctx context.Context, t testing.TB, p *corpus.Entry) *search.Tally {
+	t.Helper()
 	if r := e.replays[p.Path]; r != nil {
 		return r
 	}
-	s := e.searcher
+	r := e.replayWith(ctx, t, e.searcher, p)
+	// The bug may be one that the simulation cannot show, such as a data race.
+	if verdict, _ := r.Verdict(); e.isSimulated() && verdict == judge.Passed && p.Failure != "" && !p.IsSimulated() {
+		r = e.replayWith(ctx, t, e.realSearcher(), p)
+	}
+	e.replays[p.Path] = r
+	return r
+}
+
+func (e *exploration) replayWith(ctx context.Context, t testing.TB, s *search.Searcher, p *corpus.Entry) *search.Tally {
+	t.Helper()
+	simulated := e.isSimulated() && s == e.searcher
 	known, progress, began := s.Known, s.Progress, time.Now()
 	defer func() { s.Known, s.Progress = known, progress }()
 	goal := search.Goal{Tries: p.Tries, MayMiss: len(p.Steps) == 0, Expected: p.Known != ""}
@@ -100,12 +112,21 @@ func (e *exploration) replay(ctx context.Context, t testing.TB, p *corpus.Entry)
 		goal.Own = p.Identity
 		s.Known = slices.DeleteFunc(slices.Clone(known), func(id finding.Identity) bool { return p.Identity.Signature == "" || id.Covers(p.Identity) })
 	}
+	if simulated {
+		goal.Tries = max(goal.Tries, minSchedules)
+	}
 	r := search.NewTally(goal)
 	s.Progress = func(stalled []trial.Phase) {
 		e.live(t)("replaying %s: elapsed: %v, %d of %s%s", p.Path, time.Since(began).Round(time.Second), r.Trials(), plural.Either(r.Tries(), "try", "tries"), activities(stalled))
 	}
-	s.Run(ctx, search.NewReplay(p.Plan), r)
-	e.replays[p.Path] = r
+	tries := search.NewReplay(p.Plan)
+	tries.FirstAlone = simulated
+	s.Run(ctx, tries, r)
+	if testing.Verbose() {
+		for _, fingerprint := range tries.Fingerprints() {
+			logf(t)("fingerprint %s", fingerprint)
+		}
+	}
 	return r
 }
 

@@ -81,24 +81,29 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 	t.Helper()
 	ctx, stop := untilInterrupt(ctx)
 	defer stop()
-	failure, say, began, before := f.failure, e.live(t), time.Now(), e.searcher.Started()
+	searcher := e.searcher
+	if f.failure.Fingerprint == "" {
+		searcher = e.realSearcher()
+	}
+	failure, say, began, before := f.failure, e.live(t), time.Now(), searcher.Started()
 	progress := func(best shrink.Result) {
 		if best.Plan.Key() != f.plan.Key() {
 			e.save(f, best)
 		}
 		say("shrinking: elapsed: %v, %s, best: %s, failed %d of %s", time.Since(began).Round(time.Second),
-			plural.Of(e.searcher.Started()-before, "trial"), plural.Of(len(best.Plan.Steps), "step"), best.Failures+1, plural.Of(best.Runs+1, "time"))
+			plural.Of(searcher.Started()-before, "trial"), plural.Of(len(best.Plan.Steps), "step"), best.Failures+1, plural.Of(best.Runs+1, "time"))
 	}
 
 	var best shrink.Result
 	if budget := e.settings.shrinkBudget(failure.Result); budget == 0 {
-		best = shrink.Measure(ctx, e.searcher, failure, progress)
+		best = shrink.Measure(ctx, searcher, failure, progress)
 	} else {
 		say("%s: %s", f.headline, oneLine(failure.Failure))
 		if f.saved != nil {
 			say("saved %s; shrinking %s for at most %v, or until Ctrl-C", f.saved.Path, plural.Of(len(failure.Plan.Steps), "step"), budget)
 		}
-		best = shrink.Run(ctx, e.searcher, failure, budget, progress)
+		best = shrink.Run(ctx, searcher, failure, budget, progress)
+		defer e.confirm(ctx, f, say)
 	}
 
 	f.shrunkFrom, f.other, f.unshrunk = len(failure.Plan.Steps), best.Other, !best.Finished
@@ -145,7 +150,9 @@ func (e *exploration) save(f *discovery, best shrink.Result) {
 	} else {
 		file = f.saved.File // may keep a number of tries that the user has set
 	}
-	if file.Repeats != "" {
+	if best.Exact {
+		f.repeats = fmt.Sprintf("repeats exactly until the code changes, and with %s schedules", cmp.Or(file.Repeats, "an unknown share of all"))
+	} else if file.Repeats != "" {
 		f.repeats = fmt.Sprintf("repeats %s times; a replay tries up to %s", file.Repeats, plural.Of(file.Tries, "time"))
 	}
 }

@@ -23,8 +23,12 @@ func (e *exploration) search(t testing.TB) {
 	t.Helper()
 	ctx, cancel := beforeTimeout(e.test)
 	defer cancel()
+	goal := search.Goal{For: e.settings.search, MayMiss: e.settings.search == 0}
+	if e.isSimulated() && goal.For == 0 && e.settings.seed == 0 {
+		goal.Least = plainSeeds
+	}
 	var (
-		r    = search.NewTally(search.Goal{For: e.settings.search, MayMiss: e.settings.search == 0})
+		r    = search.NewTally(goal)
 		seed = cmp.Or(e.settings.seed, 1)
 		say  = logf(t)
 	)
@@ -123,6 +127,9 @@ func (e *exploration) watch(r *search.Tally, say func(string, ...any)) (stop fun
 // summarize returns the first line of a search's summary.
 func (e *exploration) summarize(ctx context.Context, r *search.Tally, seed uint64) string {
 	summary := fmt.Sprintf("%s in %v with DIST_SEED=%d", r.Counts(), r.Elapsed.Round(100*time.Millisecond), seed)
+	if e.isSimulated() {
+		summary += ", simulated"
+	}
 	switch cause := context.Cause(ctx); {
 	case r.End != nil:
 	case cause == search.ErrInterrupted:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"time"
 
@@ -22,6 +23,7 @@ const (
 	envFailures = "DIST_EXPLORE_FAILURES"
 	envParallel = "DIST_EXPLORE_PARALLEL"
 	envShrink   = "DIST_EXPLORE_SHRINK"
+	envSimulate = "DIST_SIMULATE"
 )
 
 // settings holds the configuration of [Run], from the environment and distributed.toml.
@@ -36,6 +38,7 @@ type settings struct {
 	skipBy       string        // the setting that skips plans that the machine cannot execute; "" if such plans fail
 	keep         bool          // keep the artifacts of the single trial, even if it passes
 	shrink       time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
+	simulate     string        // "on", "off", "twice", or "" to follow the directive
 }
 
 // maxParallel guards against typos. It is far more than a machine can run.
@@ -43,7 +46,7 @@ const maxParallel = 1024
 
 func readSettings() (settings, error) {
 	s := settings{shrink: -1, failures: 1}
-	var errs [5]error
+	var errs [6]error
 	c, _ := config.Load(scope.ConfigDir) // the first trial reports an error
 	if text := os.Getenv(envExplore); text != "" {
 		if s.search, errs[0] = time.ParseDuration(text); errs[0] != nil || s.search < 0 {
@@ -65,6 +68,9 @@ func readSettings() (settings, error) {
 		if s.failures, errs[4] = strconv.Atoi(text); errs[4] != nil || s.failures < 1 || s.failures > shard.MaxFailures {
 			errs[4] = fmt.Errorf("%s=%s is not a valid number of failures: write a number from 1 to %d", envFailures, text, shard.MaxFailures)
 		}
+	}
+	if s.simulate = os.Getenv(envSimulate); !slices.Contains([]string{"", "on", "off", "twice"}, s.simulate) {
+		errs[5] = fmt.Errorf("%s=%s is not valid: write on, off or twice", envSimulate, s.simulate)
 	}
 	s.keep = s.search == 0 && c != nil && c.Artifacts.Keep == "always"
 	if c != nil {

@@ -22,6 +22,7 @@ import (
 var pages = map[string]string{
 	"programs.md":      "store",
 	"reference/ci.md":  "flake",
+	"simulation.md":    "kv",
 	"tutorial.md":      "",
 	"when-it-fails.md": "flake",
 }

@@ -34,6 +34,11 @@ var (
 		Missed: "A saved plan is not replayed, or not with all new choices.",
 		Remedy: "run, move or delete the plan",
 	}
+	Simulation = &Kind{
+		Name:   "simulation",
+		Missed: "A search with the word `simulate` [has to run on real processes](simulation.md#what-cannot-be-simulated).",
+		Remedy: "or set DIST_SIMULATE=off",
+	}
 	Fault = &Kind{
 		Name:   "fault",
 		Missed: "A kind of fault cannot be injected here.",
@@ -137,7 +142,7 @@ var (
 // Table has all kinds, in the order of docs/reference/verdicts.md, whose table is generated from it.
 var Table = []*Kind{
 	Begun, Action, Method,
-	Search, Plan, Fault, Hit, Disk, Link, Assertion,
+	Search, Plan, Simulation, Fault, Hit, Disk, Link, Assertion,
 	Request, Node, Lease, Release, Loss, Size,
 	Idle, KeepAlive, Server, Encrypted, ID, Tear,
 }

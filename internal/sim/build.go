@@ -1,0 +1,155 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/support"
+	"github.com/distkit/dist/internal/sim/toolchain"
+	"github.com/distkit/dist/internal/sys/prebuilt"
+	"github.com/distkit/dist/internal/sys/workdir"
+)
+
+// A Test describes the call of explore.Run whose trials are to be simulated.
+type Test struct {
+	ID       scope.ID
+	Package  string // its import path
+	Config   *config.Config
+	Programs []string // those that its directive names; others are linked in when a trial asks for them
+	Twice    bool     // run every trial twice, and end the search if the runs differ
+	Progress func(format string, args ...any)
+}
+
+// A Simulator runs the trials of one Test. It is safe for concurrent use.
+type Simulator struct {
+	test Test
+
+	mu     sync.Mutex // held during a build
+	binary *binary
+}
+
+// A binary is the test binary, built for simulation.
+type binary struct {
+	path     string
+	programs []string          // by their names in the configuration
+	sites    map[string][]byte // see job.Job
+}
+
+// An Unavailable error says why a test, or this machine, needs real processes.
+type Unavailable struct{ error }
+
+// New builds the test binary for simulation. If it cannot, and ctx has not ended, the error is an Unavailable.
+func New(ctx context.Context, t Test) (*Simulator, error) {
+	if err := support.Platform(runtime.GOOS, runtime.GOARCH, runtime.Version()); err != nil {
+		return nil, Unavailable{err}
+	}
+	s := &Simulator{test: t}
+	if prebuilt.Filling() || prebuilt.InUse() { // pods cannot link a program in later, so they get all if that is possible
+		all := slices.DeleteFunc(slices.Collect(maps.Keys(t.Config.Programs)), func(name string) bool { return support.Program(t.Config.Programs[name]) != nil })
+		if _, err := s.link(ctx, append(all, t.Programs...)...); !errors.As(err, new(Unavailable)) {
+			return s, err
+		}
+	}
+	_, err := s.link(ctx, t.Programs...)
+	return s, err
+}
+
+// link returns a binary that has some programs, and all that trials have asked for before.
+func (s *Simulator) link(ctx context.Context, programs ...string) (*binary, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.binary != nil {
+		programs = slices.Concat(programs, s.binary.programs)
+	}
+	programs = slices.Compact(slices.Sorted(slices.Values(programs)))
+	if s.binary != nil && slices.Equal(programs, s.binary.programs) {
+		return s.binary, nil
+	}
+	defer s.showProgress()()
+	b, err := s.build(ctx, programs)
+	if err == nil {
+		s.binary = b
+	}
+	return b, err
+}
+
+func (s *Simulator) build(ctx context.Context, programs []string) (*binary, error) {
+	c := s.test.Config
+	what := program.Simulation{Package: s.test.Package, ConfigDir: workdir.Start(), Instrument: c.Instrument, Tool: toolchain.Module()}
+	if c.File != "" {
+		what.ConfigDir = filepath.Dir(c.File)
+	}
+	for _, name := range programs {
+		p := c.Programs[name]
+		if p == nil {
+			return nil, Unavailable{fmt.Errorf("there is no [program.%s] to simulate: add it to distributed.toml", name)}
+		}
+		if err := support.Program(p); err != nil {
+			return nil, Unavailable{err}
+		}
+		what.Programs = append(what.Programs, p)
+	}
+	x, err := program.BuildSimulation(ctx, what, program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(""), Root: scope.TempRoot})
+	switch failed, _ := errors.AsType[*engine.Error](err); {
+	case ctx.Err() != nil:
+		return nil, fmt.Errorf("build the simulation: %w: raise -timeout; the next build goes on from here", context.Cause(ctx))
+	case failed != nil && failed.Details != nil: // if the code itself is broken, a real trial has the diagnosis
+		return nil, Unavailable{fmt.Errorf("the simulation does not build: %s", strings.Join(failed.Details[:min(len(failed.Details), 5)], "; "))}
+	case err != nil:
+		return nil, Unavailable{err}
+	}
+	sites, err := preempt.Sites(x.Path)
+	b := &binary{path: x.Path, programs: programs, sites: make(map[string][]byte)}
+	if len(c.Instrument) > 0 {
+		b.sites[job.TestProgram] = sitesOf(job.TestProgram, sites)
+	}
+	for _, p := range what.Programs {
+		if name := program.LinkName(p); len(p.Instrument) > 0 {
+			b.sites[name] = sitesOf(name, sites)
+		}
+	}
+	return b, err
+}
+
+// sitesOf describes the sites of a linked program: all but those in the main packages of the others.
+func sitesOf(name string, all []preempt.Site) []byte {
+	return preempt.Describe(slices.DeleteFunc(slices.Clone(all), func(s preempt.Site) bool {
+		return strings.HasPrefix(s.Name, "main.") && path.Base(s.Package) != name
+	}))
+}
+
+// showProgress reports on a build that takes a while, until stop is called.
+func (s *Simulator) showProgress() (stop func()) {
+	began, done := time.Now(), make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for wait := 5 * time.Second; ; wait = 15 * time.Second {
+			select {
+			case <-done:
+				return
+			case <-time.After(wait):
+				s.test.Progress("building the simulation: elapsed: %v; the first build compiles the standard library again", time.Since(began).Round(time.Second))
+			}
+		}
+	})
+	return func() {
+		close(done)
+		wg.Wait()
+	}
+}

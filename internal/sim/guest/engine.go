@@ -1,0 +1,174 @@
+//go:build linux && amd64
+
+package guest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"os/exec"
+	"path"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/launch"
+	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/kernel"
+	"github.com/distkit/dist/internal/sim/machine"
+	"github.com/distkit/dist/internal/sim/support"
+	"github.com/distkit/dist/internal/wire"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// A simulator implements placement.Simulator. Each node gets a copy with its own host.
+type simulator struct {
+	files *process.Engine // its file operations work unchanged
+	dir   string          // where nodes of the test binary start
+	host  *kernel.Host
+}
+
+const root = job.TempDir + "/dist-simulated"
+
+func (s *simulator) Root() (string, error)        { return root, os.MkdirAll(root, 0o700) }
+func (s *simulator) Discard(dir string)           { s.files.Discard(dir) }
+func (s *simulator) Guard()                       {}
+func (s *simulator) Sweep([]engine.Node) []string { return nil }
+func (s *simulator) Close() error                 { return nil }
+
+func (s *simulator) Prepare(ctx context.Context, d engine.Directory) error {
+	d.User = nil // a simulation has one
+	return s.files.Prepare(ctx, d)
+}
+
+func (s *simulator) ReadFile(ctx context.Context, d engine.Directory, name string) ([]byte, error) {
+	return s.files.ReadFile(ctx, d, name)
+}
+
+func (s *simulator) WriteFile(ctx context.Context, d engine.Directory, name string, data []byte, perm fs.FileMode) error {
+	return s.files.WriteFile(ctx, d, name, data, perm)
+}
+
+func (s *simulator) Node(name string) placement.Simulator {
+	return &simulator{s.files, s.dir, machine.Kernel.NewHost(name, false)}
+}
+
+func (s *simulator) Disk(dir string) *volume.Volume {
+	return volume.Served(dir, s.host.NewDisk(dir).Answer)
+}
+
+// Executable returns a file that stands for a linked program. It has only the descriptions of the program's sites.
+func (s *simulator) Executable(p *config.Program) *program.Executable {
+	if p == nil {
+		return &program.Executable{Path: machine.Job.Args[0]}
+	}
+	name := program.LinkName(p)
+	if !machine.IsLinked(name) || support.Program(p) != nil {
+		machine.Finish(job.Report{Needs: p.Name})
+	}
+	file := path.Join(job.BinDir, name, p.Name)
+	machine.Kernel.FS.Install(file, syscall.S_IFREG|0o755, machine.Job.Sites[name])
+	return &program.Executable{Path: file, Key: name}
+}
+
+func (s *simulator) Run(ctx context.Context, c engine.Command) (engine.Node, error) {
+	name, isProgram := strings.CutPrefix(path.Dir(c.Path), job.BinDir+"/")
+	if !isProgram {
+		machine.Refuse("unsupported: the test ran the command " + c.Path + ", which is not a Go package")
+	}
+	n, err := s.spawn(ctx, name, c)
+	if err != nil {
+		return nil, err
+	}
+	return n, nil
+}
+
+// execTime is how long it takes to start a process. It keeps a loop of restarts from stopping the clock.
+const execTime = 2 * time.Millisecond
+
+func (s *simulator) spawn(ctx context.Context, name string, c engine.Command) (_ *simulatedNode, err error) {
+	time.Sleep(execTime)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	n := &simulatedNode{log: cmp.Or(c.Log, path.Join(root, s.host.Net.Name+".log"))}
+	n.logFrom = engine.LogSize(n.log)
+	command := kernel.Command{Executable: c.Path, Dir: c.Dir, Stdout: n.log, Stderr: cmp.Or(c.Stderr, n.log)}
+	env := (&exec.Cmd{Env: c.Env}).Environ() // without duplicates
+	if n.process, err = machine.Start(s.host, name, command, append([]string{c.Path}, c.Args...), env); err != nil {
+		return nil, &engine.Error{Failure: diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "start " + path.Base(c.Path), Path: c.Path, Dir: c.Dir, Err: err}}
+	}
+	if clock := launch.Open(c.Launch).Clock; clock != nil {
+		err = n.UseClock(clock)
+	}
+	return n, err
+}
+
+func (s *simulator) Start(ctx context.Context, spec engine.Spec) (engine.Node, error) {
+	args, began := machine.Job.Args, time.Now()
+	n, err := s.spawn(ctx, job.TestProgram, engine.Command{Path: args[0], Args: args[1:], Env: spec.Env, Dir: s.dir, Log: spec.Log, Launch: spec.Launch})
+	if err != nil {
+		return nil, err
+	}
+	fd, _ := kernel.Connect(machine.Test, n.process)
+	if n.conn, err = controlChannel(fd, spec.Handler); err != nil {
+		return nil, errors.Join(err, n.Kill())
+	}
+	hello := make(chan struct{})
+	n.conn.Hear(process.Greeted(hello))
+	n.conn.Start()
+	if spec.Spawned != nil {
+		spec.Spawned(n)
+	}
+	f := diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Op: "start a node"}
+	select {
+	case <-hello:
+		return n, nil
+	case <-n.Done():
+		f.Exit = new(n.Exit())
+	case <-ctx.Done():
+		f.Err = ctx.Err()
+		n.Interrupt("SIGQUIT") // for its stacks
+	}
+	n.Kill()
+	f.Log, f.Elapsed = engine.LogTail(n), time.Since(began)
+	return nil, &engine.Error{Failure: f}
+}
+
+// controlChannel takes ownership of a socket's descriptor.
+func controlChannel(fd int, h wire.Handler) (*wire.Conn, error) {
+	f := os.NewFile(uintptr(fd), "control")
+	defer f.Close()
+	stream, err := net.FileConn(f)
+	if err != nil {
+		return nil, fmt.Errorf("use the control channel: %w", err)
+	}
+	return wire.New(stream, h), nil
+}
+
+// parent implements node.Parent.
+type parent struct{}
+
+func (parent) Serve(h wire.Handler, ready func(*wire.Conn)) error {
+	conn, err := controlChannel(syscall.Stderr+1, h)
+	if err != nil {
+		return err
+	}
+	ready(conn)
+	if err := conn.Tell(process.MethodHello, nil); err != nil {
+		return err
+	}
+	return conn.Serve()
+}
+
+func (parent) Abandoned() { syscall.Kill(0, syscall.SIGKILL) }

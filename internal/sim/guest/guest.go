@@ -1,0 +1,75 @@
+//go:build linux && amd64
+
+// Package guest is dist inside a simulation. It gives the core an engine, a network and disks on the simulated kernel, and runs
+// the one trial of its process. Only the binary of simulated trials imports it.
+package guest
+
+import (
+	"context"
+	"encoding/json"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/node"
+	"github.com/distkit/dist/internal/search/harness"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/machine"
+)
+
+func init() {
+	if os.Getpid() != machine.Test.PID() {
+		node.Adopted = parent{}
+	}
+	session.NewEngine = func(dir string) engine.Engine { return &simulator{files: process.NewIn(dir), dir: dir} }
+}
+
+// A trial hangs after maxTime of virtual time. That may cost much, so it also hangs once it has had the time of a real trial, both
+// on the virtual clock and on the CPU.
+const (
+	maxTime       = 48 * time.Hour
+	maxHangingCPU = 5 * time.Minute
+)
+
+// Run runs the trial of the job, if that is for this test. A failure ends the simulation. Otherwise the test goes on, since
+// it may have its own checks of what the trial has done, and only this process can run them.
+func Run(test harness.Test) {
+	if test.Name != machine.Job.Test {
+		return
+	}
+	var spec trial.Spec
+	if err := json.Unmarshal(machine.Job.Spec, &spec); err != nil {
+		machine.Refuse(err.Error())
+	}
+	spec.Limit = maxTime
+	test.Exhausted = func() bool { return machine.CPU() > maxHangingCPU }
+	result := test.Run(context.Background(), spec, func(trial.Phase) {})
+	switch report, err := pack(result); {
+	case err != nil:
+		machine.Refuse(err.Error())
+	case judge.Trial(result, spec.Known).Verdict == judge.Passed:
+		machine.FinishWithTest(report)
+	default:
+		machine.Finish(report)
+	}
+}
+
+// pack returns the report of a result, with its artifacts.
+func pack(result trial.Result) (r job.Report, err error) {
+	if r.Result, err = json.Marshal(result); err != nil || result.Artifacts == "" || machine.Job.Discard {
+		return r, err
+	}
+	r.Files = make(map[string][]byte)
+	dir := os.DirFS(result.Artifacts)
+	return r, fs.WalkDir(dir, ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && d.Type().IsRegular() {
+			r.Files[name], err = fs.ReadFile(dir, name)
+		}
+		return err
+	})
+}

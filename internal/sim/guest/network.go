@@ -1,0 +1,147 @@
+//go:build linux && amd64
+
+package guest
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/network"
+	"github.com/distkit/dist/internal/network/backend"
+	"github.com/distkit/dist/internal/network/links"
+	"github.com/distkit/dist/internal/sim/kernel/netstack"
+	"github.com/distkit/dist/internal/sim/machine"
+)
+
+// A simulatedNetwork implements network.Faults.
+type simulatedNetwork struct {
+	net   *netstack.Net
+	links []*link
+	meter fault.Meter
+}
+
+// A link implements netstack.Observer.
+type link struct {
+	*netstack.Link
+	target fault.Target
+	meter  *fault.Meter
+}
+
+func (s *simulator) Network(engines []placement.Simulator, nodes backend.Nodes) network.Faults {
+	n := &simulatedNetwork{net: machine.Kernel.Net}
+	hosts := []*netstack.Host{machine.Test.Host.Net} // from fault.Client on
+	for i, e := range engines {
+		host := e.(*simulator).host.Net
+		hosts = append(hosts, host)
+		for _, port := range nodes.Ports {
+			n.net.Route(netip.MustParseAddrPort(nodes.Addr(i, port)), netip.MustParseAddrPort(nodes.Behind(i, port)), host)
+		}
+	}
+	for i, from := range hosts {
+		for j, to := range hosts {
+			l := &link{from.To(to), fault.Target{From: fault.Client + i, To: fault.Client + j}, &n.meter}
+			l.Observer, n.links = l, append(n.links, l)
+		}
+	}
+	return n
+}
+
+func (l *link) Dialed() { l.meter.Dial(l.target) }
+
+func (l *link) Hit(e netstack.Effect, c *netstack.Conn) {
+	var counted *fault.Counted
+	if c != nil {
+		if c.Tag == nil {
+			c.Tag = new(fault.Counted)
+		}
+		counted = c.Tag.(*fault.Counted)
+	}
+	effects := [...]fault.Effect{netstack.Held: fault.Held, netstack.Slowed: fault.Slowed, netstack.Dropped: fault.Dropped, netstack.Broken: fault.Broken}
+	l.meter.Hit(l.target, effects[e], counted)
+}
+
+func (n *simulatedNetwork) Backend() string { return "simulation" }
+func (n *simulatedNetwork) Close() error    { return nil }
+
+// Receives is as in package links.
+func (n *simulatedNetwork) Receives(func(netip.AddrPort) bool) bool { return n.net.CarriesDatagrams() }
+
+func (n *simulatedNetwork) Set(conditions map[network.Pair]network.Condition) error {
+	if err := links.CheckLoss(conditions, n.net.CarriesDatagrams); err != nil {
+		return err
+	}
+	for _, l := range n.links {
+		c := conditions[network.Pair(l.target)]
+		l.Condition = netstack.Condition{Cut: c.Cut, Severed: l.Severed, Delay: c.Delay, Jitter: c.Jitter, Bandwidth: c.Bandwidth, Loss: c.Loss}
+	}
+	n.net.Update()
+	return nil
+}
+
+func (n *simulatedNetwork) Reset(pairs []network.Pair) (int, error) {
+	return n.reset(func(_ *netstack.Conn, t fault.Target) bool { return slices.Contains(pairs, network.Pair(t)) }), nil
+}
+
+// reset resets the connections of which either direction is selected, and returns their number.
+func (n *simulatedNetwork) reset(selects func(*netstack.Conn, fault.Target) bool) (count int) {
+	for _, c := range n.net.Conns() {
+		there, back := c.Links()
+		if there.Observer == nil { // a probe's
+			continue
+		}
+		up, down := there.Observer.(*link).target, back.Observer.(*link).target
+		spared := up.From == fault.Client && n.meter.SparesIdle(down) && !c.HoldsReply()
+		if !spared && (selects(c, up) || selects(c, down)) {
+			c.Reset()
+			count++
+		}
+	}
+	return count
+}
+
+// eachHalfOpen calls f for each half-open connection.
+func (n *simulatedNetwork) eachHalfOpen(f func(*netstack.Conn)) (count int) {
+	for _, c := range n.net.Conns() {
+		if c.IsHalfOpen() {
+			f(c)
+			count++
+		}
+	}
+	return count
+}
+
+// Proxy is for package inject.
+func (n *simulatedNetwork) Proxy() fault.Proxy {
+	return fault.Proxy{
+		Meter:    &n.meter,
+		Identify: n.identify,
+		Tap: func(fault.Tap) (func(), error) {
+			return nil, &network.Unsupported{Fault: "a tap", Backend: n.Backend(), Why: "Exchanges needs real processes"}
+		},
+		SetSevered: func(severed map[fault.Target]bool) {
+			for _, l := range n.links {
+				l.Severed = severed[l.target]
+			}
+			n.net.Update()
+		},
+		ResetSevered: func(healing []fault.Target) error {
+			n.reset(func(c *netstack.Conn, t fault.Target) bool { return !c.IsHalfOpen() && slices.Contains(healing, t) })
+			return nil
+		},
+		PowerOff:         func(int, time.Time) {}, // the disk has told the host
+		HalfOpen:         func() int { return n.eachHalfOpen(func(*netstack.Conn) {}) },
+		ExpireKeepAlives: func() { n.eachHalfOpen((*netstack.Conn).ExpireKeepAlives) },
+		ResetHalfOpen:    func() { n.eachHalfOpen((*netstack.Conn).Reset) },
+	}
+}
+
+func (n *simulatedNetwork) identify() {
+	for _, c := range n.net.Conns() {
+		if up, _ := c.Links(); up.Observer != nil {
+			up.Observer.Dialed()
+		}
+	}
+}

@@ -1,0 +1,149 @@
+package sim
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sys/workdir"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/lazy"
+	"github.com/distkit/dist/internal/text/rerun"
+)
+
+// This file runs the process of one trial.
+
+// newJob leaves out whatever differs between the search that finds a failure and the command that replays it.
+func (s *Simulator) newJob(spec trial.Spec) job.Job {
+	test, flags := s.test.ID.Selector()
+	j := job.Job{
+		Seed: spec.Plan.Seed + spec.Plan.Schedule*0x9e3779b97f4a7c15,
+		Args: slices.Concat([]string{path.Join(job.BinDir, path.Base(s.test.Package)+".test"), "-test.run=" + rerun.Pattern(test)}, testFlags(), flags),
+		Env:  guestEnv(initialEnv()), Dir: workdir.Start(), Test: s.test.ID.Path, Discard: spec.Discard, Verbose: s.test.Twice,
+	}
+	spec.Name, spec.Discard, spec.Brief = "trial", false, false
+	j.Spec, _ = json.Marshal(spec) // plain data
+	return j
+}
+
+// guestEnv returns the environment of the simulated test, given that of this process.
+func guestEnv(env []string) []string {
+	own := []string{"TMPDIR=" + job.TempDir, "DIST_ARTIFACTS_DIR=" + job.ArtifactsDir, "DIST_ARTIFACTS_KEEP=failed", "DIST_CLUSTER_ENGINE=process"}
+	dropped := []string{
+		"TMPDIR=", "GOTMPDIR=", "GOCOVERDIR=", "DIST_ARTIFACTS_DIR=", "DIST_ARTIFACTS_KEEP=", "DIST_CLUSTER_ENGINE=",
+		"DIST_EXPLORE", "DIST_SEED=", "DIST_SIMULATE=", "DIST_OWNER=", "DIST_REPORT=", "DIST_DEBUG=", "DIST_COVERDIR=",
+	}
+	return append(own, slices.DeleteFunc(env, func(v string) bool {
+		return slices.ContainsFunc(dropped, func(prefix string) bool { return strings.HasPrefix(v, prefix) })
+	})...)
+}
+
+// initialEnv returns the environment before TestMain and the test have changed it. Both run again in the simulation.
+func initialEnv() []string {
+	text, err := os.ReadFile("/proc/self/environ")
+	if err != nil {
+		return os.Environ()
+	}
+	return strings.FieldsFunc(string(text), func(r rune) bool { return r == 0 })
+}
+
+// execute runs a job, and returns a report that has a result.
+func (s *Simulator) execute(ctx context.Context, j job.Job) (r job.Report, err error) {
+	b, err := s.link(ctx)
+	for err == nil {
+		if r, err = b.execute(ctx, j); r.Needs == "" {
+			break
+		}
+		if slices.Contains(b.programs, r.Needs) {
+			return r, fmt.Errorf("program %s has another configuration in the simulation: keep DIST_CONFIG the same for the whole test", r.Needs)
+		}
+		b, err = s.link(ctx, r.Needs)
+	}
+	return r, err
+}
+
+func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err error) {
+	j.Sites = b.sites
+	input, err := json.Marshal(j)
+	if err != nil {
+		return r, err
+	}
+	var stdout, stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, b.path)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), &stdout, &stderr
+	cmd.Env = []string{"GOMAXPROCS=1", "GOTRACEBACK=" + os.Getenv("GOTRACEBACK"), "GODEBUG=" + os.Getenv("GODEBUG") + ",asyncpreemptoff=0"}
+	if err := runChild(cmd); err != nil && ctx.Err() != nil && cmd.ProcessState != nil {
+		return r, cutOff{ctx.Err(), cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}
+	} else if err != nil {
+		return r, explainExit(err, stderr.String())
+	}
+	if err := json.Unmarshal(stdout.Bytes(), &r); err != nil {
+		return r, fmt.Errorf("read the result of a simulated trial: %w", err)
+	}
+	if r.Problem != "" {
+		return r, errors.New(r.Problem + callers(r.Stack))
+	}
+	return r, nil
+}
+
+// A cutOff is the error of a trial whose context has ended.
+type cutOff struct {
+	error
+	cpu time.Duration
+}
+
+// explainExit says why the process of a trial has left no report.
+func explainExit(err error, stderr string) error {
+	status := 0
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		status = exit.ExitCode()
+	}
+	stacks := excerpt.Lines(strings.TrimSpace(stderr), "  ")
+	switch status {
+	case job.ExitSpinning:
+		return fmt.Errorf("a goroutine is spinning: it has used %v of CPU time without blocking, and meanwhile no other runs: "+
+			"if it waits for another goroutine, add runtime.Gosched to its loop%s", job.MaxTurn, callers(stderr))
+	case job.ExitDeadlock:
+		return fmt.Errorf("all simulated processes are deadlocked: nothing outside the simulation can wake them\n%s", stacks)
+	case job.ExitMemory:
+		return fmt.Errorf("the trial has outgrown the limit of %d GiB for the memory and the files of all its processes: "+
+			"use smaller caches and less data, or look for a leak%s", job.MaxMemory>>30, callers(stderr))
+	case job.ExitCPU:
+		return fmt.Errorf("the trial has used more than the limit of %v of CPU time: give it less work%s", job.MaxCPU, callers(stderr))
+	}
+	if strings.HasPrefix(stderr, "SIGSYS") {
+		return errors.New("unsupported: assembly code made a system call that would have left the simulation" + callers(stderr))
+	}
+	return fmt.Errorf("the process of a simulated trial failed: %w\n%s", err, stacks)
+}
+
+// maxFrames is how many frames a diagnosis shows.
+const maxFrames = 12
+
+// callers returns a line for each frame of the first goroutine in a trace, above the simulator. Each begins with a newline.
+func callers(trace string) (lines string) {
+	all := stack.Parse(trace)
+	if len(all) == 0 {
+		return ""
+	}
+	frames := slices.DeleteFunc(all[0].Frames, func(f stack.Frame) bool {
+		return strings.Contains(f.Function, "/internal/sim/machine.") || trapFunction().MatchString(f.Function)
+	})
+	for _, f := range frames[:min(len(frames), maxFrames)] {
+		lines += fmt.Sprintf("\n  %s at %s", f.Function, f.Position())
+	}
+	return lines
+}
+
+var trapFunction = lazy.Regexp(`^syscall\.(sim|(Raw)?Syscall)`)

@@ -1,0 +1,143 @@
+package sim
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sys/nodefiles"
+)
+
+// Run is a trial.Runner. Each try of a plan has another schedule, which the result's plan names. The first try begins with the
+// plan's origin, if it has one.
+func (s *Simulator) Run(ctx context.Context, spec trial.Spec, enter func(trial.Phase)) trial.Result {
+	enter(trial.Simulating)
+	spec.Plan.Schedule += uint64(spec.Try)
+	if origin, ok := decodeOrigin(spec.Plan); ok && spec.Replay {
+		origin.Known, origin.Discard = spec.Known, spec.Discard
+		if r := s.run(ctx, origin); r.Plan.Origin == spec.Plan.Origin || judge.Trial(r, spec.Known).Verdict == judge.Failed {
+			return r
+		}
+	}
+	return s.run(ctx, spec)
+}
+
+// run runs one trial. A failure whose artifacts are wanted is run twice, to show that it repeats.
+func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
+	began := time.Now()
+	spec.Plan.Origin = ""
+	j := s.newJob(spec)
+	report, err := s.execute(ctx, j)
+	var r trial.Result
+	if err == nil {
+		r, err = s.unpack(report)
+	}
+	if err != nil {
+		return withoutVerdict(ctx, spec.Plan, err)
+	}
+	r.Took, r.Setup = time.Since(began), 0
+	r.Fingerprint = fmt.Sprintf("%016x", report.Fingerprint)
+	verdict := judge.Trial(r, spec.Known).Verdict
+	if !spec.Replay && (verdict == judge.Failed || verdict == judge.Known) {
+		r.Plan.Origin = encodeOrigin(spec, r.Plan)
+	}
+	switch failed := verdict == judge.Failed; {
+	case failed && spec.Discard:
+		r.Diverged = "it has run only once"
+	case failed && !spec.Replay && r.Plan.Origin == "":
+		r.Diverged = "the search has seen too many crash points to save them with the plan"
+	case failed:
+		r.Diverged = s.compare(ctx, j, report)
+	case s.test.Twice:
+		if diverged := s.compare(ctx, j, report); diverged != "" {
+			return withoutVerdict(ctx, r.Plan, fmt.Errorf("the trial with the fingerprint %s does not repeat: %s", r.Fingerprint, diverged))
+		}
+	}
+	return r
+}
+
+// withoutVerdict returns the result of a trial that the simulation could not finish. The system is never blamed for that.
+func withoutVerdict(ctx context.Context, plan faultplan.Plan, err error) trial.Result {
+	if ctx.Err() != nil {
+		// By its CPU time the search tells whether it was stuck, however busy the machine is.
+		cut, _ := errors.AsType[cutOff](err)
+		return trial.Result{Plan: plan, Aborted: true, Took: cut.cpu, Stack: "(a simulated trial shows its stack only at its own limit)"}
+	}
+	text := fmt.Sprintf("%v\nThe trial had DIST_SEED=%d. DIST_SIMULATE=off runs the test on real processes.", err, plan.Seed)
+	return trial.Result{Plan: plan, Failures: []trial.Failure{trial.NewFailure(finding.New(finding.Unusable, "not simulated"), text)}}
+}
+
+// unpack returns the result in a report, and stores its artifacts.
+func (s *Simulator) unpack(report job.Report) (r trial.Result, err error) {
+	if err := json.Unmarshal(report.Result, &r); err != nil || r.Artifacts == "" {
+		return r, err
+	}
+	inside := r.Artifacts
+	if r.Artifacts = s.store(report.Files, inside); r.Artifacts != "" {
+		for i := range r.Failures {
+			r.Failures[i].Text = strings.ReplaceAll(r.Failures[i].Text, inside, r.Artifacts)
+		}
+	}
+	return r, nil
+}
+
+// store writes artifacts that were in the directory inside, and returns their new directory, or "". As with all artifacts, an error
+// must not change the verdict.
+func (s *Simulator) store(files map[string][]byte, inside string) (dir string) {
+	base, err := artifacts.Base(s.test.Config.Artifacts.Dir)
+	if err != nil || files == nil || s.test.Config.Artifacts.Keep == "never" {
+		return ""
+	}
+	var store artifacts.Store
+	store.Of(base, s.test.Package)
+	defer store.Nowhere(nil)
+	if dir, err = store.Dir(); err != nil {
+		return ""
+	}
+	for name, data := range files {
+		if filepath.Ext(name) == ".log" {
+			data = bytes.ReplaceAll(data, []byte(inside), []byte(dir))
+		}
+		nodefiles.Write(filepath.Join(dir, name), data, 0o600, -1, -1)
+	}
+	return dir
+}
+
+// compare runs a job again. It returns "" if the second run is like the first, and otherwise how they differ.
+func (s *Simulator) compare(ctx context.Context, j job.Job, first job.Report) string {
+	j.Verbose, j.Discard = true, true
+	second, err := s.execute(ctx, j)
+	switch {
+	case ctx.Err() != nil:
+		return "there was no time for a second run"
+	case err != nil:
+		return "a second run did not finish: " + err.Error()
+	case second.Fingerprint == first.Fingerprint:
+		return ""
+	}
+	return fmt.Sprintf("a second run had the fingerprint %016x; %s", second.Fingerprint, firstDifference(first.Trace, second.Trace))
+}
+
+func firstDifference(a, b []string) string {
+	const end = "nothing more"
+	a, b = append(a, end), append(b, end)
+	i := 0
+	for a[i] == b[i] && a[i] != end {
+		i++
+	}
+	if a[i] == b[i] {
+		return fmt.Sprintf("the runs are alike in the %d effects that were kept", i)
+	}
+	return fmt.Sprintf("the runs first differ here:\n  %s\n  %s", a[i], b[i])
+}
