@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -27,6 +26,9 @@ func TestExits(t *testing.T) {
 	ways := [...]string{"panic", "fatal", "status 0", "signal", "failed start"}
 	type row = [len(ways)]string
 	expected, inAction, unclean := excuse.ExpectedExit.Line(1), excuse.StartInAction.Line(1), excuse.UncleanStop.Line(1)
+	if *simulate { // a replay then has many tries
+		expected, inAction, unclean = excuse.ExpectedExit.Outcome, excuse.StartInAction.Outcome, excuse.UncleanStop.Outcome
+	}
 	moments := map[string]row{
 		"start":          {unusable, unusable, unusable, unusable, unusable},
 		"action":         {fails, fails, fails, fails, inAction},
@@ -69,7 +71,7 @@ func TestExits(t *testing.T) {
 			began := time.Now()
 			out, passed := c.run(t)
 			switch {
-			case !exists(filepath.Join(c.Dir, "struck")):
+			case !c.struck():
 				t.Errorf("the server has not ended:\n%s", out)
 			case passed == (want == fails || want == unusable), !strings.Contains(out, want), want == clean && strings.Contains(out, "excused"):
 				t.Errorf("passed: %t; want %q:\n%s", passed, want, out)

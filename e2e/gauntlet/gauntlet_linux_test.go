@@ -24,7 +24,10 @@ import (
 
 func init() { testenv.SetParallel(8) } // cells mostly wait
 
-var whole = flag.Bool("whole", false, "run every cell, with real searches and real overload")
+var (
+	whole    = flag.Bool("whole", false, "run every cell, with real searches and real overload")
+	simulate = flag.Bool("simulate", false, "expect the same verdicts from simulated trials")
+)
 
 // needExtended is [testenv.NeedExtended], except that -whole also selects the test.
 func needExtended(t *testing.T) {
@@ -51,8 +54,25 @@ func (c *cell) subject() string {
 	return "TestSubject"
 }
 
+// canSimulate reports whether a cell is a search that needs no command, no real load or disk, and no marker of an earlier trial.
+func (c *cell) canSimulate() bool {
+	isReal := c.Program != "" || c.Load != 0 && c.Load != load.Calm || c.Condition == "full disk" || c.Condition == "near -timeout"
+	return (c.Search || c.Moment != "") && !c.Rare && !isReal
+}
+
+// struck reports whether the cell's bug has struck, or its server has ended. Markers do not leave a simulation, where both must happen.
+func (c *cell) struck() bool {
+	if *simulate {
+		return c.Bug != "" || c.Moment != ""
+	}
+	return exists(filepath.Join(c.Dir, "struck"))
+}
+
 // run returns the output of a cell's test, and whether it has passed.
 func (c *cell) run(t *testing.T) (out string, passed bool) {
+	if *simulate && !c.canSimulate() {
+		t.Skip("this cell needs real processes")
+	}
 	c.Dir = t.TempDir()
 	self, _ := os.Executable()
 	argv := []string{self, "-test.v", "-test.run=^" + c.subject() + "$", "-test.timeout=10m"}
@@ -69,6 +89,11 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 		add("go.mod", "module example.com/mortal")
 		add("broken/main.go", "package main; func main() { missing() }")
 		env = append(env, "DIST_CONFIG="+filepath.Join(c.Dir, "distributed.toml"), "GOWORK=off")
+	}
+	if *simulate {
+		delete(files, "go.mod")
+		inModule, _ := filepath.Abs("../../distributed.toml") // it has the defaults
+		env = append(env, "DIST_SIMULATE=on", "DIST_CONFIG="+inModule, "GOWORK=")
 	}
 	if c.Plan != "" {
 		add("testdata/dist/"+c.subject()+"/plan.json", `{"version": 2, "signature": "its own", "seed": 1, "tries": %d, "steps": [%s]}`, tries, c.Plan)
@@ -141,10 +166,13 @@ func TestGauntlet(t *testing.T) {
 				c.Load = load.Calm // or other tests would make it slow
 			}
 		}
+		if *simulate && c.Bug != "" {
+			c.Plan = kill
+		}
 		t.Run(fmt.Sprintf("%s,bug=%s,rare=%t,%s,search=%t", c.Condition, c.Bug, c.Rare, c.Workload, c.Search), func(t *testing.T) {
 			t.Parallel()
 			out, passed := c.run(t)
-			struck := exists(filepath.Join(c.Dir, "struck"))
+			struck := c.struck()
 			fair := !slices.Contains([]string{"starved", "near -timeout", "full disk"}, c.Condition) && !strings.Contains(out, "overloaded")
 			switch {
 			case passed && c.Condition == "full disk" && c.Search:

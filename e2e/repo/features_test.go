@@ -36,6 +36,8 @@ var features = []struct{ feature, pkg, test string }{
 	{"distkit renders reports", "cmd/dist", "report.txtar"},
 	{"distkit manages clusters", "cmd/dist", "directory.txtar"},
 
+	// Simulated trials need a second build of the standard library, so only their kernel has quick tests.
+
 	// Docker and Kubernetes are tested in the modules under engines. Here an engine whose pods are
 	// local namespaces stands in for both: it is a plugin like them, and needs no daemon.
 	{"containers and pods", "e2e", "TestPodsLost"},

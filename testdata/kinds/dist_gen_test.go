@@ -20,12 +20,13 @@ func init() {
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestKinds", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true, Disks: true},
+			{Name: "TestSimulatedKinds", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true, Disks: true},
 			{Name: "TestHitsAreNotInherited", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 			{Name: "TestHalfOpen", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true, Disks: true},
 			{Name: "TestKeepAliveFails", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 			{Name: "TestKeepAliveGap", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 		},
-		Digest: "0d2c8918cb8cf779",
+		Digest: "f5b21e420581122a",
 	})
 }
 

@@ -176,6 +176,28 @@ func TestKinds(t *testing.T) {
 	}
 }
 
+// Package e2e/simulation runs this test with DIST_SIMULATE.
+//
+//dist:nodes=2 program=target
+func TestSimulatedKinds(t *testing.T) {
+	if os.Getenv("KINDS_SIMULATED") == "" {
+		return
+	}
+	for _, k := range fault.Kinds {
+		if k.Name != fault.Action && k.Name != fault.Failpoint {
+			t.Run(k.Name, func(t *testing.T) {
+				explore.Run(t, func(t *explore.T) { newScene(t, dist.Require(t), k.Name).observe(k) })
+			})
+		}
+	}
+	t.Run("half-open", func(t *testing.T) {
+		explore.Run(t, func(t *explore.T) { leavesHalfOpen(newScene(t, dist.Require(t), "")).Close() })
+	})
+	t.Run("keep-alive", func(t *testing.T) {
+		explore.Run(t, func(t *explore.T) { failsKeepAlive(newScene(t, dist.Require(t), "")) })
+	})
+}
+
 func newScene(t testing.TB, c *dist.Cluster, word string) scene {
 	return scene{t, c, c.Node(0), c.Node(1), c.Link(c.Node(0), c.Node(1)), word}
 }

@@ -43,38 +43,41 @@ func TestHalfOpen(t *testing.T) {
 		t.Skip(err)
 	}
 	var deaf net.Conn
-	passed := t.Run("", func(t *testing.T) {
-		s := newScene(t, dist.Require(t), "")
-		faults, replies := private.Get(s.c), s.c.Client().Link(s.a).Replies()
-
-		deaf = s.idle(0)
-		probing := s.idle(time.Hour)
-		defer probing.Close()
-		replies.Sever()
-		s.a.PowerOff(t.Context())
-		s.a.Restart(t.Context())
-		s.c.Heal()
-		wantRead(t, probing, silence, os.ErrDeadlineExceeded)
-		faults.Heal(t.Context()) // as a workload's Check does
-		wantRead(t, probing, time.Minute, syscall.ECONNRESET)
-
-		probing = s.idle(time.Hour)
-		defer probing.Close()
-		waiting := s.idle(0)
-		defer waiting.Close()
-		cut, _ := faults.Apply(t.Context(), fault.Op{Kind: fault.Cut, Nodes: []string{s.a.Name()}, Peers: []string{fault.ClientName}, Overlay: true})
-		s.a.Disk().Syncs().At(1).PowerOff()
-		fmt.Fprintln(waiting, "sync file")
-		s.a.Wait(t.Context())
-		faults.Apply(t.Context(), cut.Op.Undo()) // as schedules and searches do
-		wantRead(t, waiting, time.Minute, syscall.ECONNRESET)
-		wantRead(t, probing, time.Minute, syscall.ECONNRESET)
-		wantRead(t, deaf, silence, os.ErrDeadlineExceeded)
-	})
+	passed := t.Run("", func(t *testing.T) { deaf = leavesHalfOpen(newScene(t, dist.Require(t), "")) })
 	if passed { // the cluster lives on, for the next test
 		defer deaf.Close()
 		wantRead(t, deaf, time.Minute, syscall.ECONNRESET)
 	}
+}
+
+// leavesHalfOpen returns a connection without keep-alives that has not noticed two power failures.
+func leavesHalfOpen(s scene) (deaf net.Conn) {
+	faults, replies := private.Get(s.c), s.c.Client().Link(s.a).Replies()
+
+	deaf = s.idle(0)
+	probing := s.idle(time.Hour)
+	defer probing.Close()
+	replies.Sever()
+	s.a.PowerOff(s.Context())
+	s.a.Restart(s.Context())
+	s.c.Heal()
+	wantRead(s, probing, silence, os.ErrDeadlineExceeded)
+	faults.Heal(s.Context()) // as a workload's Check does
+	wantRead(s, probing, time.Minute, syscall.ECONNRESET)
+
+	probing = s.idle(time.Hour)
+	defer probing.Close()
+	waiting := s.idle(0)
+	defer waiting.Close()
+	cut, _ := faults.Apply(s.Context(), fault.Op{Kind: fault.Cut, Nodes: []string{s.a.Name()}, Peers: []string{fault.ClientName}, Overlay: true})
+	s.a.Disk().Syncs().At(1).PowerOff()
+	fmt.Fprintln(waiting, "sync file")
+	s.a.Wait(s.Context())
+	faults.Apply(s.Context(), cut.Op.Undo()) // as schedules and searches do
+	wantRead(s, waiting, time.Minute, syscall.ECONNRESET)
+	wantRead(s, probing, time.Minute, syscall.ECONNRESET)
+	wantRead(s, deaf, silence, os.ErrDeadlineExceeded)
+	return deaf
 }
 
 //dist:nodes=2 program=target
@@ -82,11 +85,14 @@ func TestKeepAliveFails(t *testing.T) {
 	if !onLinks() || !testenv.Extended() {
 		return
 	}
-	s := newScene(t, dist.Require(t), "")
+	failsKeepAlive(newScene(t, dist.Require(t), ""))
+}
+
+func failsKeepAlive(s scene) {
 	c := s.idle(time.Second)
 	defer c.Close()
 	s.c.Client().Link(s.a).Sever()
-	wantRead(t, c, time.Minute, syscall.ETIMEDOUT)
+	wantRead(s, c, time.Minute, syscall.ETIMEDOUT)
 }
 
 // Package e2e looks for the gap.

@@ -1,0 +1,71 @@
+package simulation
+
+import (
+	"reflect"
+	"regexp"
+	"slices"
+	"testing"
+)
+
+func TestSameIdentityInBothModes(t *testing.T) {
+	for _, way := range []string{"panic", "nil", "fatal", "overflow", "exit", "program"} {
+		t.Run(way, func(t *testing.T) {
+			p, test := newProject(t, searches), "TestMisbehave"
+			if way == "program" {
+				test = "TestProgramPanics"
+			}
+			p.run(test, "WAY="+way, 1, `found a failure`, `repeats exactly`, `!node-2 exited`)
+			simulated := p.takePlan().Identity
+			p.run(test, "DIST_SIMULATE=off WAY="+way, 1, `found a failure`, `!fingerprint`)
+			if want := p.takePlan().Identity; !reflect.DeepEqual(simulated, want) {
+				t.Errorf("simulated: %+v\nreal:      %+v", simulated, want)
+			}
+		})
+	}
+}
+
+var fingerprint = regexp.MustCompile(`simulated, with fingerprint [0-9a-f]{16}`)
+
+// The plan is saved as it was drawn if there is no time for shrinking.
+func TestExactReplay(t *testing.T) {
+	for _, shrink := range []string{"1ns", "2s"} {
+		t.Run(shrink, func(t *testing.T) {
+			p := newProject(t, searches)
+			out := p.run("TestRare", "DIST_SEED=1 DIST_EXPLORE=10m DIST_EXPLORE_SHRINK="+shrink, 1,
+				`bad luck`, fingerprint.String(), `on real processes it failed \d of \d`, `!may not repeat`)
+			const replay = "TestRare/^[0-9a-f]+$"
+			for range 2 {
+				p.run(replay, "", 1, `the saved plan fails, after 1 try`, fingerprint.FindString(out))
+			}
+		})
+	}
+}
+
+func TestAddressesDoNotOrderMaps(t *testing.T) {
+	newProject(t, searches).run("TestPointersAsKeys", "DIST_SIMULATE=twice", 0, `5 trials`)
+}
+
+func TestDivergence(t *testing.T) {
+	newProject(t, searches).run("TestMisbehave", "WAY=diverge", 1, `may not repeat exactly: a second run had the fingerprint`, `first differ here:\s+at .*node-1`, `!repeats exactly`)
+}
+
+func TestHang(t *testing.T) {
+	newProject(t, searches).run("TestMisbehave", "WAY=hang DIST_EXPLORE_SHRINK=0", 1, `found a failure`, `failures_test.go:\d+`)
+}
+
+func TestReplayAfterAFixTriesManySchedules(t *testing.T) {
+	p := newProject(t, searches)
+	p.run("TestMisbehave", "WAY=panic", 1, `found a failure`)
+	out := p.run("TestMisbehave/^[0-9a-f]+$", "WAY=none", 0, `20 trials`)
+	distinct := slices.Compact(slices.Sorted(slices.Values(regexp.MustCompile(`fingerprint [0-9a-f]{16}`).FindAllString(out, -1))))
+	if len(distinct) != 20 {
+		t.Errorf("got %d different runs, want 20:\n%s", len(distinct), out)
+	}
+}
+
+func TestRealPlanGuardsWhatOnlyRealProcessesShow(t *testing.T) {
+	p := newProject(t, searches)
+	p.run("TestMisbehave", "WAY=real DIST_SIMULATE=off", 1, `found a failure`)
+	p.run("TestMisbehave", "WAY=real", 1, `the saved plan fails`, `!simulated, with`)
+	p.run("TestMisbehave", "WAY=none", 0)
+}

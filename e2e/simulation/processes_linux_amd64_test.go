@@ -1,0 +1,101 @@
+package simulation
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/lineage"
+)
+
+func TestNodesAreProcesses(t *testing.T) {
+	p := newProject(t, searches)
+	p.run("TestOwn", "DIST_SIMULATE=off", 0, `1 trial`, `!simulated`)
+	p.run("TestOwn|TestVirtualDay", "DIST_STRICT=1", 0, `(?s)(5 trials[^\n]*, simulated.*){3}`, `!not covered`)
+}
+
+func TestKinds(t *testing.T) {
+	const env = "KINDS_SIMULATED=1 DIST_SIMULATE=twice DIST_SEED=1 DIST_PROGRAM_TARGET_FAILPOINTS=false DIST_PROGRAM_NEXT_FAILPOINTS=false"
+	newProject(t, kinds).run("TestSimulatedKinds", env, 0, `PASS: TestSimulatedKinds/loss`, `simulated`, `!SKIP`, `!not covered`)
+}
+
+func TestNothingEscapes(t *testing.T) {
+	p := newProject(t, searches)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	file := filepath.Join(p.dir, "kept")
+	if err := os.WriteFile(file, []byte("real"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.run("TestEscape", "REAL_ADDR="+l.Addr().String(), 0, `simulated`)
+	if text, err := os.ReadFile(file); string(text) != "real" {
+		t.Errorf("the real file has %q: %v", text, err)
+	}
+}
+
+func TestDiagnoses(t *testing.T) {
+	const caller = `(?s:.*)misbehave.func1 at .*failures_test.go:\d+`
+	for way, want := range map[string]string{
+		"exec":     `unsupported: node-1 started another program` + caller,
+		"call":     `unsupported: node-1 made system call 291(?s:.*)syscall.EpollCreate1` + caller,
+		"spin":     `a goroutine is spinning` + caller,
+		"memory":   `outgrown the limit of 2 GiB`,
+		"deadlock": `all simulated processes are deadlocked(?s:.*)TestMisbehave`,
+	} {
+		t.Run(way, func(t *testing.T) {
+			p := newProject(t, searches)
+			p.run("TestMisbehave", "WAY="+way, 1, want, `DIST_SIMULATE=off runs`, `!found a failure`)
+			if p.plans() != nil {
+				t.Error("a plan was saved")
+			}
+		})
+	}
+}
+
+func TestFailureOutsideTheTrial(t *testing.T) {
+	newProject(t, searches).run("TestCheckAfterRun", "", 1, `the test around it failed`, `writes were lost`)
+}
+
+func TestProgramOfAnotherModuleIsLinkedOnDemand(t *testing.T) {
+	newProject(t, searches).run("TestForeignProgram", "DIST_EXPLORE_SHRINK=0", 1, `open missing.toml: no such file`, `simulated, with fingerprint`)
+}
+
+func TestFallback(t *testing.T) {
+	p := newProject(t, searches)
+	p.run("TestCommand", "DIST_SIMULATE=on", 1, `DIST_SIMULATE=on, but program shell cannot be simulated, because it is a command`)
+	const withInit = `DIST_PROGRAM_SERVER_INIT=[["true"]]`
+	p.run("TestOwnProcess", withInit, 0, `not covered: .*the trials ran on real processes: program server .* has init commands`)
+	p.run("TestOwnProcess", withInit+" DIST_STRICT=1", 1, `the trials ran on real processes`)
+}
+
+func TestKillLeavesNoProcess(t *testing.T) {
+	cmd := newProject(t, searches).command("TestMisbehave", "WAY=spin")
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer cmd.Wait()
+	defer cmd.Process.Kill()
+	var trial lineage.Process
+	dist.Eventually(t, 15*time.Minute, func(t testing.TB) { // it may have to build first
+		for _, pid := range host.Children(cmd.Process.Pid) {
+			if exe, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid)); strings.HasSuffix(exe, ".simulated.test") {
+				trial, _ = lineage.Find(pid)
+				return
+			}
+		}
+		t.Error("no trial is running")
+	})
+	cmd.Process.Kill()
+	if !trial.Await(time.Now().Add(3 * time.Second)) { // sooner than it would give up spinning
+		t.Error("the trial has outlived the test")
+	}
+}
