@@ -9,8 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,68 +19,25 @@ import (
 	"github.com/distkit/dist/internal/testenv/freeaddr"
 )
 
-var trialLines = []line{{
+var trialLines = append([]line{{
 	name:    "trial_cpu",
 	doc:     "CPU time of a trial of the zoo, in all processes, mean of a search of 15 s",
 	floor:   "the same 3 servers without dist and faults, and as many operations by 9 clients at full speed",
-	measure: measureTrial,
+	measure: inZoo(measureTrial),
 	rounds:  3,
-}}
+}}, simulationLines()...)
 
-var searchSummary = regexp.MustCompile(`TestExplore: (\d+) trials?(?: \([^)]*\))?, (\d+) operations? in`)
-
-// measureTrial searches the correct server of the zoo, with a seed that depends only on the round.
-func measureTrial(ctx context.Context, _ *place, round int) (sample, error) {
-	zoo, err := goList(ctx, ".", "{{.Dir}}", "github.com/distkit/dist/bench/zoo")
+func measureTrial(ctx context.Context, z zoo) (sample, error) {
+	server := filepath.Join(z.temp, "server")
+	if _, err := combinedOutput(z.command(ctx, "go", "build", "-o", server, "./server")); err != nil {
+		return sample{}, err
+	}
+	s, err := z.search(ctx, "off", 15*time.Second)
 	if err != nil {
 		return sample{}, err
 	}
-	temp, err := os.MkdirTemp("", "dist-bench-")
-	if err != nil {
-		return sample{}, err
-	}
-	defer os.RemoveAll(temp)
-	inZoo := func(args ...string) (string, time.Duration, error) {
-		cmd := command(ctx, args[0], args[1:]...)
-		cmd.Dir = zoo
-		cmd.Env = append(os.Environ(), "ZOO_BUG=", "DIST_EXPLORE=15s", "DIST_EXPLORE_SHRINK=0", fmt.Sprint("DIST_SEED=", round+1),
-			"DIST_CONFIG="+filepath.Join(temp, "distributed.toml"), "DIST_ARTIFACTS_DIR="+filepath.Join(temp, "artifacts"))
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			return "", 0, fmt.Errorf("%s: %w\n%s", strings.Join(args, " "), err, out)
-		}
-		return string(out), cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
-	}
-
-	// Both sides run one executable, and the search does not pay for building it.
-	server, test := filepath.Join(temp, "server"), filepath.Join(temp, "zoo.test")
-	config, err := os.ReadFile(filepath.Join(zoo, "distributed.toml"))
-	if err != nil {
-		return sample{}, err
-	}
-	config = regexp.MustCompile(`(?m)^package = .*`).ReplaceAll(config, []byte(`command = ["./server"]`))
-	config = regexp.MustCompile(`(?m)^instrument = .*`).ReplaceAll(config, nil)
-	if err := os.WriteFile(filepath.Join(temp, "distributed.toml"), config, 0o600); err != nil {
-		return sample{}, err
-	}
-	for _, args := range [][]string{{"go", "build", "-o", server, "./server"}, {"go", "test", "-c", "-o", test}} {
-		if _, _, err := inZoo(args...); err != nil {
-			return sample{}, err
-		}
-	}
-
-	out, cpu, err := inZoo(test, "-test.v", "-test.run=^TestExplore$/^search$")
-	if err != nil {
-		return sample{}, err
-	}
-	found := searchSummary.FindStringSubmatch(out)
-	if found == nil || found[1] == "0" {
-		return sample{}, fmt.Errorf("the search of the zoo has completed no trial:\n%s", out)
-	}
-	trials, _ := strconv.Atoi(found[1])
-	operations, _ := strconv.Atoi(found[2])
-	floor, err := bareTrial(ctx, server, temp, operations/trials)
-	return sample{ours: float64(cpu) / float64(trials), floor: float64(floor)}, err
+	floor, err := bareTrial(ctx, server, z.temp, s.operations/s.trials)
+	return sample{ours: float64(s.cpu) / float64(s.trials), floor: float64(floor)}, err
 }
 
 // bareTrial starts three servers, has them answer some operations, and kills them. It returns the CPU
