@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -119,7 +120,6 @@ type linking struct {
 	user           Options // as for a real build
 	overlay        goflags.Overlay
 	inputs         []string
-	godebug        string // the default of the test binary
 }
 
 // survey lists a program, or the tests, as for a real build, and selects the same packages for sites. It returns the program's own
@@ -146,9 +146,6 @@ func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, in
 	for i, pkg := range s.packages {
 		if len(pkg.CgoFiles) > 0 {
 			return nil, false, fmt.Errorf("package %s uses cgo, which cannot be simulated: if it also works without, set CGO_ENABLED=0", pkg.path())
-		}
-		if pkg.ImportPath == p.Package+".test" {
-			l.godebug = pkg.DefaultGODEBUG
 		}
 		if own == nil && !pkg.DepOnly && (!b.isTestBinary() || pkg.ImportPath == p.Package) {
 			own = &s.packages[i]
@@ -182,8 +179,8 @@ func (l *linking) addProgram(ctx context.Context, p *config.Program, tests *list
 	if len(main.SFiles) > 0 {
 		return "", fmt.Errorf("the main package of program %s has assembly files, which cannot be linked in: move them to another package", p.Name)
 	}
-	if main.DefaultGODEBUG != l.godebug {
-		return "", fmt.Errorf("program %s has GODEBUG=%q and the tests have %q, but one binary has one default: give both the same //go:debug lines", p.Name, main.DefaultGODEBUG, l.godebug)
+	if own := ownGODEBUG(); main.DefaultGODEBUG != own {
+		return "", fmt.Errorf("program %s has GODEBUG=%q and the tests have %q, but one binary has one default: give both the same //go:debug lines", p.Name, main.DefaultGODEBUG, own)
 	}
 	dir, importPath, err := l.place(LinkName(p), main, tests)
 	if err != nil {
@@ -210,6 +207,18 @@ func (l *linking) addProgram(ctx context.Context, p *config.Program, tests *list
 		b.p.Instrument = append(b.p.Instrument, importPath)
 	}
 	return importPath, nil
+}
+
+// ownGODEBUG returns the default of this test binary, which go list leaves out.
+func ownGODEBUG() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			if s.Key == "DefaultGODEBUG" {
+				return s.Value
+			}
+		}
+	}
+	return ""
 }
 
 // place returns the directory and the import path for the copy of a main package. That path is below the original's, so that the copy
