@@ -1,6 +1,8 @@
 package simulation
 
 import (
+	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -39,6 +41,16 @@ func TestExactReplay(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestUnfinishedTrialRepeats(t *testing.T) {
+	p := newProject(t, searches)
+	out := p.run("TestRare", "WAY=call DIST_SEED=1 DIST_EXPLORE=10m", 1, `unsupported`, `copy .*/unfinished.json`)
+	dir := regexp.MustCompile(`copy (.*)/unfinished.json`).FindStringSubmatch(out)[1]
+	if err := os.CopyFS(filepath.Join(p.dir, "testdata/dist/TestRare"), os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	p.run("TestRare/unfinished", "WAY=call", 1, `unsupported`, `!fingerprint`) // no try has passed before
 }
 
 func TestAddressesDoNotOrderMaps(t *testing.T) {

@@ -44,7 +44,7 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 		r, err = s.unpack(report)
 	}
 	if err != nil {
-		return withoutVerdict(ctx, spec.Plan, err)
+		return s.withoutVerdict(ctx, spec, err)
 	}
 	r.Took, r.Setup = time.Since(began), 0
 	r.Fingerprint = fmt.Sprintf("%016x", report.Fingerprint)
@@ -61,20 +61,31 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 		r.Diverged = s.compare(ctx, j, report)
 	case s.test.Twice:
 		if diverged := s.compare(ctx, j, report); diverged != "" {
-			return withoutVerdict(ctx, r.Plan, fmt.Errorf("the trial with the fingerprint %s does not repeat: %s", r.Fingerprint, diverged))
+			return s.withoutVerdict(ctx, spec, fmt.Errorf("the trial with the fingerprint %s does not repeat: %s", r.Fingerprint, diverged))
 		}
 	}
 	return r
 }
 
 // withoutVerdict returns the result of a trial that the simulation could not finish. The system is never blamed for that.
-func withoutVerdict(ctx context.Context, plan faultplan.Plan, err error) trial.Result {
+func (s *Simulator) withoutVerdict(ctx context.Context, spec trial.Spec, err error) trial.Result {
+	plan := spec.Plan
 	if ctx.Err() != nil {
 		// By its CPU time the search tells whether it was stuck, however busy the machine is.
 		cut, _ := errors.AsType[cutOff](err)
 		return trial.Result{Plan: plan, Aborted: true, Took: cut.cpu, Stack: "(a simulated trial shows its stack only at its own limit)"}
 	}
-	text := fmt.Sprintf("%v\nThe trial had DIST_SEED=%d. DIST_SIMULATE=off runs the test on real processes.", err, plan.Seed)
+	if !spec.Replay { // its seed alone would aim the steps elsewhere
+		plan.Origin = encodeOrigin(spec, plan)
+	}
+	text := err.Error()
+	if !spec.Discard {
+		const name = "unfinished.json"
+		if dir := s.store(map[string][]byte{name: faultplan.File{Plan: plan}.Format()}, ""); dir != "" {
+			text += fmt.Sprintf("\nTo repeat the trial, copy %s to the test's directory in testdata/dist.", filepath.Join(dir, name))
+		}
+	}
+	text += "\nDIST_SIMULATE=off runs the test on real processes."
 	return trial.Result{Plan: plan, Failures: []trial.Failure{trial.NewFailure(finding.New(finding.Unusable, "not simulated"), text)}}
 }
 

@@ -95,6 +95,9 @@ func TestRare(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		t.Faults(dist.Require(t), explore.Only("kill", "pause"))
 		if rand.New(rand.NewPCG(uint64(time.Now().UnixMicro()), 0)).IntN(5) == 0 {
+			if os.Getenv("WAY") == "call" {
+				syscall.EpollCreate1(0)
+			}
 			t.Error("bad luck")
 		}
 	})
