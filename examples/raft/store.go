@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -46,7 +47,7 @@ func Open(c Config) (_ *Store, err error) {
 		return nil, fmt.Errorf("advertise: %w", err)
 	}
 	log := hclog.New(&hclog.LoggerOptions{Name: "raft", Output: c.Log, Level: hclog.Info})
-	db, err := raftboltdb.NewBoltStore(filepath.Join(c.Dir, "raft.db"))
+	db, err := openLog(filepath.Join(c.Dir, "raft.db"))
 	if err != nil {
 		return nil, fmt.Errorf("open the log: %w", err)
 	}
@@ -189,3 +190,14 @@ func (s *Store) Compact() error { return s.raft.Snapshot().Error() }
 
 // FirstIndex returns the first index that the log still has.
 func (s *Store) FirstIndex() (uint64, error) { return s.db.FirstIndex() }
+
+// openLog syncs the file before it opens it. After a kill, bbolt builds on a commit that may not be synced, and reuses the pages
+// of the one before. A power failure during its next commit would then corrupt the file.
+func openLog(name string) (*raftboltdb.BoltStore, error) {
+	if f, err := os.OpenFile(name, os.O_RDWR, 0); err == nil {
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return nil, err
+		}
+	}
+	return raftboltdb.NewBoltStore(name)
+}
