@@ -229,7 +229,7 @@ func TestInOrder(t *testing.T) {
 //
 //dist:nodes=2
 func TestAgree(t *testing.T) {
-	c := dist.Require(t)
+	nodes := dist.Require(t).Nodes()
 	type state struct {
 		at   int
 		have string
@@ -246,23 +246,20 @@ func TestAgree(t *testing.T) {
 		{"behind", [][2]state{{{7, "x"}, {5, "x"}}}, []string{"nodes were not at the same position within 50ms:\n  node-1 at 7: x\n  node-2 at 5: x\n"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			j, look := &judge{TB: t}, 0
-			limit := 10 * time.Second
-			if test.name == "behind" {
-				limit = 50 * time.Millisecond
-			}
-			Agree(j, limit, c.Nodes(), func(_ context.Context, n *dist.Node) (int, string, error) {
-				s := test.looks[min(look/2, len(test.looks)-1)][n.Index()]
-				look++
-				return s.at, s.have, nil
-			})
-			compare(t, j, test.want)
+			inFakeTime(t, func(j *judge) {
+				look := 0
+				Agree(j, 50*time.Millisecond, nodes, func(_ context.Context, n *dist.Node) (int, string, error) {
+					s := test.looks[min(look/2, len(test.looks)-1)][n.Index()]
+					look++
+					return s.at, s.have, nil
+				})
+			}, test.want...)
 		})
 	}
 
-	j := &judge{TB: t}
-	Agree(j, 20*time.Millisecond, c.Nodes(), func(context.Context, *dist.Node) (int, int, error) { return 0, 0, errors.New("no answer") })
-	compare(t, j, []string{"nodes could not be compared within 20ms:\n  node-1: no answer"})
+	inFakeTime(t, func(j *judge) {
+		Agree(j, 20*time.Millisecond, nodes, func(context.Context, *dist.Node) (int, int, error) { return 0, 0, errors.New("no answer") })
+	}, "nodes could not be compared within 20ms:\n  node-1: no answer")
 }
 
 // random is a history of n operations of 8 clients on keys, with one in a hundred unanswered.

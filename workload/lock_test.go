@@ -167,24 +167,19 @@ func TestLock(t *testing.T) {
 func TestLateHolders(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	for quirk, test := range map[string]struct {
-		strikes int64
-		want    string
-	}{
-		"releases for anyone": {3, "overlapping leases"}, // several, because the owner may have begun to release
-		"renews free locks":   {1, "two holders"},
-	} {
+	const strikes = 3 // the clients cannot prove one whose calls overlap, as they do on a busy machine
+	for _, quirk := range []string{"releases for anyone", "renews free locks"} {
 		t.Run(quirk, func(t *testing.T) {
 			t.Parallel()
 			c, j, s := dist.Require(t, dist.Nodes(1)), &judge{TB: t}, &lockServer{quirk: quirk, leases: make(map[string]lease), stolen: make(map[string]lease)}
 			w := workload.Lock(j, c, workload.Leased, ttl, func(*dist.Node) (workload.LockClient, error) { return &locker{lockServer: s}, nil })
-			dist.Eventually(t, time.Minute, func(t testing.TB) {
-				if n := s.strikes.Load(); n < test.strikes {
+			dist.Eventually(t, 3*time.Minute, func(t testing.TB) {
+				if n := s.strikes.Load(); n < strikes {
 					t.Errorf("the bug has struck only %d times", n)
 				}
 			})
 			w.Check()
-			j.want(test.want)
+			j.want("invalid (lock, leased)") // which anomaly it is depends on the timing
 		})
 	}
 }

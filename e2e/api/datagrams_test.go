@@ -173,6 +173,7 @@ func TestDatagrams(t *testing.T) {
 type probe struct {
 	Port int    // 0: any
 	To   string // a node that sends everything back
+	Wait time.Duration
 }
 
 // heardFrom sends a datagram and returns the port that it was sent from, and whether an answer
@@ -191,7 +192,7 @@ func heardFrom(_ context.Context, p probe) (answer struct {
 	}
 	defer c.Close()
 	answer.Port = c.LocalAddr().(*net.UDPAddr).Port
-	c.SetDeadline(time.Now().Add(200 * time.Millisecond))
+	c.SetDeadline(time.Now().Add(p.Wait))
 	if _, err := c.Write([]byte("there?")); err != nil {
 		return answer, err
 	}
@@ -232,11 +233,12 @@ func TestPortOfAnother(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 5 {
-		first, err := dist.Call(ctx, c.Node(0), heardFrom, probe{To: c.Node(2).Addr("udp")})
+		// The first node has to get its answer, or that would reach the port's next owner.
+		first, err := dist.Call(ctx, c.Node(0), heardFrom, probe{To: c.Node(2).Addr("udp"), Wait: time.Minute})
 		if err != nil {
 			t.Fatal(err)
 		}
-		then, err := dist.Call(ctx, c.Node(1), heardFrom, probe{Port: first.Port, To: c.Node(2).Addr("udp")})
+		then, err := dist.Call(ctx, c.Node(1), heardFrom, probe{Port: first.Port, To: c.Node(2).Addr("udp"), Wait: 200 * time.Millisecond})
 		if err != nil {
 			continue // somebody else has taken the port
 		}

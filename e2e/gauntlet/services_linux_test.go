@@ -84,6 +84,7 @@ func (c cell) serviceTrial(t *explore.T) {
 	if err := roundTrip(dial()); err != nil {
 		t.Errorf("the service is not back: %v", err)
 	}
+	api.Node(0).Kill() // all nodes stop at once, so it might lose its database first, and panic
 }
 
 // loseReplies requires the faults to break the connection of a client, and not the one of the test's functions.
