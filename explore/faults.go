@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/internal/search/harness"
 )
 
-// An Option changes what [T.Faults] or [Exchanges] does. An invalid option fails the test.
+// An Option changes what [T.Faults], [Exchanges] or [DiskErrors] does. An invalid option fails the test.
 type Option func(*options)
 
 type options struct {
@@ -26,7 +26,20 @@ type options struct {
 	also        []string
 	lease       time.Duration
 	allowErrors bool
+	before      func(context.Context, *dist.Node, string) error
+	except      []string
 	err         error
+}
+
+// collect applies some options. The result's err says whether any is invalid.
+func collect(opts []Option) (o options) {
+	for _, opt := range opts {
+		if opt == nil {
+			return options{err: errors.New("an option is nil")}
+		}
+		opt(&o)
+	}
+	return o
 }
 
 // Started calls f after each restart of a node, to start the node's server again. Programs and functions
@@ -58,7 +71,8 @@ func Role(name string, f func(ctx context.Context) (*dist.Node, error)) Option {
 }
 
 // Only replaces the default kinds of fault. Kinds are named as in [dist.Fault]: "kill", "pause",
-// "cut" and so on. docs/reference/explore-faults.md lists them. For [Exchanges], it takes the ways to break an exchange.
+// "cut" and so on. docs/reference/explore-faults.md lists them. For [Exchanges], it takes the ways to break an exchange, and
+// for [DiskErrors] the errors.
 func Only(kinds ...string) Option {
 	return func(o *options) {
 		if o.only = append(o.only, kinds...); len(kinds) == 0 {
@@ -73,17 +87,22 @@ func Also(kinds ...string) Option {
 	return func(o *options) { o.also = append(o.also, kinds...) }
 }
 
-// Lease declares how long the system's leases, locks or visibility timeouts last, in real time and up to two
-// minutes. About half of the trials then include an outage longer than d; without Lease, few outages exceed three
-// seconds. A trial that runs workload.Lock already knows the lock's TTL. In [Exchanges], retries and held requests
-// outlast d.
+// Lease declares how long the system's leases, locks or visibility timeouts last: up to two minutes of real time, or up
+// to a day in a simulation. About half of the trials then include an outage longer than d; without Lease, few outages
+// exceed three seconds. A trial that runs workload.Lock already knows a TTL of up to two minutes. In [Exchanges], retries
+// and held requests outlast d.
 func Lease(d time.Duration) Option {
 	return func(o *options) {
 		o.lease = max(o.lease, d)
-		if d < time.Millisecond || d > faultplan.MaxLease {
-			o.err = fmt.Errorf("Lease(%v): pass a duration from 1ms to %v; shorten a longer lease, or speed up the nodes' clocks", d, faultplan.MaxLease)
+		if d < time.Millisecond {
+			o.err = leaseError(d)
 		}
 	}
+}
+
+func leaseError(d time.Duration) error {
+	return fmt.Errorf("Lease(%v): pass a duration from 1ms to %v, or to %v in a search with the word simulate; shorten a longer lease, or speed up the nodes' clocks",
+		d, faultplan.MaxLease, faultplan.MaxVirtualLease)
 }
 
 // Faults injects a few seconds of faults into the running nodes of c, which may be a group. It returns
@@ -101,15 +120,12 @@ func Lease(d time.Duration) Option {
 // docs/reference/races.md. Kinds that the machine or the cluster does not support are left out, and
 // reported as not covered.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
-	var o options
-	for _, opt := range opts {
-		if opt == nil {
-			t.trial.Refuse("explore: Faults: an option is nil")
-		}
-		opt(&o)
-	}
+	o := collect(opts)
 	if c == nil {
 		t.trial.Refuse("explore: Faults: the cluster is nil: pass the result of dist.Require")
+	}
+	if o.lease > t.trial.MaxLease() {
+		o.err = leaseError(o.lease)
 	}
 	if err := o.check(); err != nil {
 		t.trial.Refuse("explore: Faults: %v", err)
@@ -119,8 +135,8 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 
 // check returns an error if the options are invalid regardless of the cluster.
 func (o *options) check() error {
-	if o.allowErrors {
-		return errors.New("AllowErrors is an option of Exchanges: remove it")
+	if o.allowErrors || o.before != nil || o.except != nil {
+		return errors.New("AllowErrors, Before and Except are options of Exchanges: remove them")
 	}
 	known := append(faultplan.Kinds(), fault.DiskReorder)
 	for _, kind := range slices.Concat(o.only, o.also) {

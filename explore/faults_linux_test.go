@@ -150,7 +150,13 @@ func TestFaultsAreDrawnAndReplayed(t *testing.T) {
 			t.Error(err)
 		}
 	}
+	nodes := []string{"node-1", "node-2", "node-3"}
+	space := faultplan.Space{Cluster: faultplan.Cluster{Nodes: nodes}, Kinds: map[string][]string{fault.KillAt: nodes}}
+	learnsFile := func(s faultplan.Step) bool { return s.Args.Files == faultplan.AnyFile && s.Aim == "" }
 	s := trial.Spec{Name: "trial", Discard: true, Plan: faultplan.Plan{Seed: 1}}
+	for s.Plan.Seed < 100 && !slices.ContainsFunc(faultplan.Draw(s.Plan.Seed, space), learnsFile) {
+		s.Plan.Seed++
+	}
 	o := runTrial(t.Context(), t, s, body)
 	wantVerdict(t, o, judge.Passed, "")
 	if !slices.ContainsFunc(o.Plan.Steps, func(s faultplan.Step) bool { return s.Args.Files == "journal-*" }) || o.Hits[fault.KillAt] == 0 {

@@ -22,11 +22,12 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/text/inert"
-	"github.com/distkit/dist/internal/text/rerun"
 )
 
 // Run searches for a trial in which body fails, shrinks it to the faults that matter, and saves it
@@ -69,6 +70,9 @@ func Run(t testing.TB, body func(t *T)) {
 	if runSimulated != nil {
 		runSimulated(e.harness)
 		return
+	}
+	if e.settings.search > 0 {
+		inputs.Uncache() // a search runs new trials each time, even with the same seed
 	}
 	if interrupted.Load() {
 		account.Report(t, owed.List{shard.Skipped("Ctrl-C has ended an earlier one")})
@@ -141,16 +145,18 @@ var explorations scope.Counter
 
 // An exploration is one call of Run.
 type exploration struct {
-	settings settings
-	test     testing.TB
-	id       scope.ID
-	corpus   corpus.Corpus
-	harness  harness.Test
-	searcher *search.Searcher
-	real     *search.Searcher // for real processes, if searcher simulates them; otherwise nil
+	settings  settings
+	test      testing.TB
+	id        scope.ID
+	corpus    corpus.Corpus
+	harness   harness.Test
+	searcher  *search.Searcher
+	real      *search.Searcher // for real processes, if searcher simulates them; otherwise nil
+	simulator *sim.Simulator   // likewise
 
 	marks   []*corpus.Entry          // the marks: saved plans whose failure is marked "known"
 	struck  sync.Map                 // the set of marks whose failure has occurred in some trial
+	doubted sync.Map                 // likewise; see doubtedMarks
 	replays map[string]*search.Tally // the result of each replay, by the path of the plan
 	added   []*corpus.Entry          // the plans that this call saved for new failures
 	blocked bool                     // skip the search: it would only repeat an error from a replay
@@ -178,13 +184,12 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.search > 0 {
-		inputs.Uncache() // a search runs new trials each time, even with the same seed
-	}
 	test := newTest(t, body)
+	id := scope.Identify(t)
 	test.Instrumented = s.instrumented
+	test.Simulable = scope.Planned(id.Top).Simulate || s.simulate != "" && s.simulate != "off"
 	e := &exploration{
-		settings: s, test: t, harness: test, id: scope.Identify(t), replays: make(map[string]*search.Tally),
+		settings: s, test: t, harness: test, id: id, replays: make(map[string]*search.Tally),
 		corpus:   corpus.Corpus{Base: source.WorkDir, Dir: filepath.Join(packageHome().dir, corpus.Dir(name))},
 		searcher: &search.Searcher{Parallel: s.parallel, Overloaded: load.Overloaded},
 	}

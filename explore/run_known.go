@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -43,11 +44,30 @@ func (e *exploration) skipKnown(t testing.TB, p *corpus.Entry, o search.Outcome)
 
 // noteStruck records which known failures occurred in a trial. Trials call it concurrently.
 func (e *exploration) noteStruck(r trial.Result) {
+	var excusing *corpus.Entry
+	causes, unmarked := r.Plan.Causes(), r.Plan.Causes()&finding.OptIn
 	for _, m := range e.marks {
-		if r.Has(m.Identity) {
-			e.struck.Store(m, true)
+		if !r.Has(m.Identity) {
+			continue
+		}
+		e.struck.Store(m, true)
+		if id := m.Mark(); id.Needs != 0 && id.MayFollow(causes) {
+			excusing, unmarked = m, unmarked&^id.Needs
 		}
 	}
+	if excusing != nil && unmarked != 0 {
+		e.doubted.Store(excusing, true)
+	}
+}
+
+// doubtedMarks returns a gap for each mark that may hide a bug which needs the mark's faults and others.
+func (e *exploration) doubtedMarks() (gaps owed.List) {
+	for _, m := range e.marks {
+		if _, ok := e.doubted.Load(m); ok && e.settings.search > 0 {
+			gaps = append(gaps, owed.Cause.Unmet(m.Name(), "its mark has excused trials whose disk errors, damage or clock faults may have hit another bug"))
+		}
+	}
+	return gaps
 }
 
 // reviewMarks reports, for each marked plan that passed, whether its mark can be removed. It must be called after
@@ -84,7 +104,11 @@ func (e *exploration) compareWithMarks(f *discovery) {
 	}
 	id := f.failure.Failure.Identity
 	if i := slices.IndexFunc(e.marks, func(m *corpus.Entry) bool { return m.Identity.Covers(id) }); i >= 0 {
-		f.note("%s marks such a failure as known: if this is the same bug, mark this plan too, or delete it", e.marks[i].Path)
+		other := ""
+		if !e.marks[i].Mark().MayFollow(f.plan.Causes()) {
+			other = ", but after other kinds of fault"
+		}
+		f.note("%s marks such a failure as known%s: if this is the same bug, mark this plan too, or delete it", e.marks[i].Path, other)
 		return
 	}
 	f.note("no plan marks this failure: %s", id.Title())

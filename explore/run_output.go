@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -17,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/search/replay"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
@@ -32,6 +34,7 @@ type discovery struct {
 	shrunkFrom int      // the number of steps before shrinking
 	repeats    string   // how often the plan fails, as text; "" if not known
 	onReal     string   // the same for a simulated failure on real processes
+	inevitable string   // when a simulated failure became certain; "" if not known
 	adapted    []string // how the plan differs from the saved one
 	notes      []string
 	saved      *corpus.Entry   // nil if the failure has no file
@@ -59,9 +62,10 @@ func (f *discovery) note(format string, args ...any) {
 }
 
 // report fails the test, and writes the replay command to the failure's artifact directories.
-func (e *exploration) report(t testing.TB, f discovery) {
+func (e *exploration) report(ctx context.Context, t testing.TB, f discovery) {
 	t.Helper()
 	e.compareWithMarks(&f)
+	e.markInevitable(ctx, t, &f)
 	command := f.command + "\n"
 	if f.saved != nil {
 		command += f.saved.Path + "\n"
@@ -122,6 +126,9 @@ func (f discovery) String() string {
 	if f.failure.Diverged != "" {
 		b.WriteString("\nthe simulation may not repeat exactly: " + f.failure.Diverged)
 	}
+	if f.inevitable != "" {
+		b.WriteString("\n" + f.inevitable)
+	}
 	if f.onReal != "" {
 		b.WriteString("\n" + f.onReal)
 	}
@@ -139,6 +146,9 @@ func (f discovery) String() string {
 	fmt.Fprintf(&b, "\nreplay: %s", f.command)
 	if f.unshrunk && f.saved != nil && !shrink.IsMinimal(f.plan) {
 		fmt.Fprintf(&b, "\nshrink: %s=5m %s", envShrink, f.command)
+	}
+	if f.failure.Fingerprint != "" && f.saved != nil {
+		fmt.Fprintf(&b, "\ndebug:  %s=all %s -timeout=0", session.EnvDebug, f.command)
 	}
 	b.WriteString(reportLine("report", f.failure.Artifacts))
 	if f.first != f.failure.Artifacts {

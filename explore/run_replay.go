@@ -65,6 +65,7 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	ctx, cancel := beforeTimeout(e.test)
 	defer cancel()
 	r := e.replay(ctx, t, p)
+	e.debug(ctx, t, r)
 	verdict, reason := r.Verdict()
 	if verdict != judge.Skipped && verdict != judge.Unusable {
 		e.owed = e.owed.With(owed.Plan.Item(p.Name(), verdict != judge.Passed || r.Untried == 0,
@@ -112,15 +113,15 @@ func (e *exploration) replayWith(ctx context.Context, t testing.TB, s *search.Se
 		goal.Own = p.Identity
 		s.Known = slices.DeleteFunc(slices.Clone(known), func(id finding.Identity) bool { return p.Identity.Signature == "" || id.Covers(p.Identity) })
 	}
+	tries := search.NewReplay(p.Plan)
 	if simulated {
-		goal.Tries = max(goal.Tries, minSchedules)
+		tries = search.NewReplay(p.Plan, e.simulator.Sites(ctx, p.Plan)...)
+		tries.FirstAlone, goal.Tries = true, max(goal.Tries, minSchedules, tries.Needs())
 	}
 	r := search.NewTally(goal)
 	s.Progress = func(stalled []trial.Phase) {
 		e.live(t)("replaying %s: elapsed: %v, %d of %s%s", p.Path, time.Since(began).Round(time.Second), r.Trials(), plural.Either(r.Tries(), "try", "tries"), activities(stalled))
 	}
-	tries := search.NewReplay(p.Plan)
-	tries.FirstAlone = simulated
 	s.Run(ctx, tries, r)
 	if testing.Verbose() {
 		for _, fingerprint := range tries.Fingerprints() {
@@ -155,7 +156,7 @@ func (e *exploration) failSaved(ctx context.Context, t testing.TB, p *corpus.Ent
 			f.note("not shrunk, because the plan has no signature: to let dist rewrite it, add %s", identityFields(id))
 		}
 	}
-	e.report(t, f)
+	e.report(ctx, t, f)
 }
 
 // refuse ends the subtest of a plan that does not fit the test or the machine.
@@ -164,6 +165,9 @@ func (e *exploration) refuse(t testing.TB, p *corpus.Entry, f trial.Failure) {
 	switch {
 	case !f.Misfit.Unavailable:
 		t.Errorf("explore: %s", inert.Text(misfitText(p.Path, p.File, f)))
+	case f.Misfit.TooLong && e.harness.Simulable: // the search has fallen back, or was told to
+		e.owed = e.owed.With(owed.Plan.Unmet(p.Name(), inert.Text(f.Text)))
+		t.Skip("explore: " + inert.Text(f.Text))
 	case e.settings.skipBy == "" && p.Known == "":
 		t.Errorf("explore: %s: %s\nTo skip such plans, set unavailable = \"skip\" in [fallback] or [ci] of distributed.toml.", p.Path, inert.Text(f.Text))
 	default:

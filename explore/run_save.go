@@ -40,7 +40,9 @@ func (e *exploration) keep(ctx context.Context, t testing.TB, f *discovery) {
 // twin returns a saved plan that reproduces f's failure, or nil. A plan that used to fail reliably and now passes
 // does not count: it is the regression test of an earlier bug with the same symptom.
 func (e *exploration) twin(ctx context.Context, t testing.TB, f *discovery) *corpus.Entry {
-	isAlike := func(p *corpus.Entry) bool { return p.Identity.Covers(f.failure.Failure.Identity) }
+	isAlike := func(p *corpus.Entry) bool {
+		return p.Identity.Covers(f.failure.Failure.Identity) && (p.Known == "" || p.Mark().MayFollow(f.plan.Causes()))
+	}
 	if i := slices.IndexFunc(e.added, isAlike); i >= 0 {
 		return e.added[i]
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shard"
@@ -45,10 +46,16 @@ func (e *exploration) search(t testing.TB) {
 	e.shard.begin(seed, r)
 	defer func() {
 		e.shard.cutShort = ctx.Err() != nil || r.Hurried
-		e.owed = e.owed.With(r.Due()...)
+		e.owed = e.owed.With(r.Due()...).With(e.doubtedMarks()...)
 	}()
 
-	strategy, marked := search.NewRandom(seed), e.searcher.Known
+	defer e.debug(ctx, t, r) // once its plan is saved
+
+	strategy := search.NewRandom(seed)
+	var marked finding.Set
+	for _, m := range e.marks {
+		marked = append(marked, m.Mark())
+	}
 	for {
 		e.searcher.Known = slices.Concat(marked, e.reported)
 		stop := e.watch(r, say)
@@ -82,7 +89,7 @@ func (e *exploration) search(t testing.TB) {
 		}
 		e.shard.add(f)
 		e.keep(ctx, t, f)
-		e.report(t, *f)
+		e.report(ctx, t, *f)
 		e.passOver(f, *r.End)
 		if last {
 			return
@@ -93,7 +100,7 @@ func (e *exploration) search(t testing.TB) {
 // passOver counts a reported failure, and makes the rest of the search treat it as known. first is the trial in
 // which the failure occurred, before shrinking.
 func (e *exploration) passOver(f *discovery, first search.Outcome) {
-	if !slices.Concat(e.searcher.Known, e.reported).Has(first.Failure.Identity) {
+	if !slices.Concat(e.searcher.Known, e.reported).Given(first.Plan.Causes()).Has(first.Failure.Identity) {
 		e.failures++
 	}
 	e.reported = append(e.reported, first.Failure.Identity, f.file().Identity)

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -38,6 +39,7 @@ type settings struct {
 	skipBy       string        // the setting that skips plans that the machine cannot execute; "" if such plans fail
 	keep         bool          // keep the artifacts of the single trial, even if it passes
 	shrink       time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
+	debug        bool          // DIST_DEBUG is set
 	simulate     string        // "on", "off", "twice", or "" to follow the directive
 }
 
@@ -46,7 +48,7 @@ const maxParallel = 1024
 
 func readSettings() (settings, error) {
 	s := settings{shrink: -1, failures: 1}
-	var errs [6]error
+	var errs [7]error
 	c, _ := config.Load(scope.ConfigDir) // the first trial reports an error
 	if text := os.Getenv(envExplore); text != "" {
 		if s.search, errs[0] = time.ParseDuration(text); errs[0] != nil || s.search < 0 {
@@ -72,6 +74,7 @@ func readSettings() (settings, error) {
 	if s.simulate = os.Getenv(envSimulate); !slices.Contains([]string{"", "on", "off", "twice"}, s.simulate) {
 		errs[5] = fmt.Errorf("%s=%s is not valid: write on, off or twice", envSimulate, s.simulate)
 	}
+	s.debug, errs[6] = session.IsDebugged()
 	s.keep = s.search == 0 && c != nil && c.Artifacts.Keep == "always"
 	if c != nil {
 		s.artifacts = c.Artifacts

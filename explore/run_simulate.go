@@ -43,14 +43,14 @@ func (e *exploration) simulate() error {
 	if mode == "off" || mode == "" && !planned.Simulate {
 		return nil
 	}
-	c, err := config.Load(scope.ConfigDir)
+	c, err := config.Load(scope.ConfigDir, config.Presets(planned.Programs()...))
 	if err != nil {
 		return err
 	}
 	ctx, cancel := beforeTimeout(e.test)
 	defer cancel()
 	s, err := sim.New(ctx, sim.Test{
-		ID: e.id, Package: packagePath(), Config: c, Programs: planned.Programs(), Twice: mode == "twice", Progress: e.live(e.test),
+		ID: e.id, Package: packagePath(), Config: c, Programs: planned.Programs(), Twice: mode == "twice", Debug: e.settings.debug, Progress: e.live(e.test),
 	})
 	switch unavailable := errors.As(err, new(sim.Unavailable)); {
 	case unavailable && mode == "":
@@ -68,6 +68,7 @@ func (e *exploration) simulate() error {
 	if e.settings.search == 0 { // each trial learns from those before it, so their order has to be fixed
 		e.settings.parallel = 1
 	}
+	e.simulator = s
 	e.real, e.searcher = e.searcher, &search.Searcher{Runner: e.observed(s.Run), Parallel: e.settings.parallel}
 	return nil
 }
@@ -83,7 +84,7 @@ func (e *exploration) realSearcher() *search.Searcher {
 
 // confirm tries the plan of a simulated failure on real processes, and notes how often it fails there.
 func (e *exploration) confirm(ctx context.Context, f *discovery, say func(string, ...any)) {
-	if f.failure.Fingerprint == "" || ctx.Err() != nil {
+	if f.failure.Fingerprint == "" || ctx.Err() != nil || e.settings.debug { // each real trial would wait for a debugger
 		return
 	}
 	say("trying the plan on real processes")

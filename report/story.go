@@ -217,6 +217,11 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 	if anomaly >= 0 {
 		s.Steps = append(s.Steps, Step{Events: []int{anomaly}, At: until, Kind: string(events.Anomaly), Bad: true, Text: Describe(&all[anomaly])})
 	}
+	for _, i := range own {
+		if e := &all[i]; events.IsInevitable(e) {
+			s.Steps = append(s.Steps, Step{Events: []int{i}, At: e.At, Kind: string(e.Kind), Bad: true, Text: e.Text})
+		}
+	}
 	slices.SortStableFunc(s.Steps, func(a, b Step) int { return cmp.Compare(a.At, b.At) })
 	s.telling = make(map[string]bool)
 	for w, weight := range r.weight {

@@ -39,6 +39,7 @@ type watcher struct {
 	served   bool   // some watch has delivered an event
 	failures int    // failed watches and dials since the last event
 	nextNap  time.Time
+	crawls   bool // a slow watcher does not catch up after its current nap
 
 	// The state of the open watch.
 	due                      bool // the watch must reach the sentinel, or fail
@@ -180,13 +181,17 @@ func (w *watcher) receive(e Event, symbols *oplog.Symbols) (s oplog.Step, record
 	return s, true
 }
 
-// nap blocks the watch for most of the time, and lets it catch up between naps.
+// nap blocks the watch for most of the time. Between naps it either catches up, or crawls, so that the system's buffers stay full
+// although events flow.
 func (w *watcher) nap(ctx context.Context, s *clients.Session) {
 	var length time.Duration
 	s.Sync(func(r *rand.Rand) {
 		if now := time.Now(); now.After(w.nextNap) {
 			length = between(r, 100*time.Millisecond, 1500*time.Millisecond)
 			w.nextNap = now.Add(length + between(r, 100*time.Millisecond, 500*time.Millisecond))
+			w.crawls = r.IntN(2) == 0
+		} else if w.crawls {
+			length = between(r, 20*time.Millisecond, 200*time.Millisecond)
 		}
 	})
 	w.finishing.sleep(ctx, length)

@@ -99,3 +99,7 @@ func TestKillLeavesNoProcess(t *testing.T) {
 		t.Error("the trial has outlived the test")
 	}
 }
+
+func TestLoopsThatPollLetOthersRun(t *testing.T) {
+	newProject(t, searches).run("TestPolling", "DIST_SIMULATE=twice DIST_EXPLORE=1ns", 0, `1 trial.*simulated`)
+}

@@ -38,12 +38,15 @@ func init() {
 			{Name: "TestNATS7556", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_12_1", Nodes: 3, Program: "nats-2_12_1"}, {Name: "nats-2_15_3", Nodes: 3, Program: "nats-2_15_3"}}}},
 			{Name: "TestNATS7774", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_12_1", Nodes: 3, Program: "nats-2_12_1"}, {Name: "nats-2_15_3", Nodes: 3, Program: "nats-2_15_3"}}}, Disks: true},
 			{Name: "TestNATS6456", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_10_20", Nodes: 3, Program: "nats-2_10_20"}, {Name: "nats-2_10_29", Nodes: 3, Program: "nats-2_10_29"}}}, Disks: true},
+			{Name: "TestNATSInterruptedScaleUp", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_15_3", Nodes: 3, Program: "nats-2_15_3"}, {Name: "control", Nodes: 3, Program: "nats-2_15_3"}}}, Disks: true},
+			{Name: "TestNATSScaleUpAfterRemoval", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_15_3", Nodes: 3, Program: "nats-2_15_3"}, {Name: "control", Nodes: 3, Program: "nats-2_15_3"}}}},
+			{Name: "TestNATSReversedScaleDown", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_15_3", Nodes: 3, Program: "nats-2_15_3"}, {Name: "control", Nodes: 3, Program: "nats-2_15_3"}}}, Faults: true, Disks: true},
 			{Name: "TestNATS6888", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_10_20", Nodes: 3, Program: "nats-2_10_20"}, {Name: "nats-2_10_29", Nodes: 3, Program: "nats-2_10_29"}}}},
 			{Name: "TestNATS6600", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_10_25-single", Nodes: 1, Program: "nats-2_10_25-single"}, {Name: "nats-2_10_28-single", Nodes: 1, Program: "nats-2_10_28-single"}}}, Disks: true},
 			{Name: "TestRaft697", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "raft-1_8_0", Nodes: 3, Ports: []string{"raft"}}, {Name: "control", Nodes: 3, Ports: []string{"raft"}}}}, Faults: true},
 			{Name: "TestRaft696", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "raft-1_8_0", Nodes: 3, Ports: []string{"raft"}}, {Name: "control", Nodes: 3, Ports: []string{"raft"}}}}, Faults: true},
 		},
-		Digest: "b7c235aaa2bd8717",
+		Digest: "41e2a774b4f2db95",
 	})
 	runtime.Func("github.com/distkit/dist/examples/bugs.appendUncommitted", appendUncommitted)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs.commitAroundSnapshot", commitAroundSnapshot) // undefined? run: go generate

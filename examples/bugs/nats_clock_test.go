@@ -44,16 +44,25 @@ func TestNATS6999(t *testing.T) {
 // leadsMeta reports whether a server believes that it is the leader of JetStream's metadata.
 func leadsMeta(t testing.TB, n *dist.Node) bool {
 	t.Helper()
+	return jsz(t, n).Meta.Leader == n.Name()
+}
+
+// A serverView is what one server knows of JetStream.
+type serverView struct {
+	Meta     struct{ Leader string } `json:"meta_cluster"`
+	Messages uint64                  // that it stores
+}
+
+// jsz asks a server's monitor, which answers even without a leader.
+func jsz(t testing.TB, n *dist.Node) (info serverView) {
+	t.Helper()
 	resp, err := http.Get("http://" + n.Addr("monitor") + "/jsz")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	var info struct {
-		Meta struct{ Leader string } `json:"meta_cluster"`
-	}
 	if err := json.NewDecoder(resp.Body).Decode(&info); err != nil {
 		t.Fatal(err)
 	}
-	return info.Meta.Leader == n.Name()
+	return info
 }

@@ -34,10 +34,7 @@ func startCluster(t *testing.T) *cluster {
 // dial returns a client that knows some members.
 func (c *cluster) dial(endpoints ...string) *clientv3.Client {
 	c.t.Helper()
-	client, err := clientv3.New(clientv3.Config{
-		Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop(),
-		BackoffWaitBetween: 20 * time.Millisecond, // members come back in less than a second here
-	})
+	client, err := clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
 	if err != nil {
 		c.t.Fatal(err)
 	}

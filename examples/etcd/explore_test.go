@@ -43,6 +43,7 @@ func TestExplore(t *testing.T) {
 		var options []explore.Option
 		if members > 1 && uses(t, "membership") {
 			options = append(options, explore.Action("remove", o.remove))
+			options = append(options, spareSnapshots()...) // a new member is sent one
 		}
 		c, common := startMembers(t, members)
 		if *upgrade {
@@ -90,11 +91,14 @@ func chooseSize(t *explore.T) int {
 
 // startMembers starts the cluster of a trial, and returns the options for its faults.
 func startMembers(t *explore.T, members int) (_ *dist.Cluster, options []explore.Option) {
+	if *faults != "" {
+		options = append(options, explore.Only(strings.Split(*faults, ",")...))
+	}
 	snapshotCount, catchUp := "50", "10"
 	if !uses(t, "snapshots") {
 		snapshotCount, catchUp = "1000000", "1000000" // members keep their whole logs
-	} else if members > 1 && !*lostSnapshots {
-		options = append(options, explore.Only("kill", "kill-at", "pause", "cut", "sever", "delay", "preempt"))
+	} else if members > 1 {
+		options = append(options, spareSnapshots()...)
 	}
 	// Releases differ in these names, and ignore an unknown variable but not an unknown flag. 3.6 refuses to have both.
 	program, env := "previous", []string{"ETCD_COMPACTION_BATCH_LIMIT=1", "ETCD_SNAPSHOT_CATCHUP_ENTRIES=" + catchUp}
@@ -125,20 +129,32 @@ func startMembers(t *explore.T, members int) (_ *dist.Cluster, options []explore
 }
 
 var (
-	omit    = flag.String("omit", "", "choices that a search avoids, to search past a bug that it has found; as in history,single")
+	omit    = flag.String("omit", "", "choices that a search avoids, to search past a bug that it has found; as in history,single,no-snapshots")
+	faults  = flag.String("faults", "", "the only kinds of fault that a search injects; as in pause,sever")
 	upgrade = flag.Bool("upgrade", false, "have TestExplore start on the program \"previous\", and upgrade one member after the other")
 
 	// A member that loses power soon after it has received a snapshot may serve stale data from then on, and 3.7.3 has
-	// no fix: see TestEtcdLostSnapshot in examples/bugs. So by default a cluster has snapshots or power failures, but not both.
+	// no fix: see TestEtcdLostSnapshot in examples/bugs. So by default a cluster that may send snapshots has no power failures.
 	lostSnapshots = flag.Bool("lost-snapshots", false, "have snapshots and power failures in the same trials")
 
 	// A member that gets requests just after its removal may panic (etcd #21966), and 3.7.3 has no fix.
 	removeRunning = flag.Bool("remove-running", false, "have TestExplore remove members without killing them first")
 )
 
+// spareSnapshots leaves out power failures, unless a flag has decided: see lostSnapshots.
+func spareSnapshots() []explore.Option {
+	if *lostSnapshots || *faults != "" {
+		return nil
+	}
+	return []explore.Option{explore.Only("kill", "kill-at", "pause", "cut", "sever", "reset", "delay", "disk-slow", "preempt")}
+}
+
 func choose(t *explore.T, values ...string) string {
 	t.Helper()
-	return explore.Choose(t, slices.DeleteFunc(values, func(v string) bool { return slices.Contains(strings.Split(*omit, ","), v) })...)
+	omitted := func(v string) bool {
+		return slices.Contains(strings.Split(*omit, ","), strings.ReplaceAll(v, " ", "-"))
+	}
+	return explore.Choose(t, slices.DeleteFunc(values, omitted)...)
 }
 
 func uses(t *explore.T, feature string) bool {

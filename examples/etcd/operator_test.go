@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -109,7 +110,7 @@ func (o *operator) rejoin(ctx context.Context, n *dist.Node) error {
 	if _, err := others[1].MemberList(ctx); err != nil {
 		return err
 	}
-	if _, err := n.Exec(ctx, "rm", "-rf", "member"); err != nil { // Replace cannot change the program
+	if err := wipe(ctx, n); err != nil { // Replace cannot change the program
 		return err
 	}
 	if err := o.start(n); err != nil {
@@ -118,6 +119,15 @@ func (o *operator) rejoin(ctx context.Context, n *dist.Node) error {
 	_, err = despite(rpctypes.ErrMemberLearnerNotReady, func() (*clientv3.MemberPromoteResponse, error) {
 		return others[0].MemberPromote(ctx, added.Member.ID)
 	})
+	return err
+}
+
+// wipe removes a member's data. A simulation runs no commands, and a pod has neither a process nor a directory on this machine.
+func wipe(ctx context.Context, n *dist.Node) error {
+	if n.PID() != 0 {
+		return os.RemoveAll(filepath.Join(n.Dir(), "member"))
+	}
+	_, err := n.Exec(ctx, "rm", "-rf", "member")
 	return err
 }
 

@@ -23,12 +23,13 @@ func TestWatches(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c, options := startMembers(t, chooseSize(t))
 		progress, deletes := uses(t, "progress"), choose(t, "deletes", "deletes", "deletes", "no deletes") == "deletes"
+		siblings := map[string]int{"shared": 7}[choose(t, "exclusive", "shared")]
 		w := workload.Stream(t, c, workload.NoGaps, func(n *dist.Node) (workload.StreamClient, error) {
-			client, err := connect(n)
+			client, err := connect(n, grpc.WithInitialWindowSize(64<<10)) // a window that grows would hide a slow watcher
 			if deletes {
-				return deleting{changes{client, progress}}, err
+				return deleting{changes{client, progress, siblings}}, err
 			}
-			return changes{client, progress}, err
+			return changes{client, progress, siblings}, err
 		})
 		t.Faults(c, options...)
 		w.Check()
@@ -39,6 +40,7 @@ func TestWatches(t *testing.T) {
 type changes struct {
 	client   *clientv3.Client
 	progress bool // watches request progress notifications, as Kubernetes does
+	siblings int  // other watches on the same gRPC stream, as Client.Watch would multiplex them
 }
 
 func (c changes) Publish(ctx context.Context, key, value string) (uint64, error) {
@@ -61,14 +63,18 @@ func (c changes) Watch(ctx context.Context, after uint64, emit func(workload.Eve
 		return err
 	}
 	create := &pb.WatchCreateRequest{Key: []byte("w"), RangeEnd: []byte("x"), StartRevision: int64(after) + 1}
-	if err := stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}); err != nil {
-		return err
+	for range 1 + c.siblings {
+		if err := stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}); err != nil {
+			return err
+		}
 	}
 	for {
 		r, err := stream.Recv()
 		switch {
 		case err != nil:
 			return err
+		case r.WatchId > 0: // a sibling
+			continue
 		case r.Canceled:
 			return fmt.Errorf("canceled, with a compaction at revision %d: %s", r.CompactRevision, r.CancelReason)
 		case r.Created && c.progress: // an earlier answer would say nothing about this watch

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -17,13 +18,14 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/examples/gossip",
 		Tests: []requirement.Test{
+			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}, Faults: true, Disks: true},
 			{Name: "TestConverges", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}},
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}, Faults: true},
 			{Name: "TestKill", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}},
 			{Name: "TestLoss", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}, Faults: true},
 			{Name: "TestSlowLink", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}, Faults: true},
 		},
-		Digest: "0c497f415011938d",
+		Digest: "c53322aef0fd75ba",
 	})
 	dist.RegisterFuncArg(hear)                                         // undefined? run: go generate
 	dist.RegisterFunc(join)                                            // undefined? run: go generate
@@ -31,6 +33,8 @@ func init() {
 	dist.RegisterFuncArg(members)                                      // undefined? run: go generate
 	dist.RegisterFuncArg(say)                                          // undefined? run: go generate
 	dist.RegisterFuncArg(start)                                        // undefined? run: go generate
+	dist.RegisterFuncArg(startAndJoin)                                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/gossip.view", view) // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

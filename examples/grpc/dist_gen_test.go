@@ -6,6 +6,7 @@ package counter
 
 import (
 	"github.com/distkit/dist"
+	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -16,9 +17,11 @@ func init() {
 		OwnMain: true,
 		Tests: []requirement.Test{
 			{Name: "TestCountSurvivesKill", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"grpc"}}},
+			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"grpc"}}, Faults: true, Disks: true},
 		},
-		Digest: "c26bb8db97dd97ff",
+		Digest: "5bbb9482da4f6450",
 	})
 	runtime.Func("github.com/distkit/dist/examples/grpc.addOnFirst", addOnFirst) // undefined? run: go generate
 	dist.RegisterFunc(serve)                                                     // undefined? run: go generate
+	dist.RegisterFuncArg(serveTLS)                                               // undefined? run: go generate
 }

@@ -21,6 +21,7 @@ func init() {
 		Tests: []requirement.Test{
 			{Name: "TestEtcdDamaged", Requirement: requirement.Requirement{Nodes: 1, Program: "etcd"}},
 			{Name: "TestPostgreSQLDamaged", Requirement: requirement.Requirement{Nodes: 1, Program: "postgres"}},
+			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}, Faults: true, Disks: true},
 			{Name: "TestJetStreamSurvivesKills", Requirement: requirement.Requirement{Nodes: 3, Program: "nats"}},
 			{Name: "TestJetStreamForgets", Requirement: requirement.Requirement{Nodes: 3, Program: "nats"}, Disks: true},
 			{Name: "TestJetStreamThatSyncsAlways", Requirement: requirement.Requirement{Nodes: 3, Program: "nats-always"}, Disks: true},
@@ -31,11 +32,12 @@ func init() {
 			{Name: "TestEtcd", Requirement: requirement.Requirement{Nodes: 1, Program: "etcd"}, Disks: true},
 			{Name: "TestPostgreSQL", Requirement: requirement.Requirement{Nodes: 1, Program: "postgres"}, Disks: true},
 		},
-		Digest: "7102b222568fbccb",
+		Digest: "e4f5fea1a1e2c181",
 	})
 	runtime.Func("github.com/distkit/dist/examples/power.last", last) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/power.open", open) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/power.put", put)   // undefined? run: go generate
+	dist.RegisterFuncArg(serve)                                       // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -84,6 +85,12 @@ type boltStore struct{ *bbolt.DB }
 var bucket = []byte("b")
 
 func openBolt(name string) (store, error) {
+	// After a kill, bbolt builds on a commit that may not be synced: see docs/reference/bugs.md.
+	if f, err := os.OpenFile(name, os.O_RDWR, 0); err == nil {
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return nil, err
+		}
+	}
 	db, err := bbolt.Open(name, 0o600, &bbolt.Options{Timeout: 10 * time.Second})
 	if err != nil {
 		return nil, err

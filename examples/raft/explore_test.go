@@ -29,6 +29,9 @@ var fastHeartbeats = flag.Bool("fast-heartbeats", false, "keep raft's fast path 
 // With transfers of leadership to a given server, which may lag, a search may run into https://github.com/hashicorp/raft/issues/696.
 var handOvers = flag.Bool("hand-overs", false, "also transfer leadership to given servers in TestExplore")
 
+// With the library's default of pipelining, a follower's disk error can lead to https://github.com/hashicorp/raft/issues/612.
+var pipelining = flag.Bool("pipelining", false, "pipeline replication in TestExplore, and add disk errors")
+
 // TestExplore checks that the store is linearizable and that its replicas converge, under any faults and
 // maintenance. DIST_EXPLORE=5m searches.
 //
@@ -37,21 +40,26 @@ func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
 		with := settings{Heartbeat: explore.Choose(t, 2*heartbeat, 4*heartbeat), TrailingLogs: *trailingLogs, QueueHeartbeats: !*fastHeartbeats}
+		var options []explore.Option
+		if *pipelining {
+			with.Pipeline, options = 1, append(options, explore.Also("disk-fail"))
+		}
 		dist.Serve(t.Context(), c, start, with)
 		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return client{n}, nil })
 		leader := election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
 			return dist.Call(ctx, n, status, struct{}{})
 		})
-		options := []explore.Option{explore.Role("leader", leader),
+		options = append(options, explore.Role("leader", leader),
 			explore.Action("snapshot", func(ctx context.Context, _ *dist.Node) error { return c.Try().Do(ctx, snapshot) }),
 			explore.Action("transfer", func(ctx context.Context, n *dist.Node) error { return n.Do(ctx, transfer) }),
-			explore.Action("import", func(ctx context.Context, n *dist.Node) error { return n.Do(ctx, bulkImport) })}
+			explore.Action("import", func(ctx context.Context, n *dist.Node) error { return n.Do(ctx, bulkImport) }))
 		if *handOvers {
 			options = append(options, explore.Action("hand-over", func(ctx context.Context, n *dist.Node) error { return handOver(ctx, leader, n) }))
 		}
 		t.Faults(c, options...)
-		if *handOvers { // a server may have become unfit to lead, which shows only when it does
-			for _, n := range c.Nodes() {
+		w.Check()
+		if *handOvers && !t.Failed() { // a server may have become unfit to lead, which shows only when it does
+			for _, n := range append(c.Nodes(), c.Node(0)) {
 				dist.Eventually(t, 10*time.Second, func(t testing.TB) {
 					if err := handOver(t.Context(), leader, n); err != nil {
 						t.Fatal(err)
@@ -59,7 +67,6 @@ func TestExplore(t *testing.T) {
 				})
 			}
 		}
-		w.Check()
 	})
 }
 

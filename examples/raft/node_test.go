@@ -30,6 +30,7 @@ type settings struct {
 	Heartbeat       time.Duration
 	TrailingLogs    uint64
 	QueueHeartbeats bool
+	Pipeline        int
 }
 
 // start starts the node's server, with what an earlier one has left in the node's directory.
@@ -50,6 +51,7 @@ func start(ctx context.Context, with settings) error {
 
 		TrailingLogs:    with.TrailingLogs,
 		QueueHeartbeats: with.QueueHeartbeats,
+		Pipeline:        with.Pipeline,
 	})
 	if err != nil {
 		return err

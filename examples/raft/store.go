@@ -30,6 +30,8 @@ type Config struct {
 
 	// QueueHeartbeats has raft's main goroutine handle heartbeats, and not the transport's.
 	QueueHeartbeats bool
+	// Pipeline is how many more requests a leader may send to a follower while it awaits an answer.
+	Pipeline int
 }
 
 // A Store is one server of a replicated key-value store.
@@ -62,10 +64,10 @@ func Open(c Config) (_ *Store, err error) {
 	}
 	transport, err := raft.NewTCPTransportWithConfig(c.Listen, advertise, &raft.NetworkTransportConfig{
 		MaxPool: 3, Timeout: 10 * c.Heartbeat, Logger: log,
-		// No pipelining: in v1.8.0 a leader that hears of a newer term while two
+		// No pipelining by default: in v1.8.0 a leader that hears of a newer term while two
 		// requests to a follower are under way waits for itself, and Shutdown waits
 		// for it. TestPartition found that, once in some hundred times.
-		MaxRPCsInFlight: 1,
+		MaxRPCsInFlight: 1 + c.Pipeline,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("listen: %w", err)

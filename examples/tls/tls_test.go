@@ -1,14 +1,9 @@
 package tls
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/examples/internal/selfsigned"
 )
 
 //dist:nodes=3 program=etcd
@@ -60,22 +56,11 @@ func TestPartition(t *testing.T) {
 
 // certificate writes a self-signed certificate for 127.0.0.1 and its key to file, and the certificate alone to file.crt.
 func certificate(t *testing.T) (file string, roots *x509.CertPool) {
-	public, private, err := ed25519.GenerateKey(nil)
-	require.NoError(t, err)
-	self := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "etcd"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(24 * time.Hour),
-	}
-	der, err := x509.CreateCertificate(rand.Reader, self, self, public, private)
-	require.NoError(t, err)
-	key, err := x509.MarshalPKCS8PrivateKey(private)
-	require.NoError(t, err)
-
-	file, roots = filepath.Join(t.TempDir(), "etcd"), x509.NewCertPool()
-	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	roots.AppendCertsFromPEM(cert)
-	require.NoError(t, os.WriteFile(file+".crt", cert, 0o600))
-	require.NoError(t, os.WriteFile(file, append(cert, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), 0o600))
-	return file, roots
+	pair := selfsigned.New(t)
+	file = filepath.Join(t.TempDir(), "etcd")
+	require.NoError(t, os.WriteFile(file+".crt", pair.Certificate, 0o600))
+	require.NoError(t, os.WriteFile(file, append(pair.Certificate, pair.Key...), 0o600))
+	return file, pair.Roots()
 }
 
 func TestManual(t *testing.T) {

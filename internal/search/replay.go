@@ -30,10 +30,13 @@ type try struct {
 	change string
 }
 
-// NewReplay returns the Replay of a plan.
-func NewReplay(p faultplan.Plan) *Replay {
-	return &Replay{plan: p, neighbors: p.Neighbors(), fingerprints: make(map[try]string)}
+// NewReplay returns the Replay of a plan. sites are for faultplan.Plan.Neighbors.
+func NewReplay(p faultplan.Plan, sites ...string) *Replay {
+	return &Replay{plan: p, neighbors: p.Neighbors(sites...), fingerprints: make(map[try]string)}
 }
+
+// Needs returns how many tries a new Replay takes to get through the neighbors.
+func (r *Replay) Needs() int { return (3*len(r.neighbors) + 1) / 2 }
 
 // Next implements [Strategy].
 func (r *Replay) Next() (trial.Spec, bool) {

@@ -44,3 +44,22 @@ func TestReplayTriesNeighbors(t *testing.T) {
 		}
 	}
 }
+
+func TestReplayTriesEachSiteOfAFunction(t *testing.T) {
+	plan := faultplan.Plan{Steps: []faultplan.Step{{Sites: []string{"kv.fill: after x.Load(), called by kv.get"}}}}
+	sites := []string{"kv.other: before select", "kv.fill: after x.Load()"}
+	for n := range 30 {
+		sites = append(sites, fmt.Sprint("kv.fill: after x.Load() #", n+2))
+		r, tried := NewReplay(plan, sites...), make(map[string]bool)
+		for range r.Needs() {
+			s, _ := r.Next()
+			r.Observe(s, Outcome{})
+			tried[s.Plan.Steps[0].Sites[0]] = true
+		}
+		for i, site := range sites {
+			if got, want := tried[site+", called by kv.get"], i > 0; got != want {
+				t.Fatalf("of %d sites, %q was tried: %t", len(sites), site, got)
+			}
+		}
+	}
+}

@@ -21,7 +21,7 @@ type Goal struct {
 	For time.Duration
 	// Least is the number of trials that a search runs in any case.
 	Least int
-	// MayMiss says that the trials need not hit anything. The one trial of a plain go test may miss by chance.
+	// MayMiss says that the trials need not hit anything, unless Least of them pass. The one trial of a plain go test may miss by chance.
 	MayMiss bool
 	// Expected says that the first known failure ends the series.
 	Expected bool

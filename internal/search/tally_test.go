@@ -49,6 +49,7 @@ func TestVerdictOfSeries(t *testing.T) {
 		{"some steps missed", results{idle, hit}, Goal{}, judge.Passed, "1 step skipped"},
 		{"all steps missed", results{idle}, Goal{}, judge.Unknown, "no fault hit anything"},
 		{"all steps of one trial missed", results{idle}, Goal{MayMiss: true}, judge.Passed, "1 step skipped"},
+		{"all steps of a plain simulation missed", results{idle, idle}, Goal{MayMiss: true, Least: 2}, judge.Unknown, "no fault hit anything"},
 		{"no operation during the faults", results{{Plan: hit.Plan, Hits: hit.Hits, Operations: 9}}, Goal{}, judge.Unknown, "no operation ran"},
 		{"too few tries", results{hit}, Goal{Tries: 2}, judge.Unknown, "only 1 of 2 tries"},
 		{"an action never works", results{hit, refused}, Goal{}, judge.Unknown, "not checked: action compact: never succeeded"},

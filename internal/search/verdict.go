@@ -48,7 +48,7 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 		return judge.Unknown, "most verdicts are unknown"
 	case unchecked != nil:
 		return judge.Unknown, strings.Join(unchecked, "\n")
-	case t.goal.MayMiss:
+	case t.goal.MayMiss && (t.goal.Least == 0 || t.With(judge.Passed) < t.goal.Least):
 	case t.missedAll() && t.goal.Tries > 0:
 		reason = "no step of the plan hit anything: correct its files or nodes, or delete it and search again"
 	case t.missedAll():

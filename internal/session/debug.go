@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// EnvDebug names the nodes that are to be debugged, separated by commas.
+// EnvDebug names the nodes that are to be debugged, separated by commas, or is "all".
 const EnvDebug = "DIST_DEBUG"
 
 var debuggable = regexp.MustCompile(`^[A-Za-z][\w-]*-[1-9][0-9]*$`) // of any group
@@ -26,7 +26,7 @@ func readDebug() ([]string, error) {
 		if name = strings.TrimSpace(name); name == "" {
 			continue
 		}
-		if !debuggable.MatchString(name) {
+		if name != "all" && !debuggable.MatchString(name) {
 			return nil, diagnostics.Diagnose(diagnostics.Failure{
 				Phase: diagnostics.PhaseConfig, Code: diagnostics.ConfigInvalid, Op: "find out which nodes to debug", Name: EnvDebug,
 				Err: fmt.Errorf("%s=%s: %q is not the name of a node: use node-1, or a list such as node-1,node-3", EnvDebug, value, name),
@@ -35,6 +35,12 @@ func readDebug() ([]string, error) {
 		names = append(names, name)
 	}
 	return names, nil
+}
+
+// IsDebugged reports whether any node is to be debugged. The error is for an invalid value of EnvDebug.
+func IsDebugged() (bool, error) {
+	names, err := readDebug()
+	return names != nil, err
 }
 
 // patience is what everything may take while somebody looks at it.
@@ -47,9 +53,9 @@ func patient(c *config.Config) *config.Config {
 	return &stretched
 }
 
-// tell says something to whoever is at the terminal, at once: go test keeps what a
+// Tell says something to whoever is at the terminal, at once: go test keeps what a
 // test prints until it has ended, and then shows it only if it has failed.
-func tell(text string) {
+func Tell(text string) {
 	text = "dist: " + text + "\n"
 	if tty, err := os.OpenFile("/dev/tty", os.O_WRONLY, 0); err == nil {
 		defer tty.Close()
@@ -64,7 +70,7 @@ func tell(text string) {
 // -timeout, or zero.
 func AwaitDebugger(ctx context.Context, h *tenant.Tenant, deadline time.Time) error {
 	if !deadline.IsZero() {
-		tell(fmt.Sprintf("-timeout expires in %v, even while you are debugging: run with -timeout=0", time.Until(deadline).Round(time.Second)))
+		Tell(fmt.Sprintf("-timeout expires in %v, even while you are debugging: run with -timeout=0", time.Until(deadline).Round(time.Second)))
 	}
 	return h.Debug(ctx)
 }

@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -63,11 +64,7 @@ func builtFrom(f *diagnostics.Failure) {
 	if !ok {
 		return
 	}
-	for _, s := range info.Settings {
-		if s.Key == "-tags" {
-			f.Tags = s.Value
-		}
-	}
+	f.Tags = goflags.Recorded("-tags")
 	if f.Code == diagnostics.BootstrapMissing && strings.HasPrefix(info.Path, "command-line-arguments") {
 		f.Path, _, _ = strings.Cut(filepath.Base(f.Pos), ":")
 	}

@@ -151,7 +151,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	request := manager.Request{
 		Test: name, Package: s.plans.Package(), Requirement: n.merged, Faults: n.faults, Disks: n.disks, Config: n.config, Short: testing.Short(), OwnTestMain: s.plans.OwnMain(),
 		Flags: flags(testing.CoverMode()), CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs, Profiled: profile.Requested(),
-		Debug: lease.Debug{Nodes: n.Debugged, Tell: tell},
+		Debug: lease.Debug{Nodes: n.Debugged, Tell: Tell},
 		Say:   say,
 		Announce: func(reason string) {
 			report.Waits(name, reason)

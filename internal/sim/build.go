@@ -33,6 +33,7 @@ type Test struct {
 	Config   *config.Config
 	Programs []string // those that its directive names; others are linked in when a trial asks for them
 	Twice    bool     // run every trial twice, and end the search if the runs differ
+	Debug    bool     // keep the debug information, for Simulator.Debug
 	Progress func(format string, args ...any)
 }
 
@@ -42,6 +43,7 @@ type Simulator struct {
 
 	mu     sync.Mutex // held during a build
 	binary *binary
+	built  time.Time // when that was finished
 }
 
 // A binary is the test binary, built for simulation.
@@ -84,14 +86,21 @@ func (s *Simulator) link(ctx context.Context, programs ...string) (*binary, erro
 	defer s.showProgress()()
 	b, err := s.build(ctx, programs)
 	if err == nil {
-		s.binary = b
+		s.binary, s.built = b, time.Now()
 	}
 	return b, err
 }
 
+// setupSince returns how much of the time since began has passed before the binary was ready.
+func (s *Simulator) setupSince(began time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return max(s.built.Sub(began), 0)
+}
+
 func (s *Simulator) build(ctx context.Context, programs []string) (*binary, error) {
 	c := s.test.Config
-	what := program.Simulation{Package: s.test.Package, ConfigDir: workdir.Start(), Instrument: c.Instrument, Tool: toolchain.Module()}
+	what := program.Simulation{Package: s.test.Package, ConfigDir: workdir.Start(), Instrument: c.Instrument, Tool: toolchain.Module(), Debug: s.test.Debug}
 	if c.File != "" {
 		what.ConfigDir = filepath.Dir(c.File)
 	}

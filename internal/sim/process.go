@@ -16,10 +16,10 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/lazy"
-	"github.com/distkit/dist/internal/text/rerun"
 )
 
 // This file runs the process of one trial.
@@ -40,6 +40,10 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 // guestEnv returns the environment of the simulated test, given that of this process.
 func guestEnv(env []string) []string {
 	own := []string{"TMPDIR=" + job.TempDir, "DIST_ARTIFACTS_DIR=" + job.ArtifactsDir, "DIST_ARTIFACTS_KEEP=failed", "DIST_CLUSTER_ENGINE=process"}
+	// A test may skip itself without these. They are always there, so that a search and a replay have equally many variables.
+	for _, name := range []string{"DIST_EXPLORE", "DIST_SIMULATE"} {
+		own = append(own, name+"="+os.Getenv(name))
+	}
 	dropped := []string{
 		"TMPDIR=", "GOTMPDIR=", "GOCOVERDIR=", "DIST_ARTIFACTS_DIR=", "DIST_ARTIFACTS_KEEP=", "DIST_CLUSTER_ENGINE=",
 		"DIST_EXPLORE", "DIST_SEED=", "DIST_SIMULATE=", "DIST_OWNER=", "DIST_REPORT=", "DIST_DEBUG=", "DIST_COVERDIR=",
@@ -73,16 +77,18 @@ func (s *Simulator) execute(ctx context.Context, j job.Job) (r job.Report, err e
 	return r, err
 }
 
-func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err error) {
+// input returns the standard input for a job.
+func (b *binary) input(j job.Job) []byte {
 	j.Sites = b.sites
-	input, err := json.Marshal(j)
-	if err != nil {
-		return r, err
-	}
+	input, _ := json.Marshal(j) // plain data
+	return input
+}
+
+func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err error) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, b.path)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), &stdout, &stderr
-	cmd.Env = []string{"GOMAXPROCS=1", "GOTRACEBACK=" + os.Getenv("GOTRACEBACK"), "GODEBUG=" + os.Getenv("GODEBUG") + ",asyncpreemptoff=0"}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(b.input(j)), &stdout, &stderr
+	cmd.Env = runtimeEnv()
 	if err := runChild(cmd); err != nil && ctx.Err() != nil && cmd.ProcessState != nil {
 		return r, cutOff{ctx.Err(), cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}
 	} else if err != nil {
@@ -95,6 +101,11 @@ func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err erro
 		return r, errors.New(r.Problem + callers(r.Stack))
 	}
 	return r, nil
+}
+
+// runtimeEnv returns the real environment of a trial's process, which only Go's runtime reads.
+func runtimeEnv() []string {
+	return []string{"GOMAXPROCS=1", "GOTRACEBACK=" + os.Getenv("GOTRACEBACK"), "GODEBUG=" + os.Getenv("GODEBUG") + ",asyncpreemptoff=0"}
 }
 
 // A cutOff is the error of a trial whose context has ended.

@@ -38,16 +38,13 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	began := time.Now()
 	spec.Plan.Origin = ""
 	j := s.newJob(spec)
-	report, err := s.execute(ctx, j)
-	var r trial.Result
-	if err == nil {
-		r, err = s.unpack(report)
-	}
+	r, report, err := s.result(ctx, j)
 	if err != nil {
 		return s.withoutVerdict(ctx, spec, err)
 	}
-	r.Took, r.Setup = time.Since(began), 0
-	r.Fingerprint = fmt.Sprintf("%016x", report.Fingerprint)
+	r.Setup = s.setupSince(began)
+	r.Took = time.Since(began) - r.Setup
+	r.Fingerprint, r.Repeat, r.Length = fmt.Sprintf("%016x", report.Fingerprint), &spec, report.Length
 	verdict := judge.Trial(r, spec.Known).Verdict
 	if !spec.Replay && (verdict == judge.Failed || verdict == judge.Known) {
 		r.Plan.Origin = encodeOrigin(spec, r.Plan)
@@ -87,6 +84,14 @@ func (s *Simulator) withoutVerdict(ctx context.Context, spec trial.Spec, err err
 	}
 	text += "\nDIST_SIMULATE=off runs the test on real processes."
 	return trial.Result{Plan: plan, Failures: []trial.Failure{trial.NewFailure(finding.New(finding.Unusable, "not simulated"), text)}}
+}
+
+// result runs a job, and unpacks its report.
+func (s *Simulator) result(ctx context.Context, j job.Job) (r trial.Result, report job.Report, err error) {
+	if report, err = s.execute(ctx, j); err == nil {
+		r, err = s.unpack(report)
+	}
+	return r, report, err
 }
 
 // unpack returns the result in a report, and stores its artifacts.

@@ -197,6 +197,12 @@ func (l *Lease) Debugged() bool { return len(l.request.Debug.Nodes) > 0 }
 // of them has continued, or with ctx's error.
 func (l *Lease) Debug(ctx context.Context) error {
 	names, tell := slices.Clone(l.request.Debug.Nodes), l.request.Debug.Tell
+	if slices.Contains(names, "all") {
+		names = nil
+		for _, n := range l.Nodes {
+			names = append(names, n.Name())
+		}
+	}
 	errs := make([]error, len(l.Nodes))
 	var wg sync.WaitGroup
 	for i, n := range l.Nodes {

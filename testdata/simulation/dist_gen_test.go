@@ -19,6 +19,9 @@ func init() {
 		Package: "github.com/distkit/dist/testdata/simulation",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestGamble", Requirement: requirement.Requirement{Nodes: 3, Simulate: true}},
+			{Name: "TestLongLease", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
+			{Name: "TestSpeeds", Requirement: requirement.Requirement{Nodes: 8, Simulate: true}, Disks: true},
 			{Name: "TestMisbehave", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
 			{Name: "TestProgramPanics", Requirement: requirement.Requirement{Nodes: 1, Program: "server", Simulate: true}},
 			{Name: "TestRare", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}, Faults: true, Disks: true},
@@ -30,13 +33,20 @@ func init() {
 			{Name: "TestPointersAsKeys", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestEscape", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestCommand", Requirement: requirement.Requirement{Nodes: 1, Program: "shell"}},
+			{Name: "TestPolling", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 		},
-		Digest: "4da295a14216c828",
+		Digest: "e3f133161b13fe4a",
 	})
 	dist.RegisterFunc(escape)                                                        // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.increment", increment) // undefined? run: go generate
+	dist.RegisterFunc(keepLease)                                                     // undefined? run: go generate
 	dist.RegisterFuncArg(misbehave)                                                  // undefined? run: go generate
 	dist.RegisterFunc(orderOfPointers)                                               // undefined? run: go generate
+	dist.RegisterFuncArg(put)                                                        // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.repeat", repeat)       // undefined? run: go generate
+	dist.RegisterFuncArg(say)                                                        // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.sleep", sleep)         // undefined? run: go generate
 }
 

@@ -177,3 +177,29 @@ func TestEscape(t *testing.T) {
 func TestCommand(t *testing.T) {
 	explore.Run(t, func(t *explore.T) { dist.Require(t) })
 }
+
+//dist:nodes=1 simulate
+func TestPolling(t *testing.T) {
+	if os.Getenv("DIST_EXPLORE") == "" {
+		t.Skip("many searches are guarded like this one")
+	}
+	explore.Run(t, func(t *explore.T) {
+		dist.Require(t)
+		for _, poll := range []func(<-chan struct{}){
+			func(<-chan struct{}) { _ = time.Now() },
+			func(<-chan struct{}) { os.Stat("missing") },
+			func(done <-chan struct{}) {
+				select {
+				case <-done:
+				default:
+				}
+			},
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+			for ctx.Err() == nil {
+				poll(ctx.Done())
+			}
+			cancel()
+		}
+	})
+}

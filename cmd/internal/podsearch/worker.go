@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/away"
 	"github.com/distkit/dist/internal/search/shard"
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/sleep"
-	"github.com/distkit/dist/internal/text/rerun"
 )
 
 const (

@@ -86,7 +86,7 @@ type streamInfo struct {
 	Config  jetstream.StreamConfig
 	Cluster struct {
 		jetstream.ClusterInfo
-		Desired json.RawMessage // since 2.15, while the replicas change
+		Desired json.RawMessage `json:"desired"` // since 2.15, while the replicas change; without the tag, ClusterInfo gets it
 	}
 }
 

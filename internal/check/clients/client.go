@@ -135,11 +135,11 @@ func (d *Driver) closeAll() {
 // step tries one operation, and returns how long to rest before the next.
 func (c *client) step(ctx, running context.Context) time.Duration {
 	d := c.d
-	if c.resting() {
-		return min(c.standby/10+firstRest, maxRest)
-	}
 	if c.pace(running); running.Err() != nil {
 		return 0
+	}
+	if c.resting() {
+		return min(c.standby/10+firstRest, maxRest)
 	}
 	if !c.dial(running) {
 		return c.backOff()

@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,6 +31,7 @@ type Simulation struct {
 	Programs   []*config.Program
 	ConfigDir  string            // what their packages and all patterns are relative to
 	Tool       map[string][]byte // the module of the -toolexec program with the edits
+	Debug      bool              // keep the debug information, which makes the linker much slower
 }
 
 // LinkName returns the name under which a program is linked into a simulation. The linker and the instrumenter know its prefix.
@@ -55,7 +55,7 @@ func BuildSimulation(ctx context.Context, s Simulation, o Options) (*Executable,
 }
 
 func (s Simulation) key() []string {
-	key := []string{moduleKey(s.Tool), instrumentKey(), firstTestFile, s.ConfigDir, fmt.Sprintf("%q", s.Instrument)}
+	key := []string{moduleKey(s.Tool), instrumentKey(), firstTestFile, s.ConfigDir, fmt.Sprintf("%q %t", s.Instrument, s.Debug)}
 	for _, p := range s.Programs {
 		key = append(key, fmt.Sprintf("%q %q", p.Package, p.Instrument))
 	}
@@ -93,6 +93,11 @@ func (s Simulation) prepare(ctx context.Context, b *build, env *goEnv, dir strin
 		}
 	}
 	b.overlay = l.overlay
+	if args := b.o.Flags.Args; s.Debug {
+		b.o.Flags.Args = append(args, "-ldflags="+goflags.Value(args, "ldflags")+" -s=false -w=false")
+	} else {
+		b.o.Flags.Args = append([]string{"-ldflags=-w"}, args...)
+	}
 	return l.inputs, b.editToolchain(ctx, env, s.Tool)
 }
 
@@ -122,6 +127,10 @@ type linking struct {
 	inputs         []string
 }
 
+// optionalCgo matches the packages that either work without cgo or, like zstd, do not build then. Others may build, and then fail
+// as if the system were broken, as mattn/go-sqlite3 does.
+var optionalCgo = lazy.Regexp(`^github\.com/(cockroachdb/pebble|DataDog/zstd|antithesishq/antithesis-sdk-go)(/|$)`)
+
 // survey lists a program, or the tests, as for a real build, and selects the same packages for sites. It returns the program's own
 // package, and whether that is a main package that gets sites.
 func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, instrumented bool, err error) {
@@ -144,7 +153,7 @@ func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, in
 		return nil, false, b.compileError(lines([]byte(s.broken.Error())), s.broken)
 	}
 	for i, pkg := range s.packages {
-		if len(pkg.CgoFiles) > 0 {
+		if len(pkg.CgoFiles) > 0 && !optionalCgo().MatchString(pkg.path()) {
 			return nil, false, fmt.Errorf("package %s uses cgo, which cannot be simulated: if it also works without, set CGO_ENABLED=0", pkg.path())
 		}
 		if own == nil && !pkg.DepOnly && (!b.isTestBinary() || pkg.ImportPath == p.Package) {
@@ -179,7 +188,7 @@ func (l *linking) addProgram(ctx context.Context, p *config.Program, tests *list
 	if len(main.SFiles) > 0 {
 		return "", fmt.Errorf("the main package of program %s has assembly files, which cannot be linked in: move them to another package", p.Name)
 	}
-	if own := ownGODEBUG(); main.DefaultGODEBUG != own {
+	if own := goflags.Recorded("DefaultGODEBUG"); main.DefaultGODEBUG != own { // go list leaves out that of tests
 		return "", fmt.Errorf("program %s has GODEBUG=%q and the tests have %q, but one binary has one default: give both the same //go:debug lines", p.Name, main.DefaultGODEBUG, own)
 	}
 	dir, importPath, err := l.place(LinkName(p), main, tests)
@@ -207,18 +216,6 @@ func (l *linking) addProgram(ctx context.Context, p *config.Program, tests *list
 		b.p.Instrument = append(b.p.Instrument, importPath)
 	}
 	return importPath, nil
-}
-
-// ownGODEBUG returns the default of this test binary, which go list leaves out.
-func ownGODEBUG() string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			if s.Key == "DefaultGODEBUG" {
-				return s.Value
-			}
-		}
-	}
-	return ""
 }
 
 // place returns the directory and the import path for the copy of a main package. That path is below the original's, so that the copy
@@ -295,7 +292,7 @@ func (b *build) editToolchain(ctx context.Context, env *goEnv, module map[string
 	flags := &b.o.Flags
 	own := goflags.Split(goflags.Value(flags.Args, "toolexec"))
 	tags := append(strings.Fields(strings.ReplaceAll(goflags.Value(flags.Args, "tags"), ",", " ")), simulated.Tag)
-	flags.Args = slices.Concat([]string{"-ldflags=-w"}, goflags.Without(flags.Args, "toolexec", "tags", "pgo"), []string{
+	flags.Args = slices.Concat(goflags.Without(flags.Args, "toolexec", "tags", "pgo"), []string{
 		"-toolexec=" + goflags.Join(append([]string{toolexec, linker, strconv.Itoa(len(own))}, own...)), "-tags=" + strings.Join(tags, ","), "-pgo=off",
 	})
 	flags.Env = append(slices.Clip(flags.Env), "CGO_ENABLED=0")

@@ -2,6 +2,7 @@ package events
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"os"
 	"path/filepath"
@@ -28,11 +29,12 @@ type logFile struct {
 	test, node string
 	f          *os.File
 
-	mu   sync.Mutex
-	at   int64
-	when time.Duration // the time of the lines that are being read
-	rest []byte        // a line that has no end yet
-	skip bool          // the rest of a line that was cut
+	mu    sync.Mutex
+	at    int64
+	when  time.Duration // the time of the lines that are being read
+	exact time.Duration // that of the last line, if LoggedAt knows it
+	rest  []byte        // a line that has no end yet
+	skip  bool          // the rest of a line that was cut
 }
 
 // Bounds of what is read at a time, and of a line that has no end.
@@ -40,6 +42,9 @@ const (
 	readSize = 64 << 10
 	maxRest  = maxLong
 )
+
+// LoggedAt returns when the byte before an offset was written to a log, if that is known. Only a simulation knows it.
+var LoggedAt = func(name string, offset int64) (time.Time, bool) { return time.Time{}, false }
 
 // NewLogs returns Logs that have r record.
 func NewLogs(r *Recorder) *Logs {
@@ -239,6 +244,9 @@ func (l *Logs) lines(f *logFile, b []byte) {
 	for len(b) > 0 {
 		line, rest, ended := bytes.Cut(b, []byte{'\n'})
 		b = rest
+		if at, ok := LoggedAt(f.name, f.at-int64(len(rest))); ok {
+			f.exact = max(l.r.Since(at), 1)
+		}
 		if f.skip {
 			f.skip = !ended
 			continue
@@ -260,7 +268,7 @@ func (l *Logs) line(f *logFile, line []byte) {
 	if len(bytes.TrimSpace(line)) == 0 {
 		return
 	}
-	l.r.Add(Event{Kind: Log, At: f.when, Test: f.test, Node: f.node, Text: string(line)})
+	l.r.Add(Event{Kind: Log, At: cmp.Or(f.exact, f.when), Test: f.test, Node: f.node, Text: string(line)})
 }
 
 // A notifier tells of files that have been written to.

@@ -26,6 +26,8 @@ type Identity struct {
 	// Released is the signature that release d7a71d89 gave the failure, if that signature was different and distinguished the
 	// failure from other bugs. It is never saved.
 	Released string
+	// Needs has the classes of faults in the plan of a known failure; 0 if any will do. It is never saved.
+	Needs Causes
 }
 
 // Covers reports whether id, which may come from a saved plan, matches a failure.

@@ -39,6 +39,11 @@ var (
 		Missed: "A search with the word `simulate` [has to run on real processes](simulation.md#what-cannot-be-simulated).",
 		Remedy: "or set DIST_SIMULATE=off",
 	}
+	Outage = &Kind{
+		Name:   "outage",
+		Missed: "No outage can outlast the `explore.Lease`: the faults cause none, or real processes have no time for it.",
+		Remedy: "allow pauses, and simulate a lease of over two minutes",
+	}
 	Fault = &Kind{
 		Name:   "fault",
 		Missed: "A kind of fault cannot be injected here.",
@@ -63,6 +68,11 @@ var (
 		Name: "assertion", SearchOnly: true,
 		Missed: "A [`Sometimes` or `Reachable`](assertions.md) never holds.",
 		Remedy: "search longer, or add requests that lead there",
+	}
+	Cause = &Kind{
+		Name: "cause", SearchOnly: true,
+		Missed: "A failure counts as [known](explore.md#known-failures), although its trial has disk errors, damage or clock faults that the marked plan lacks.",
+		Remedy: "fix the known bug, or search without its faults",
 	}
 )
 
@@ -120,7 +130,32 @@ var (
 	Server = &Kind{
 		Name:   "server",
 		Missed: "In `Exchanges`, the group dials a server that is not a node.",
-		Remedy: "run that server as a node",
+		Remedy: "run that server as a node, or its handler with stub.Serve",
+	}
+	Exchange = &Kind{
+		Name:   "exchange",
+		Missed: "`explore.Except` leaves an exchange out. This gap is always accepted.",
+		Remedy: "remove it from explore.Except",
+	}
+	Unnamed = &Kind{
+		Name:   "unnamed",
+		Missed: "`Exchanges` cannot read a request's command, and so cannot refuse it.",
+		Remedy: "restart the service before the sweep, and turn compression off",
+	}
+	Refusal = &Kind{
+		Name:   "refusal",
+		Missed: "In `Exchanges`, the service takes a server's error as final, and the check rejects any request that has failed.",
+		Remedy: "retry after such an error, or pass explore.AllowErrors and judge by calls",
+	}
+	Worker = &Kind{
+		Name:   "worker",
+		Missed: "`Exchanges` cannot tell whether a [worker](exchanges.md#workers) has recovered.",
+		Remedy: "see to that, or sweep a group of one node",
+	}
+	Redelivery = &Kind{
+		Name:   "redelivery",
+		Missed: "`Exchanges` loses a worker's acknowledgment, and has no `Lease` to wait for the message to return.",
+		Remedy: "pass explore.Lease with the time after which the broker does that",
 	}
 	Encrypted = &Kind{
 		Name:   "encrypted",
@@ -137,14 +172,40 @@ var (
 		Missed: "`Crashes` tears no write.",
 		Remedy: "write and sync values of over 512 bytes, which cross a sector boundary",
 	}
+	Subsector = &Kind{
+		Name:   "subsector",
+		Missed: "In `Crashes`, `verify` fails only after [a tear within a sector](crashes.md#the-states).",
+		Remedy: "other sizes may put a boundary there: drop an incomplete last record, or accept this gap if the store checks whole sectors",
+	}
+	Recovery = &Kind{
+		Name:   "recovery",
+		Missed: "A sweep cannot [crash the recovery](crashes.md#the-recovery).",
+		Remedy: "make verify pass twice in a row on one directory",
+	}
+	Verify = &Kind{
+		Name:   "verify",
+		Missed: "`verify` passes although all data is gone.",
+		Remedy: "have it look up each acknowledged key",
+	}
+	DiskError = &Kind{
+		Name:   "error",
+		Missed: "`DiskErrors` misses over a quarter of the operations that it is to fail, or `fill` hangs or returns at an error.",
+		Remedy: "make fill do the same in each run, and go on after an error without returning any, not even that of Close",
+	}
+	Restart = &Kind{
+		Name:   "restart",
+		Missed: "In `DiskErrors`, the store loses data only if it is [restarted after a failed sync](crashes.md#disk-errors), without a reboot.",
+		Remedy: "write the end of the log again when the store opens, or accept this gap if the machine is rebooted after a disk error",
+	}
 )
 
 // Table has all kinds, in the order of docs/reference/verdicts.md, whose table is generated from it.
 var Table = []*Kind{
 	Begun, Action, Method,
-	Search, Plan, Simulation, Fault, Hit, Disk, Link, Assertion,
+	Search, Plan, Simulation, Outage, Fault, Hit, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
-	Idle, KeepAlive, Server, Encrypted, ID, Tear,
+	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID,
+	Tear, Subsector, Recovery, Verify, DiskError, Restart,
 }
 
 // unknown stands for the kinds in the result of a later release. They may be required, so they do not pass.

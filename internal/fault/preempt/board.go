@@ -130,12 +130,7 @@ type Parked struct {
 }
 
 // Where returns the name by which a Request parks such a goroutine again: the site, and its caller.
-func (g Parked) Where() string {
-	if g.Caller == "" {
-		return g.Name
-	}
-	return g.Name + calledBy + g.Caller
-}
+func (g Parked) Where() string { return WithCaller(g.Name, g.Caller) }
 
 // String returns the position, the source line and the stack.
 func (g Parked) String() string {

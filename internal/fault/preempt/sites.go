@@ -54,11 +54,14 @@ func Caller(site string) string {
 }
 
 // Widen returns the name that stands for all sites in a site's function, with the same caller.
-func Widen(site string) string {
-	if caller := Caller(site); caller != "" {
-		return Function(site) + calledBy + caller
+func Widen(site string) string { return WithCaller(Function(site), Caller(site)) }
+
+// WithCaller restricts the name of a site or a function to a caller, unless that is "".
+func WithCaller(name, caller string) string {
+	if caller == "" {
+		return name
 	}
-	return Function(site)
+	return name + calledBy + caller
 }
 
 // Brief returns a site's name without its caller and the directories of its package.

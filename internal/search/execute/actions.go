@@ -112,7 +112,7 @@ func (x *Executor) act(s *step, nodes []string) {
 	var hits int64
 	var failure error
 	skipped := "its nodes were down"
-	for round := 0; round < max(s.Rounds, 1)*len(nodes) && x.ctx.Err() == nil; round++ {
+	for round := 0; round < max(s.Rounds, 1)*len(nodes) && x.ctx.Err() == nil && !x.isHalted(); round++ {
 		if x.retryUndo() != nil {
 			skipped = x.operator.pending.name + " had not been undone"
 			break

@@ -24,6 +24,8 @@ type Config struct {
 	Points     point.Table    // see trial.Spec
 	Replies    bool           // replies to the test's clients may be lost
 	Lease      time.Duration  // see faultplan.Space
+	Virtual    bool           // see faultplan.Space
+	Halted     func() bool    // reports whether no more steps may begin; may be nil
 
 	Strict  *fault.Injector // its errors fail the trial
 	Lenient *fault.Injector // of the same cluster; its errors are only logged
@@ -78,6 +80,7 @@ type Clients interface {
 	Limit() (end func())
 	Hurry() (end func())
 	Halt() (end func())
+	Doze(after time.Duration) (end func())
 	Refill()
 }
 

@@ -40,6 +40,7 @@ type Executor struct {
 
 	operator operator
 	journal  journal
+	recess   recess
 	calls    sync.Map // see Calls
 
 	slowest atomic.Int64 // see Observe; in nanoseconds

@@ -31,6 +31,8 @@ type world struct {
 	abort  context.CancelFunc
 
 	stateless bool // the nodes have no files
+	virtual   bool
+	halted    func() bool
 
 	mu       sync.Mutex
 	nodes    map[string]*fakeNode
@@ -82,7 +84,7 @@ func inWorld(t *testing.T, test func(*world)) {
 // prepare makes an Executor, and parses the steps of a JSON list.
 func (w *world) prepare(list string) (steps []faultplan.Step) {
 	ctx, abort := context.WithCancel(w.Context())
-	x, err := New(ctx, Config{Functions: w.Functions, Targets: names, Strict: w.faults, Lenient: w.faults, Nodes: w, Clients: w, Test: w})
+	x, err := New(ctx, Config{Functions: w.Functions, Targets: names, Strict: w.faults, Lenient: w.faults, Nodes: w, Clients: w, Test: w, Virtual: w.virtual, Halted: w.halted})
 	if err := errors.Join(err, json.Unmarshal([]byte("["+list+"]"), &steps)); err != nil {
 		w.Fatal(err)
 	}

@@ -92,7 +92,7 @@ func (x *Executor) takeTurns(s faultplan.Step, op fault.Op, park func(fault.Op) 
 	}
 	op.Args.Window, op.Args.Goroutines = max(op.Args.Window, 2*pace), 1
 	var releases []func() // by round
-	for round := 0; round < s.Rounds && x.ctx.Err() == nil; round++ {
+	for round := 0; round < s.Rounds && x.mayBegin(); round++ {
 		if oldest := round - max(s.Args.Goroutines, 1); oldest >= 0 {
 			releases[oldest]()
 		}

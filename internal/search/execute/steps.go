@@ -53,11 +53,12 @@ func (x *Executor) run(planned []faultplan.Step) {
 	}
 	wg.Wait()
 	x.revive()
+	x.rest(max(time.Until(x.RecessEnd()), 0))
 	x.finishActions()
 	dismiss()
 }
 
-// awaitTrigger waits for a step's trigger, and reports whether the trial is still undecided then.
+// awaitTrigger waits for a step's trigger, and reports whether the step may still begin then.
 func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
 	if s.With && len(earlier) > 0 {
 		<-earlier[len(earlier)-1].triggered.Done()
@@ -70,7 +71,7 @@ func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
 			<-earlier[i].healed.Done()
 		}
 	}
-	if x.decided() {
+	if !x.mayBegin() {
 		return false
 	}
 	// The step counts as reached before it waits: the operations that it waits for may be what causes a crash.
@@ -78,8 +79,12 @@ func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
 	x.expect(s.On, fastPoll)()
 	x.sleep(time.Duration(s.After))
 	s.trigger()
-	return !x.decided()
+	return x.mayBegin()
 }
+
+func (x *Executor) mayBegin() bool { return !x.decided() && !x.isHalted() }
+
+func (x *Executor) isHalted() bool { return x.Halted != nil && x.Halted() }
 
 // execute injects the fault of a step that has been triggered, and undoes it.
 func (x *Executor) execute(s *step) {
@@ -110,7 +115,7 @@ func (x *Executor) execute(s *step) {
 		x.loseReplies(s, ops)
 	case s.Kind == fault.Reset && s.Rounds > 0:
 		defer x.Clients.Hurry()()
-		for round := 0; round < s.Rounds && !x.decided(); round++ {
+		for round := 0; round < s.Rounds && x.mayBegin(); round++ {
 			x.injectAll(s, ops)
 		}
 	case s.Kind == fault.Preempt:
@@ -159,7 +164,7 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 				effective.Store(true)
 				began := time.Now()
 				until()
-				x.sleep(time.Duration(s.For))
+				x.endure(time.Duration(s.For))
 				if faultplan.TakesAway(s.Kind) && !s.LosesReplies() {
 					x.journal.update(func(r *Report) { r.Outage = max(r.Outage, time.Since(began)) })
 				}

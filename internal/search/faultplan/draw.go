@@ -23,6 +23,7 @@ type Space struct {
 	Groups  bool          // the cluster has several groups, so nodes may have Dependencies
 	Replies bool          // replies to the Client may be lost
 	Lease   time.Duration // the expiry of the system's leases, which some outages have to outlast; 0: none
+	Virtual bool          // the trial is simulated, so waiting is cheap
 }
 
 // AnyFile is the Args.Files of a drawn step whose files are chosen when it is triggered, as the [point.Pattern] of one of its
@@ -84,7 +85,7 @@ func Draw(seed uint64, space Space) []Step {
 		d.tour()
 		return d.steps
 	}
-	if ThemeOf(seed) == LongLag && d.Clients && len(d.Nodes) > 1 && d.crash() != "" {
+	if ThemeOf(seed) == LongLag && d.Clients && len(d.Nodes) > 1 {
 		d.episode((*drawer).longLag)
 	}
 	if ThemeOf(seed) == LongLag && d.steps != nil {
@@ -93,6 +94,9 @@ func Draw(seed uint64, space Space) []Step {
 	intricate := ThemeOf(seed) == Intricate
 	if intricate {
 		d.shapes = slices.Concat(ordinaryShapes, intricateShapes)
+	}
+	if d.Virtual && d.Kinds[fault.ClockStep] != nil {
+		d.shapes = append(slices.Clip(d.shapes), shape{1, 1, (*drawer).timeWarp})
 	}
 	if intricate && d.Actions != nil && len(d.Nodes) > 1 && d.cutOff() != "" && d.chance(0.6) {
 		for _, i := range d.Perm(len(d.Actions))[:min(len(d.Actions), maxObstructed)] {

@@ -12,10 +12,10 @@ import (
 // both.
 var intricateShapes = []shape{
 	{16, 3, (*drawer).bareQuorum},
+	{16, 2, (*drawer).echo},
 	{12, 2, (*drawer).relapse},
 	{12, 1, (*drawer).stall},
 	{10, 2, (*drawer).straggler},
-	{8, 2, (*drawer).echo},
 }
 
 // stall stops a disk, or one file on it, while its node keeps running. Whatever the node has acknowledged meanwhile has to

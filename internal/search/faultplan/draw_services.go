@@ -44,6 +44,11 @@ func (d *drawer) lostReplies() {
 	}
 }
 
+// HasExpiry reports whether some trials get an outage that outlasts the Lease.
+func (s Space) HasExpiry() bool {
+	return s.Lease > 0 && slices.ContainsFunc(slices.Concat(cutOffs, crashes), func(kind string) bool { return s.Kinds[kind] != nil })
+}
+
 // expiry makes nodes unavailable until their leases have expired, and another node has had time to take over. Most often they are
 // paused, and so resume where they were (Kleppmann, "How to do distributed locking", 2016).
 func (d *drawer) expiry() {
@@ -56,7 +61,7 @@ func (d *drawer) expiry() {
 		rivals := slices.DeleteFunc(targets(d.group(string(d.center))), func(t Target) bool { return t == d.center })
 		if len(rivals) > 0 {
 			d.add(Step{Kind: kind, Nodes: rivals, For: length})
-			if d.Lease > MaxLease/4 { // the trial has no time for a second outage
+			if d.Lease > LongestLease(d.Virtual)/4 { // the trial has no time for a second outage
 				return
 			}
 		}
@@ -69,4 +74,12 @@ func targets(nodes []string) (all []Target) {
 		all = append(all, Target(node))
 	}
 	return all
+}
+
+// LongestLease returns the limit of Space.Lease, in virtual or in real time.
+func LongestLease(virtual bool) time.Duration {
+	if virtual {
+		return MaxVirtualLease
+	}
+	return MaxLease
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"syscall"
-	"time"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
@@ -25,7 +24,6 @@ var ordinaryShapes = []shape{
 	{3, 1, (*drawer).crashPoints},
 	{2, 1, (*drawer).crashLoop},
 	{2, 2, (*drawer).flap},
-	{1, 2, (*drawer).crawl},
 	{2, 1, (*drawer).mixed},
 }
 
@@ -75,10 +73,24 @@ func (d *drawer) slowLinks(more Duration) {
 
 // outlast returns usual or, occasionally, a duration that is longer than a system's internal timeouts.
 func (d *drawer) outlast(usual Duration) Duration {
-	if d.chance(0.08) {
-		return d.ms(2000, 3500)
+	switch {
+	case !d.chance(0.08):
+		return usual
+	case d.Virtual && d.chance(0.3): // many timeouts are five or ten seconds by default
+		return d.ms(7000, 12000)
 	}
-	return usual
+	return d.ms(2000, 3500)
+}
+
+// timeWarp restarts nodes while their wall clocks are wrong, so that they read timestamps from the future or the distant past. A
+// second restart, with the right time, reads what they have written meanwhile.
+func (d *drawer) timeWarp() {
+	nodes := oneOf(d, []Target{Target(oneOf(d, d.Nodes...))}, []Target{All})
+	d.add(Step{Kind: fault.ClockStep, Nodes: nodes, For: d.ms(800, 2500)})
+	d.add(Step{After: d.ms(0, 100), Kind: d.crash(), Nodes: nodes, For: d.ms(0, 50)})
+	if d.chance(0.5) {
+		d.add(Step{Healed: true, After: d.ms(0, 100), Kind: d.crash(), Nodes: nodes, For: d.ms(0, 50)})
+	}
 }
 
 // lag makes a replica miss a few or many writes, so that it catches up from the log or from a snapshot. The replica may crash
@@ -141,16 +153,6 @@ func (d *drawer) election() {
 		d.add(Step{On: d.handover(0), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(4), For: d.ms(0, 100)})
 		d.add(Step{With: true, Kind: d.crash(), Nodes: d.others(), For: d.ms(20, 100)})
 	}
-}
-
-// crawl forces an election while some links are slower than its timeouts, so that replies arrive when their requests are out of
-// date.
-func (d *drawer) crawl() {
-	slow := Step{Kind: d.kind(fault.Delay), Nodes: oneOf(d, d.other(), d.holder(), []Target{All}), For: d.ms(1000, 1600)}
-	slow.Args.Delay = time.Duration(d.ms(50, 250))
-	slow.Args.Jitter = oneOf(d, 0, slow.Args.Delay)
-	d.add(slow)
-	d.add(Step{After: d.ms(0, 200), Kind: d.outage(), Nodes: d.holder(), For: d.ms(100, 400)})
 }
 
 // blackout crashes all nodes, perhaps in the middle of a write or just after their disks have failed, and varies which node comes

@@ -41,7 +41,9 @@ func TestDrawnStepsAreValid(t *testing.T) {
 	}
 	service := spaceOf("api-1 api-2", "", fault.Kill, fault.Pause, fault.Sever, fault.Reset)
 	service.Groups, service.Replies, service.Lease = true, true, MaxLease
-	for _, space := range append(spaces, service) {
+	simulated := spaces[1]
+	simulated.Virtual, simulated.Lease = true, MaxVirtualLease
+	for _, space := range append(spaces, service, simulated) {
 		drawn := make(map[string]bool)
 		for seed := range uint64(24*len(space.Kinds) + len(space.Actions)) {
 			steps := Draw(seed, space)

@@ -20,8 +20,14 @@ type Neighbor struct {
 // sync. Five in a row cover each part of such a cycle, however far an edit has moved it.
 const maxShifts = 4
 
+// maxNeighbors bounds the time of a replay whose functions have many sites.
+const maxNeighbors = 40
+
 // Neighbors returns the neighbors of a plan, nearest first. They catch a fix that only moves a bug.
-func (p Plan) Neighbors() (all []Neighbor) {
+//
+// Given the program's sites, each one in the plan's functions yields a neighbor. Preempting anywhere in a function mostly
+// parks a goroutine at its first site, which is outside a window that a fix has narrowed.
+func (p Plan) Neighbors(sites ...string) (all []Neighbor) {
 	seen := map[string]bool{p.Key(): true}
 	add := func(change string, edit func(*Step)) {
 		n := Neighbor{p, change}
@@ -43,7 +49,29 @@ func (p Plan) Neighbors() (all []Neighbor) {
 	all = all[:min(len(all), maxShifts)]
 	add("preempted anywhere in the plan's functions and their callers", func(s *Step) { s.widen(true) })
 	add("preempted anywhere in the plan's functions", func(s *Step) { s.widen(false) })
+	functions := make(map[string]bool)
+	for _, s := range p.Steps {
+		for _, site := range s.Sites {
+			functions[preempt.Function(site)] = true
+		}
+	}
+	for _, site := range sites {
+		if functions[preempt.Function(site)] && len(all) < maxNeighbors {
+			add("preempted at "+preempt.Brief(site), func(s *Step) { s.move(site) })
+		}
+	}
 	return all
+}
+
+// move replaces the step's sites in the function of another site with that one.
+func (s *Step) move(to string) {
+	s.Sites = slices.Clone(s.Sites)
+	for i, site := range s.Sites {
+		if preempt.Function(site) == preempt.Function(to) {
+			s.Sites[i] = preempt.WithCaller(to, preempt.Caller(site))
+		}
+	}
+	s.Sites = slices.Compact(s.Sites)
 }
 
 // unname replaces the step's crash point, which a fix may remove or rename, with a position.

@@ -3,6 +3,8 @@
 // It starts no process and injects no fault.
 package faultplan
 
+import "time"
+
 // A Plan is everything about a trial that is not left to the scheduling of real processes.
 type Plan struct {
 	Seed     uint64   // seeds the clients and the faults' random choices
@@ -15,6 +17,16 @@ type Plan struct {
 
 // IsSimulated reports whether the plan is that of a simulated failure.
 func (p Plan) IsSimulated() bool { return p.Schedule != 0 || p.Origin != "" }
+
+// Outlasts reports whether the steps take too long for a trial with a limit. That would look like a hang.
+func (p Plan) Outlasts(limit time.Duration) bool {
+	const checks = 2 * time.Minute
+	var longest, sum Duration
+	for _, s := range p.Steps {
+		longest, sum = max(longest, s.At+s.After+s.For), sum+s.After+s.For
+	}
+	return longest > Duration(limit) || p.IsSimulated() && sum > Duration(limit-checks) // others have run, so their steps overlap
+}
 
 // A Choice is the result of one call of explore.Choose.
 type Choice struct {

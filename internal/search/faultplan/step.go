@@ -63,10 +63,12 @@ const (
 	ArmedAnswers = 100
 	// MaxLease is the limit of Space.Lease. A trial has five minutes.
 	MaxLease = 2 * time.Minute
+	// MaxVirtualLease replaces it in a simulation, where a trial has two days.
+	MaxVirtualLease = 24 * time.Hour
 	// MaxRounds is the limit of Step.Rounds.
 	MaxRounds = 1000
 	// MaxTime is the limit of each time in a step.
-	MaxTime = Duration(10 * time.Minute)
+	MaxTime = Duration(30 * time.Hour)
 )
 
 // A Duration is written as text in JSON: "250ms".

@@ -28,6 +28,11 @@ func (t *Trial) newExecutor(tb testing.TB, c *dist.Cluster, o FaultOptions) (*ex
 		Strict: private.Get(c).Seeded(seeds), Lenient: private.Get(c.Node(0).Try()).Seeded(seeds),
 		Nodes: nodes{t.exits, byName}, Clients: clients{t.scope.Pace, &t.scope.Tally}, Test: reporter{t, tb, t.Caller()},
 	}
+	if s := t.test.Simulation; s != nil {
+		config.Virtual, config.Halted = true, s.HasForked
+	} else if o.Lease > faultplan.MaxLease {
+		config.Lease = 0
+	}
 	asked := o.Named
 	if config.Strict.IsForGroup() {
 		asked = o.Kinds

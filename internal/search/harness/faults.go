@@ -3,6 +3,7 @@ package harness
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -100,7 +101,7 @@ func (t *Trial) awaitRecovery(x *execute.Executor) {
 func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 	x.AwaitClients()
 	space, refused := x.Survey(o.Kinds)
-	if !t.instrumented && !slices.Contains(o.Named, fault.Preempt) { // it is a default only where the configuration asks for it
+	if !t.test.Instrumented && !slices.Contains(o.Named, fault.Preempt) { // it is a default only where the configuration asks for it
 		delete(refused, fault.Preempt)
 	}
 	for _, kind := range o.Kinds {
@@ -117,6 +118,9 @@ func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 		t.Refuse("explore: Faults: none of the faults can be injected, so the trials would test nothing:\n%s", strings.Join(leftOut, "\n"))
 	}
 	t.scope.Tally.Owe(o.owed(refused)...)
+	if o.Lease > 0 && !space.HasExpiry() {
+		t.scope.Tally.Owe(owed.Outage.Unmet("", fmt.Sprintf("no outage has outlasted the lease of %v", o.Lease)))
+	}
 	defer t.beginSteps(x, space)()
 	x.Explore(space, faultplan.Draw(t.spec.Plan.Seed, space), t.spec.Proven)
 }
@@ -161,6 +165,9 @@ func (t *Trial) replay(x *execute.Executor, o FaultOptions) {
 	plan := t.spec.Plan
 	if len(plan.Steps) > 0 && plan.Nodes != nil && !slices.Equal(plan.Nodes, x.Targets) {
 		t.misfit(trial.Misfit{Step: 1}, "step 1 and those after it were generated for the nodes %s, but Faults was given %s", nodeset.Format(plan.Nodes), nodeset.Format(x.Targets))
+	}
+	if !x.Virtual && plan.Outlasts(defaultLimit) {
+		t.misfit(trial.Misfit{Step: 1, Unavailable: true, TooLong: true}, "the steps take too long for real processes: replay them where the test can be simulated")
 	}
 	var steps []faultplan.Step
 	for i, saved := range plan.Steps {
@@ -212,6 +219,16 @@ func (f *faults) calls() []execute.Call {
 		return nil
 	}
 	return f.executor.Calls()
+}
+
+// recessEnd is execute.Executor.RecessEnd.
+func (f *faults) recessEnd() time.Time {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.executor == nil {
+		return time.Time{}
+	}
+	return f.executor.RecessEnd()
 }
 
 // report adds the steps to a result. The plan of a replay stays as it is.

@@ -84,7 +84,7 @@ type hangWatch struct {
 
 func (t *Trial) abortIfHung(w *hangWatch) {
 	limit := t.spec.Limit
-	if age := time.Since(t.began); t.exhausted != nil && age > defaultLimit && t.exhausted() {
+	if age := time.Since(t.began); t.test.Simulation != nil && min(age, time.Since(t.faults.recessEnd())) > defaultLimit && t.test.Simulation.IsExhausted() {
 		limit = age.Truncate(time.Second)
 	} else if time.Since(t.Deadline()) <= time.Duration(w.rounds-1)*limit {
 		return

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/scope"
@@ -21,17 +22,24 @@ type Test struct {
 	Instrumented bool      // the configuration asks for preemptions of some nodes
 	Body         func(*Trial)
 
-	// Exhausted, if not nil, reports whether a trial that has outlasted the default limit counts as hung before its own limit.
-	Exhausted func() bool
+	Simulation Simulation // nil on real processes
+	Simulable  bool       // the test asks for simulation, whether or not this trial has it
+}
+
+// A Simulation is what a trial needs to know of the one that it runs in.
+type Simulation interface {
+	// IsExhausted reports whether a trial that has outlasted the default limit counts as hung before its own limit.
+	IsExhausted() bool
+	// HasForked reports whether no more steps may begin.
+	HasForked() bool
 }
 
 // A Trial is one run of a Test's body. It is safe for concurrent use.
 type Trial struct {
-	spec         trial.Spec
-	instrumented bool
-	exhausted    func() bool
-	began        time.Time
-	scope        *scope.Scope
+	spec  trial.Spec
+	test  Test
+	began time.Time
+	scope *scope.Scope
 
 	aborted context.Context // ends when the trial has to stop, cleanups included
 	abort   context.CancelCauseFunc
@@ -75,7 +83,7 @@ func (test Test) Run(ctx context.Context, s trial.Spec, enter func(trial.Phase))
 	if ctx.Err() != nil {
 		return trial.Result{Plan: s.Plan, Aborted: true}
 	}
-	t := &Trial{spec: s, instrumented: test.Instrumented, exhausted: test.Exhausted, began: time.Now(), exits: newExits(s.Known)}
+	t := &Trial{spec: s, test: test, began: time.Now(), exits: newExits(s.Known)}
 	t.phases.tell = enter
 	t.choices.load(s)
 	// The body's context has no deadline: a wait that is cut short by one would look like a failure.
@@ -119,6 +127,11 @@ func (t *Trial) conclude(r *trial.Result) {
 	r.Adapted = slices.Compact(slices.Sorted(slices.Values(r.Adapted)))
 	r.Artifacts = t.closeArtifacts(*r)
 	t.files.remove()
+}
+
+// MaxLease returns the limit of FaultOptions.Lease.
+func (t *Trial) MaxLease() time.Duration {
+	return faultplan.LongestLease(t.test.Simulation != nil || t.test.Simulable)
 }
 
 // Name returns the name of the test, a slash, and the name of the trial.

@@ -63,7 +63,7 @@ func Trial(r trial.Result, known finding.Set) Judgment {
 		}
 	}
 
-	j := decide(r)
+	j, known := decide(r), known.Given(r.Plan.Causes())
 	if j.Verdict == Failed && known.Has(j.Failure.Identity) {
 		r.Failures, r.Unused = unexplained(r, known), nil // the failure may have ended the trial early
 		if other := decide(r); other.Verdict == Failed || other.Verdict == Unusable {

@@ -56,8 +56,10 @@ type Result struct {
 	Stack   string // what the trial was doing, if it was cut off after MinStuck
 
 	// Only for a simulated trial.
-	Fingerprint string // equal for equal runs
-	Diverged    string // why a failure is not known to repeat exactly; "" if it is
+	Fingerprint string        // equal for equal runs
+	Repeat      *Spec         // runs the same trial again
+	Length      time.Duration // in virtual time
+	Diverged    string        // why a failure is not known to repeat exactly; "" if it is
 
 	Log       string // indented as package testing does
 	Artifacts string // the trial's own directory; "" if nothing was kept
@@ -151,6 +153,7 @@ func Text(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 type Misfit struct {
 	Choice, Step int  // exactly one of the two is set, from 1
 	Unavailable  bool // the machine lacks something, not the test
+	TooLong      bool // what it lacks is virtual time
 }
 
 // A Diagnosis is the summary of a diagnosis of package diagnostics.

@@ -298,7 +298,7 @@ func (r *Recording) merge() {
 	}
 	var b bytes.Buffer
 	rec.Merge(&b)
-	r.store.Replace("merged.log", b.Bytes())
+	r.store.Replace(events.MergedName, b.Bytes())
 }
 
 // Close ends the recording, and returns the directory if it is kept.

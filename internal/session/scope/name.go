@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/failure/stack"
-	"github.com/distkit/dist/internal/text/rerun"
+	"github.com/distkit/dist/internal/sys/rerun"
 )
 
 // An ID identifies a test to code that has no access to its testing.TB.

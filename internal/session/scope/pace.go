@@ -12,12 +12,15 @@ import (
 // A Pace is a token bucket in which each answer costs a token. All clients may start while the bucket has a token, so their
 // operations still overlap. The zero Pace throttles no client. A Pace is safe for concurrent use.
 type Pace struct {
-	mu      sync.Mutex
-	limits  int // calls of Limit, Hurry and Halt that have not ended
-	hurries int
-	halts   int
-	empty   time.Time     // the time at which the bucket has zero tokens; it fills from then on
-	changed chan struct{} // closed when clients may start sooner; nil if no client is waiting
+	mu       sync.Mutex
+	limits   int // calls of Limit, Hurry, Halt and Doze that have not ended
+	hurries  int
+	halts    int
+	dozes    int
+	awake    time.Duration // see Doze
+	refilled time.Time
+	empty    time.Time     // the time at which the bucket has zero tokens; it fills from then on
+	changed  chan struct{} // closed when clients may start sooner; nil if no client is waiting
 }
 
 const (
@@ -34,13 +37,19 @@ func (p *Pace) Hurry() (end func()) { return p.during(&p.hurries) }
 // Halt lets no operation start until end is called.
 func (p *Pace) Halt() (end func()) { return p.during(&p.halts) }
 
+// Doze is like Halt, except while clients hurry, and for some time after each Refill.
+func (p *Pace) Doze(after time.Duration) (end func()) {
+	p.change(func() { p.awake = after })
+	return p.during(&p.dozes)
+}
+
 func (p *Pace) during(count *int) (end func()) {
 	p.change(func() { *count++ })
 	return func() { p.change(func() { *count-- }) }
 }
 
 // Refill fills the bucket, after an event whose effects the clients should observe.
-func (p *Pace) Refill() { p.change(func() { p.empty = time.Time{} }) }
+func (p *Pace) Refill() { p.change(func() { p.empty, p.refilled = time.Time{}, time.Now() }) }
 
 // Answered accounts for an operation that has succeeded.
 func (p *Pace) Answered(wrote bool) {
@@ -79,7 +88,7 @@ func (p *Pace) Wait(ctx context.Context, writer bool) {
 	for ctx.Err() == nil {
 		p.mu.Lock()
 		wait := time.Until(p.empty)
-		if p.halts > 0 {
+		if p.halts > 0 || p.dozes > 0 && p.hurries == 0 && time.Since(p.refilled) >= p.awake {
 			wait = time.Hour
 		} else if wait <= 0 || p.limits == 0 || writer && p.hurries > 0 {
 			p.mu.Unlock()

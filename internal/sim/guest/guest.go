@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/node"
 	"github.com/distkit/dist/internal/search/harness"
 	"github.com/distkit/dist/internal/search/judge"
@@ -26,6 +27,7 @@ func init() {
 	if os.Getpid() != machine.Test.PID() {
 		node.Adopted = parent{}
 	}
+	events.LoggedAt = machine.Kernel.LoggedAt
 	session.NewEngine = func(dir string) engine.Engine { return &simulator{files: process.NewIn(dir), dir: dir} }
 }
 
@@ -35,6 +37,12 @@ const (
 	maxTime       = 48 * time.Hour
 	maxHangingCPU = 5 * time.Minute
 )
+
+// simulation implements harness.Simulation.
+type simulation struct{}
+
+func (simulation) IsExhausted() bool { return machine.CPU() > maxHangingCPU }
+func (simulation) HasForked() bool   { return machine.HasForked() }
 
 // Run runs the trial of the job, if that is for this test. A failure ends the simulation. Otherwise the test goes on, since
 // it may have its own checks of what the trial has done, and only this process can run them.
@@ -47,7 +55,7 @@ func Run(test harness.Test) {
 		machine.Refuse(err.Error())
 	}
 	spec.Limit = maxTime
-	test.Exhausted = func() bool { return machine.CPU() > maxHangingCPU }
+	test.Simulation = simulation{}
 	result := test.Run(context.Background(), spec, func(trial.Phase) {})
 	switch report, err := pack(result); {
 	case err != nil:

@@ -10,7 +10,8 @@ import (
 // A Job describes one trial.
 type Job struct {
 	Seed    uint64
-	Verbose bool // fill in Report.Trace, even if the trial leaves no artifacts
+	Fork    *Fork // may be nil
+	Verbose bool  // fill in Report.Trace, even if the trial leaves no artifacts
 
 	// How the test process starts.
 	Args, Env []string
@@ -23,6 +24,13 @@ type Job struct {
 	Discard bool // leave out Report.Files. The trial does not know that, so it runs alike.
 }
 
+// A Fork makes a trial continue differently: with another schedule, and without the steps that have not begun. Until then
+// the trial is the same.
+type Fork struct {
+	At   time.Duration // of virtual time
+	Seed uint64
+}
+
 // A Report says how a trial has ended. Exactly one of the first three fields is set.
 type Report struct {
 	Result  json.RawMessage `json:",omitempty"` // a trial.Result
@@ -32,6 +40,7 @@ type Report struct {
 
 	Files       map[string][]byte // the artifacts, by their paths below the Result's directory
 	Fingerprint uint64
+	Length      time.Duration // in virtual time
 	Trace       []string
 }
 

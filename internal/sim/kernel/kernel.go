@@ -16,23 +16,22 @@ import (
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
-// Epoch is the time at which every simulation starts.
-var Epoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
-
 // A Kernel is one simulated machine.
 type Kernel struct {
 	Queue *sched.Queue
 	FS    *memfs.FS
 	Net   *netstack.Net
 
-	uid, gid  int
-	processes []*Process // those that live
-	pids      int
+	uid, gid   int
+	processes  []*Process // those that live
+	pids       int
+	logs       map[string]*log // by path
+	lastLogged time.Duration
 }
 
 // New returns a kernel without processes. bypass calls a function whose system calls have to reach Linux.
 func New(q *sched.Queue, bypass func(func())) *Kernel {
-	k := &Kernel{Queue: q, FS: memfs.New(q, bypass), Net: netstack.New(q), uid: syscall.Getuid(), gid: syscall.Getgid(), pids: 100}
+	k := &Kernel{Queue: q, FS: memfs.New(q, bypass), Net: netstack.New(q), uid: syscall.Getuid(), gid: syscall.Getgid(), pids: 100, logs: make(map[string]*log)}
 	// These would differ from run to run, or from machine to machine.
 	for _, dir := range []string{"/proc", "/sys", "/dev", "/dev/shm"} {
 		k.FS.Install(dir, syscall.S_IFDIR|0o755, nil)
@@ -49,9 +48,20 @@ func New(q *sched.Queue, bypass func(func())) *Kernel {
 // Processes returns the processes that have not exited, the oldest first. The result does not change.
 func (k *Kernel) Processes() []*Process { return k.processes }
 
+// Reseed replaces all random numbers from now on.
+func (k *Kernel) Reseed(seed uint64) {
+	k.Queue.Reseed(seed)
+	for _, p := range k.processes {
+		p.Body.SetSeed(p.entropy.Uint64())
+	}
+}
+
 // A Host is what the successive processes of a node have in common.
 type Host struct {
 	Net *netstack.Host
+	// Quantum stands for the speed of the host: its processes run only at multiples of it. So a slow host answers late, and finds
+	// several things to do at once. A cost for each instruction would let any edit change a run.
+	Quantum time.Duration
 
 	kernel *Kernel
 	disk   *memfs.Disk // may be nil
@@ -65,12 +75,16 @@ const uptime = time.Hour
 
 // NewHost adds a host with a unique name. The test's host is the client.
 func (k *Kernel) NewHost(name string, isClient bool) *Host {
-	return &Host{Net: k.Net.NewHost(name, isClient), kernel: k, clock: trueClock}
+	h := &Host{Net: k.Net.NewHost(name, isClient), kernel: k, clock: trueClock}
+	if !isClient {
+		h.Quantum = sched.Magnitude(k.Queue.Stream("speed of "+name), 10*time.Microsecond, 500*time.Microsecond)
+	}
+	return h
 }
 
 // NewDisk gives the host's later processes a disk at an absolute path.
 func (h *Host) NewDisk(dir string) *memfs.Disk {
-	h.disk = h.kernel.FS.NewDisk(h.Net.Name, dir, Epoch)
+	h.disk = h.kernel.FS.NewDisk(h.Net.Name, dir)
 	h.disk.LostPower = h.Net.PowerOff
 	return h.disk
 }
@@ -82,7 +96,7 @@ type Clock struct {
 	Wall        time.Duration // the Unix time minus the monotonic clock
 }
 
-var trueClock = Clock{Base: uptime, Rate: 1, Wall: time.Duration(Epoch.UnixNano()) - uptime}
+var trueClock = Clock{Base: uptime, Rate: 1, Wall: time.Duration(sched.Epoch.UnixNano()) - uptime}
 
 func (c Clock) monotonic(now time.Duration) time.Duration {
 	return c.Base + time.Duration(float64(now-c.Since)*c.Rate)

@@ -163,6 +163,7 @@ type fakeBody struct {
 
 func (b *fakeBody) SetPaused(paused bool) { b.paused = paused }
 func (b *fakeBody) SetClock(c Clock)      { b.clock = c }
+func (b *fakeBody) SetSeed(uint64)        {}
 func (b *fakeBody) Kill()                 {}
 
 func (b *fakeBody) Signal(s syscall.Signal) bool {

@@ -16,6 +16,7 @@ import (
 type Body interface {
 	SetPaused(bool)
 	SetClock(Clock)
+	SetSeed(uint64)
 	// Signal passes a signal to Go's handler, and returns false if the signal has to kill the process.
 	Signal(syscall.Signal) bool
 	// Kill makes sure that no goroutine runs again. It may still write to the process's descriptors.
@@ -74,6 +75,7 @@ func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Proces
 			return nil, fmt.Errorf("open %s: %w", name, errno)
 		}
 	}
+	k.timeLog(c.Stdout, p.descriptor(syscall.Stdout).file.Inode)
 	k.processes = append(slices.Clip(k.processes), p)
 	k.Queue.Record(h.Net.Name, "starts", "a process", nil)
 	p.Body = run(p, p.entropy.Uint64())

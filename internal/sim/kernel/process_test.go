@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 func (s system) clock(id int) time.Duration {
@@ -88,4 +90,21 @@ func TestUnsupported(t *testing.T) {
 		expect(t, what, got, failure(Unsupported))
 	}
 	expect(t, "a call that libraries probe", p.a.call(unix.SYS_STATX), failure(unix.ENOSYS))
+}
+
+func TestLogsHaveOneOrder(t *testing.T) {
+	k := newKernel(1)
+	logs := []string{dataDir + "/a", dataDir + "/b"}
+	var processes []*Process
+	for _, log := range logs {
+		processes = append(processes, must(k.NewHost(log, false).Start(Command{Dir: dataDir, Stdout: log, Stderr: log}, func(*Process, uint64) Body { return new(fakeBody) })))
+	}
+	k.Queue.Sleep(time.Second)
+	for i := range 4 {
+		processes[i%2].Print([]byte("line\n"))
+	}
+	for i := range 4 {
+		at, _ := k.LoggedAt(logs[i%2], int64(i/2+1)*5)
+		expect(t, fmt.Sprint("line ", i), at.Sub(sched.Epoch), time.Second+time.Duration(i))
+	}
 }

@@ -59,8 +59,8 @@ func socketpair(p *Process, a Args) (int, syscall.Errno) {
 // decodeAddr reads a struct sockaddr. The path of a Unix socket is created for bind, and otherwise looked up.
 func (t target) decodeAddr(b []byte, binds bool) (a netstack.Addr, errno syscall.Errno) {
 	switch {
-	case len(b) == 2 && binds: // Linux would choose a name
-		return a, Unsupported
+	case len(b) == 2 && binds && t.socket.Family == unix.AF_UNIX: // Bind chooses a name
+		return a, 0
 	case len(b) < 3, t.socket.Family == unix.AF_INET && len(b) < unix.SizeofSockaddrInet4:
 		return a, unix.EINVAL
 	case int(binary.LittleEndian.Uint16(b)) != t.socket.Family:

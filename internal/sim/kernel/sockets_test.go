@@ -207,3 +207,20 @@ func TestSocketsAgainstLinux(t *testing.T) {
 		})
 	}
 }
+
+// Old releases of go-systemd, and so of etcd, bind such a socket in an init function.
+func TestUnixSocketsChooseTheirNames(t *testing.T) {
+	for where, s := range map[string]system{"on Linux": linux, "simulated": newPair().a.system} {
+		names := make(map[string]bool)
+		for range 2 {
+			fd := s.must(unix.SYS_SOCKET, unix.AF_UNIX, unix.SOCK_DGRAM)
+			defer s.must(unix.SYS_CLOSE, fd)
+			s.must(unix.SYS_BIND, fd, []byte{unix.AF_UNIX, 0})
+			name, size := new([32]byte), new(uint32(32))
+			s.must(unix.SYS_GETSOCKNAME, fd, name, size)
+			expect(t, "the size of an address "+where, *size, 8)
+			names[string(name[:])] = true
+		}
+		expect(t, "different names "+where, len(names), 2)
+	}
+}

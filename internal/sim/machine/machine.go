@@ -45,6 +45,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "this binary runs one simulated trial for explore.Run, and cannot read its job:", err)
 		os.Exit(1)
 	}
+	syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_PDEATHSIG, uintptr(syscall.SIGKILL), 0) // Delve does not ask for that
 	confine()
 	if err := json.NewEncoder(os.Stdout).Encode(run()); err != nil {
 		os.Exit(1)
@@ -59,6 +60,9 @@ func run() (r job.Report) {
 	setKernel((*body).call)
 	setLimits(job.MaxTurn, job.MaxCPU, job.MaxMemory, checkers)
 	spawnBare(runEvents)
+	if f := Job.Fork; f != nil {
+		Kernel.Queue.At(f.At, func() { Kernel.Reseed(f.Seed) })
+	}
 
 	var err error
 	command := kernel.Command{Executable: Job.Args[0], Dir: Job.Dir, Stdout: testLog, Stderr: testLog}
@@ -83,7 +87,7 @@ func run() (r job.Report) {
 }
 
 func withTrace(r job.Report) job.Report {
-	r.Fingerprint = Kernel.Queue.Trace.Sum
+	r.Fingerprint, r.Length = Kernel.Queue.Trace.Sum, now()
 	if Job.Verbose || r.Files != nil {
 		r.Trace = Kernel.Queue.Trace.Lines()
 	}
@@ -132,10 +136,13 @@ func IsLinked(program string) bool { return findProgram(program) >= 0 }
 func Start(h *kernel.Host, program string, c kernel.Command, args, env []string) (*kernel.Process, error) {
 	return h.Start(c, func(p *kernel.Process, seed uint64) kernel.Body {
 		b := &body{process: p}
-		b.handle = spawn(findProgram(program), slices.Clone(args), slices.Clone(env), seed, b)
+		b.handle = spawn(h.Net.Name, findProgram(program), slices.Clone(args), slices.Clone(env), seed, h.Quantum, b)
 		return b
 	})
 }
+
+// HasForked reports whether the job's Fork has happened.
+func HasForked() bool { return Job.Fork != nil && now() >= Job.Fork.At }
 
 // CPU returns the real CPU time of the trial so far.
 func CPU() time.Duration {

@@ -28,7 +28,10 @@ func awaitAlarm() (news bool)
 func findProgram(name string) int
 
 //go:linkname spawn runtime.simSpawn
-func spawn(program int, args, env []string, seed uint64, owner *body) handle
+func spawn(node string, program int, args, env []string, seed uint64, quantum time.Duration, owner *body) handle
+
+//go:linkname setSeed runtime.simSetSeed
+func setSeed(p handle, seed uint64)
 
 //go:linkname spawnBare runtime.simSpawnBare
 func spawnBare(f func())
@@ -77,6 +80,7 @@ type body struct {
 }
 
 func (b *body) SetPaused(paused bool)        { pause(b.handle, paused) }
+func (b *body) SetSeed(seed uint64)          { setSeed(b.handle, seed) }
 func (b *body) SetClock(c kernel.Clock)      { setClock(b.handle, c.Since, c.Base, c.Rate, c.Wall) }
 func (b *body) Signal(s syscall.Signal) bool { return signal(b.handle, uint32(s)) }
 

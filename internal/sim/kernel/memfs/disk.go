@@ -22,7 +22,6 @@ type Disk struct {
 	name     string // of its node
 	dir      string
 	root     *Inode // nil until the directory exists
-	epoch    time.Time
 	random   *rand.Rand
 	syncTime time.Duration // the least that a sync takes
 
@@ -43,11 +42,11 @@ type Disk struct {
 	seen     map[string]bool // all paths that have existed
 }
 
-// NewDisk returns the disk of a node, for an absolute path. epoch is the wall-clock time at the start of the simulation.
-func (fs *FS) NewDisk(node, dir string, epoch time.Time) *Disk {
+// NewDisk returns the disk of a node, for an absolute path.
+func (fs *FS) NewDisk(node, dir string) *Disk {
 	random := fs.queue.Stream("disk of " + node)
 	return &Disk{
-		fs: fs, name: node, dir: dir, epoch: epoch, random: random, syncTime: sched.Between(random, 200*time.Microsecond, time.Millisecond),
+		fs: fs, name: node, dir: dir, random: random, syncTime: sched.Magnitude(random, 100*time.Microsecond, 2500*time.Microsecond),
 		tick: 1, saved: make(map[durable.Slot]*[pageSize]byte), hits: make(map[int]int64), points: make(map[string]bool), seen: make(map[string]bool),
 	}
 }

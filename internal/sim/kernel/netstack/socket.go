@@ -3,6 +3,7 @@
 package netstack
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"syscall"
@@ -149,6 +150,11 @@ func (s *Socket) Bind(a Addr) syscall.Errno {
 		}
 		s.host.port = firstPort + (s.host.port+1-firstPort)%ports
 		if free := (Addr{IP: netip.AddrPortFrom(ip, s.host.port)}); n.bound[s.bindingOf(free)] == nil && !s.conflicts(free) {
+			a = free
+		}
+	}
+	for i := 0; s.Family == syscall.AF_UNIX && a.Name == ""; i++ { // see "Autobind feature" in unix(7)
+		if free := (Addr{Name: fmt.Sprintf("@%05x", i)}); !s.conflicts(free) {
 			a = free
 		}
 	}

@@ -3,10 +3,11 @@ package sched
 
 import (
 	"container/heap"
-	"hash/fnv"
-	"math/rand/v2"
 	"time"
 )
+
+// Epoch is the time at which every simulation starts.
+var Epoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // A Driver owns virtual time. It lets only one goroutine run at once, and switches only in Wait.
 type Driver interface {
@@ -24,9 +25,10 @@ type Queue struct {
 	Driver
 	Trace Trace
 
-	seed   uint64
-	events events
-	added  uint64
+	seed    uint64
+	streams []stream
+	events  events
+	added   uint64
 }
 
 // New returns an empty Queue.
@@ -98,18 +100,6 @@ func (q *Queue) Await(s *Signal, deadline time.Duration) {
 
 // Sleep blocks for a duration.
 func (q *Queue) Sleep(d time.Duration) { q.Await(new(Signal), q.Now()+min(d, Never)) }
-
-// Stream returns the random numbers of a process, a link or a disk. They depend only on the seed and the name.
-func (q *Queue) Stream(name string) *rand.Rand {
-	h := fnv.New64a()
-	h.Write([]byte(name))
-	return rand.New(rand.NewPCG(q.seed, h.Sum64()))
-}
-
-// Between draws a duration from least to most.
-func Between(r *rand.Rand, least, most time.Duration) time.Duration {
-	return least + time.Duration(r.Int64N(int64(most-least)+1))
-}
 
 // events implements heap.Interface.
 type events []*Event

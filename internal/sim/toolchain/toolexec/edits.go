@@ -11,6 +11,9 @@ var edits = map[string][]edit{
 		replace("bubble.decActive()\n\t}\n\n\tschedule()", "bubble.decActive()\n\t}\n\n\tsimParked(gp); schedule()"),
 		replace("gdestroy(gp)\n\tschedule()", "gdestroy(gp)\n\tif gp == sim.turn.ptr() { simNext() }; schedule()"),
 		onEntry("Gosched()", "if simSelf() != nil { simHooks.yield(); return }"),
+		onEntry("selectgo(cas0 *scase, order0 *uint16, pc0 *uintptr, nsends, nrecvs int, block bool) (int, bool)", "simPoll()"),
+		onEntry("selectnbrecv(elem unsafe.Pointer, c *hchan) (selected, received bool)", "simPoll()"),
+		onEntry("selectnbsend(c *hchan, elem unsafe.Pointer) (selected bool)", "simPoll()"),
 		after("setGNoWB(&mp.curg, gnext)", "; if bubble != nil { sim.turn.set(gnext) }"),
 		onEntry("gopreempt_m(gp *g)", "if gp.bubble != nil { simHooks.watch(gp) }"),
 		onEntry("poll_runtime_Semacquire(addr *uint32)", "if simSelf() != nil { semacquire1(addr, false, 0, 0, waitReasonSyncMutexLock); return }"),
@@ -58,7 +61,7 @@ var edits = map[string][]edit{
 		onEntry("signalWaitUntilIdle()", "if simEnabled { simAwaitSignals(); return }"),
 
 		// Clocks.
-		onEntry("time_runtimeNow() (sec int64, nsec int32, mono int64)", "if p := simSelf(); p != nil { return p.readClock() }"),
+		onEntry("time_runtimeNow() (sec int64, nsec int32, mono int64)", "if p := simSelf(); p != nil { simPoll(); return p.readClock() }"),
 		replace("//go:linkname nanotime\n", "//go:linkname nanotime runtime.realNanotime\n"), // see simNanotime
 		onEntry("internal_sync_nanotime() int64", "if simEnabled { return sim.now + 1 }"),
 

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/text/shellword"
 )
 
@@ -15,10 +16,10 @@ func Command(test string, flags ...string) string {
 	command, pkg := "go test -v", "."
 	if info, ok := debug.ReadBuildInfo(); ok {
 		pkg = cmp.Or(strings.TrimSuffix(info.Path, ".test"), pkg)
-		for _, setting := range info.Settings {
-			if setting.Key == "-tags" || setting.Key == "-race" {
-				command += " " + setting.Key + "=" + setting.Value
-			}
+	}
+	for _, flag := range []string{"-race", "-tags"} {
+		if value := goflags.Recorded(flag); value != "" {
+			command += " " + flag + "=" + value
 		}
 	}
 	command += " -run " + shellword.Quote(Pattern(test)) + " " + pkg

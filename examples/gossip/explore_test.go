@@ -1,0 +1,62 @@
+package gossip
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+)
+
+// TestExplore checks that after any faults all members know each other again, and what each has said last.
+//
+//dist:nodes=5 ports=gossip
+func TestExplore(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		dist.Serve(t.Context(), c, startAndJoin, explore.Choose(t, hasty, patient))
+		t.Faults(c, explore.Also("loss", "partition"), explore.Action("say", func(ctx context.Context, n *dist.Node) error {
+			return dist.Do(ctx, n, say, fmt.Sprint("it is ", time.Now().UnixNano()))
+		}))
+		dist.Eventually(t, time.Minute, func(t testing.TB) {
+			views, err := dist.CallAll(t.Context(), c, view, struct{}{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i, v := range views {
+				if len(v) != c.Size() || !maps.Equal(v, views[0]) {
+					t.Fatalf("%s knows %q, and %s knows %q", c.Node(0).Name(), views[0], c.Node(i).Name(), v)
+				}
+			}
+		})
+	})
+}
+
+// startAndJoin keeps trying each other node until it has reached it once: after a restart, a member knows nobody.
+func startAndJoin(ctx context.Context, suspicion int) error {
+	if err := start(ctx, suspicion); err != nil {
+		return err
+	}
+	for _, addr := range dist.Self(ctx).Addrs("gossip") {
+		go func() {
+			for group().Join(addr) != nil && ctx.Err() == nil {
+				time.Sleep(probe)
+			}
+		}()
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// view returns what the node's members say, by name.
+func view(context.Context, struct{}) (map[string]string, error) {
+	g := group()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	members := maps.Clone(g.members)
+	members[g.name] = g.says // or an update that is lost everywhere would go unnoticed
+	return members, nil
+}

@@ -1,0 +1,86 @@
+package sim
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sim/job"
+)
+
+const debugInstructions = `the trial with the fingerprint %s is stopped under Delve, with all its nodes. Connect, set breakpoints, and continue:
+
+    dlv connect %s
+
+to stop on one node only: break FILE:LINE if runtime.simNode == "node-2"`
+
+// Debug repeats a trial under Delve, and returns when the user has quit that. tell shows how to connect, and whether the run was the
+// same. It fails if Delve is missing or cannot start, or when ctx ends.
+func (s *Simulator) Debug(ctx context.Context, r trial.Result, tell func(string)) error {
+	dlv, err := exec.LookPath("dlv")
+	if err != nil {
+		return errors.New("dlv is not in PATH: go install github.com/go-delve/delve/cmd/dlv@latest")
+	}
+	b, err := s.link(ctx)
+	if err != nil {
+		return err
+	}
+	root, err := scope.TempRoot()
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(root, "debug-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+
+	// With files instead of pipes, Delve can restart the trial.
+	j, input, output := s.newJob(*r.Repeat), filepath.Join(dir, "job"), filepath.Join(dir, "report")
+	j.Discard = true
+	if err := os.WriteFile(input, b.input(j), 0o600); err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, dlv, "exec", b.path, "--headless", "--api-version=2", "--listen=127.0.0.1:0", "-r", "stdin:"+input, "-r", "stdout:"+output)
+	cmd.Env = append(runtimeEnv(), "XDG_CONFIG_HOME="+dir)
+	err = serveDelve(cmd, func(addr string) { tell(fmt.Sprintf(debugInstructions, r.Fingerprint, addr)) })
+	if ctx.Err() != nil {
+		return fmt.Errorf("stay in Delve: %w: pass -timeout=0", context.Cause(ctx))
+	}
+	var report job.Report
+	if text, _ := os.ReadFile(output); json.Unmarshal(text, &report) == nil { // otherwise the user has quit early
+		tell(fmt.Sprintf("under Delve, the trial had the fingerprint %016x", report.Fingerprint))
+	}
+	return err
+}
+
+// serveDelve runs a headless Delve, and calls listening with its address.
+func serveDelve(cmd *exec.Cmd, listening func(addr string)) error {
+	r, w := io.Pipe()
+	defer r.Close()
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = w, w, time.Second
+	go func() { w.CloseWithError(runChild(cmd)) }()
+	var said strings.Builder
+	lines := bufio.NewScanner(r)
+	for lines.Scan() {
+		if _, addr, ok := strings.Cut(lines.Text(), "listening at: "); ok {
+			listening(addr)
+		} else {
+			said.WriteString("\n" + lines.Text())
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return fmt.Errorf("dlv exec: %w: allow ptrace, or update Delve%s", err, &said)
+	}
+	return nil
+}
