@@ -100,6 +100,12 @@ func (c *Cluster) Addrs(port string) []string {
 	return addrs
 }
 
+// URL returns the [Node.URL] of the first node.
+func (c *Cluster) URL() string {
+	c.held.T().Helper()
+	return c.Node(0).URL()
+}
+
 // Reused reports whether one of the nodes has served an earlier test.
 func (c *Cluster) Reused() bool {
 	return slices.ContainsFunc(c.nodes, func(n *Node) bool { return n.node.Used() })

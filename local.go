@@ -14,7 +14,7 @@ import (
 //	Index() int                     // the node's index in its group
 //	Size() int                      // the number of nodes in its group
 //	Names() []string                // their names, by index
-//	Group(name string) *LocalGroup  // the Size, Names and Addrs of any group
+//	Group(name string) *LocalGroup  // the Size, Names, Addrs and URL of any group
 //	Dir() string                    // a data directory that survives restarts
 //	Context() context.Context       // lasts until the test ends, unlike the ctx of a call
 //	Cleanup(f func())               // runs f when the test ends or the node is stopped

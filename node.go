@@ -55,6 +55,16 @@ func (n *Node) Addr(port string) string {
 	return addr
 }
 
+// URL returns what a client library connects to, such as "redis://127.77.0.1:20000". That is the key url of the node's program,
+// which every preset has, or else "http://" and the address of the port "http". Without either, the test fails.
+func (n *Node) URL() string {
+	n.held.T().Helper()
+	if n.node.URL() == "" {
+		n.held.Errorf("dist: Node.URL: %s has no URL: set url in the section of its program, or use Addr", n.Name())
+	}
+	return n.node.URL()
+}
+
 // Dir returns the node's data directory. Its contents survive restarts, and are discarded after the
 // test unless a program's "reset" keeps them. For a node in a container or pod, Dir fails the test:
 // use [Node.ReadFile], [Node.WriteFile] or [Node.Exec].

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/sys/preset"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -119,7 +120,7 @@ func (c *Config) Unavailable() (policy, source string) {
 
 // Source returns where the value of a key, such as "cluster.max_nodes" or
 // "program.etcd.args", comes from: "DIST_CLUSTER_MAX_NODES",
-// "distributed.toml:12" or "default".
+// "distributed.toml:12", "the preset" or "default".
 func (c *Config) Source(key string) string {
 	s, set := c.sources[key]
 	switch {
@@ -127,6 +128,8 @@ func (c *Config) Source(key string) string {
 		return sourceDefault
 	case s.env != "":
 		return s.env
+	case s.key == pos{}:
+		return preset.Source
 	}
 	return fmt.Sprintf("%s:%d", c.display, s.key.line)
 }

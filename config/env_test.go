@@ -72,6 +72,10 @@ func another(t *testing.T, f field) string {
 		"kubernetes.memory_request": "1Gi",
 		"kubernetes.pass_env":       "[]",
 		"kubernetes.patch":          "{}",
+		"path":                      `["/opt/bin"]`,
+		"install":                   "make",
+		"url":                       "kv://a",
+		"ready.mongodb":             "a",
 		"init":                      `[["other"]]`,
 		"nodes":                     `[{ a = "other:1", b = "other:2" }]`,
 	} {

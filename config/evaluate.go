@@ -176,6 +176,7 @@ type templateNode struct {
 type templateGroup struct {
 	name  string
 	nodes []*templateNode
+	url   string
 }
 
 // control is how a list of nodes ended.
@@ -486,7 +487,7 @@ func (e *evaluation) chain(at ast.Node, v any, names []string, args []any) any {
 var (
 	viewFields  = []string{"Name", "Index", "Dir", "Cluster", "Size", "Nodes", "Listen", "Addr", "Addrs", "Group", "Beside"}
 	nodeFields  = []string{"Name", "Index", "Dir", "Listen", "Addr"}
-	groupFields = []string{"Name", "Size", "Nodes", "Addrs"}
+	groupFields = []string{"Name", "Size", "Nodes", "Addrs", "URL"}
 )
 
 func (e *evaluation) field(at ast.Node, v any, name string, args []any) any {
@@ -555,12 +556,12 @@ func templateNodes(views []NodeView) []*templateNode {
 func (e *evaluation) group(at ast.Node, args []any) *templateGroup {
 	name := e.argument(at, "Group", "group", "broker", args)
 	if e.view.trial { // which groups there are depends on the test
-		return &templateGroup{name, []*templateNode{{NodeView: &NodeView{Name: name + "-1"}, trial: true}}}
+		return &templateGroup{name, []*templateNode{{NodeView: &NodeView{Name: name + "-1"}, trial: true}}, "http://127.77.0.1:20000"}
 	}
 	var known []string
 	for _, g := range e.view.Groups {
 		if g.Name == name {
-			return &templateGroup{name, templateNodes(g.Nodes)}
+			return &templateGroup{name, templateNodes(g.Nodes), g.URL}
 		}
 		known = append(known, g.Name)
 	}
@@ -584,6 +585,11 @@ func (e *evaluation) ofGroup(at ast.Node, g *templateGroup, name string, args []
 		return g.name
 	case "Size":
 		return len(g.nodes)
+	case "URL":
+		if g.url == "" {
+			fail(at, "asks for the URL of group "+quote(g.name)+", which has none", "set url in the section of its program, or use .Addrs")
+		}
+		return g.url
 	}
 	return g.nodes
 }

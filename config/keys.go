@@ -115,6 +115,10 @@ func (p *Program) fields() []field {
 			"The main package to build with `go build`, with the tests' [flags](programs.md#build-flags); `./…` is relative to the file. A suffix such as `@v1.2.3` selects [an exact version](programs.md#versions). Excludes `command`, `image` and `dockerfile`."},
 		{"command", listValue{&p.Command, "a command as a list of strings", false, checkCommand},
 			"The executable to run, and the arguments before `args`. A name is looked up in `PATH`; a path is relative to the file, and absolute in the environment. Excludes `package`, `image` and `dockerfile`."},
+		{"path", listValue{&p.Path, "a list of directories", true, checkSearchDir},
+			"Replaces `PATH` for `command` and the section's other commands. An entry may have variables, such as `$PATH`, and wildcards, whose highest version comes first."},
+		{"install", textValue{&p.Install, "a text", checkText},
+			"How to install `command`; shown if it is missing."},
 		{"image", textValue{&p.Image, "an image", checkImage},
 			"The image to [run each node from, as a container](containers.md). Excludes `package`, `command` and `dockerfile`."},
 		{"dockerfile", textValue{&p.Dockerfile, "a file", checkFileName},
@@ -139,6 +143,8 @@ func (p *Program) fields() []field {
 			"Variables added to the environment of the test; the values are Go templates."},
 		{"ports", portsValue{listValue{&p.Ports, "a list of names of ports", true, checkName}, &p.Numbers},
 			"Names of the ports that a node listens on. For an `image`, this may also be a table that maps the names to the fixed port numbers that the program uses."},
+		{"url", textValue{&p.URL, "a text", checkText},
+			"What `Node.URL` returns; a Go template."},
 		{"derived_ports", derivedValue{&p.DerivedPorts},
 			"Entries of `ports` whose number the program computes from another port. dist allocates both ports together, for `Listen` and `Addr`, within its port range (10000-32000 by default)."},
 	}, append(p.Ready.fields(true),
@@ -152,6 +158,8 @@ func (p *Program) fields() []field {
 			"For programs that refuse to run as root: the user to run the program and its commands as, by name or as `UID:GID`. That user must be able to run the executable, which is usually true of a `command`. Ignored unless the tests run as root."},
 		field{"after", listValue{&p.After, "a list of names of groups", true, checkName},
 			"Groups of nodes that must be ready before this program starts. Groups that a test does not have are ignored."},
+		field{"in_turn", boolValue{&p.InTurn},
+			"Whether each node of a group starts only when the one before it is ready, as a service needs that migrates its database at start."},
 		field{"files", filesValue{&p.Files},
 			"Files written into each fresh node directory, with mode 0600: maps the file's name to a Go template of at most 8 MiB, whose path is relative to this file."},
 		field{"copy", copyValue{&p.Copy},
@@ -171,7 +179,7 @@ func (a *Attach) fields() []field {
 	}, a.Ready.fields(false)...)
 }
 
-// fields is the table of ready. The log of an attached node is not at hand.
+// fields is the table of ready. The log of an attached node is not at hand, and its replica set is not ours to initiate.
 func (r *Ready) fields(log bool) []field {
 	fs := []field{
 		{"ready.http", textValue{&r.HTTP, "the name of a port", checkName},
@@ -188,6 +196,8 @@ func (r *Ready) fields(log bool) []field {
 			"A node is ready when this command exits with status 0; Go templates."},
 		{"ready.grpc", textValue{&r.GRPC, "the name of a port", checkName},
 			"A node is ready when `grpc.health.v1` on this port reports SERVING, with or without TLS."},
+		{"ready.mongodb", textValue{&r.MongoDB, "the name of a port", checkName},
+			"A node is ready when MongoDB on this port accepts writes. A replica set `rs` without members gets the node as its only one."},
 		{"ready.cert", textValue{&r.Cert, "a file", checkFileName},
 			"A PEM file with the client certificate that `ready.https` or `ready.grpc` presents, relative to this file."},
 		{"ready.key", textValue{&r.Key, "a file", checkFileName},
@@ -198,7 +208,7 @@ func (r *Ready) fields(log bool) []field {
 			"How long a node may take to become ready; defaults to the effective start timeout."},
 	}
 	if !log {
-		fs = slices.DeleteFunc(fs, func(f field) bool { return f.key == "ready.log" })
+		fs = slices.DeleteFunc(fs, func(f field) bool { return f.key == "ready.log" || f.key == "ready.mongodb" })
 	}
 	return fs
 }

@@ -4,10 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/sys/preset"
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
-// like returns a [program.NAME] section extended with the keys of the section that its key "like"
+// like returns a [program.NAME] section extended with the keys of the section, or else the preset, that its key "like"
 // names. The section's own keys take precedence, so two versions of a program can differ in a
 // single line.
 func (l *loader) like(all, own *node, name string) *node {
@@ -33,8 +34,14 @@ func (l *loader) like(all, own *node, name string) *node {
 		}
 	}
 	other := all.member(m.value.text)
+	if other == nil || other.name == name {
+		if section := presetSection(m.value.text, m.value.at); section != nil {
+			other = &member{value: section}
+		}
+	}
 	switch {
 	case other == nil || other.name == name || other.value.kind != kindTable:
+		names = append(names, preset.Names()...)
 		remedy := "known are " + strings.Join(names, ", ")
 		if near := spelling.Nearest(m.value.text, names); near != "" {
 			remedy = "did you mean " + quote(near) + "?"

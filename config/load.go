@@ -59,9 +59,10 @@ func Load(dir string, opts ...Option) (*Config, error) {
 
 // A loader is one call of Load.
 type loader struct {
-	config *Config
-	expect string
-	errs   Errors
+	config  *Config
+	expect  string
+	presets []string
+	errs    Errors
 }
 
 // A source is where a key was set: in the file, or in the environment.
@@ -90,6 +91,7 @@ func (l *loader) load(dir string) {
 	if doc := l.read(dir, configEnv); doc != nil {
 		read = l.file(doc, fields)
 	}
+	l.addPresets()
 	l.override("", fields, overrides)
 	for _, name := range slices.Sorted(maps.Keys(c.Programs)) {
 		prefix, fields := "program."+name+".", c.Programs[name].fields()

@@ -300,7 +300,7 @@ func TestWrongFile(t *testing.T) {
 			`distributed.toml:2:3: unknown section ["a\tb"]; known are cluster, fallback, ci, network, resources, kubernetes, artifacts, program, attach`}},
 		{"unknown table", "[cluster.x]\n[program.x.y]\n[program.x]\ncommand = ['x']", nil, []string{
 			`distributed.toml:1:10: unknown key "x" in [cluster]; known are mode, engine, default_nodes, max_nodes, reuse, short, start_timeout, stop_timeout, instrument`,
-			`distributed.toml:2:12: unknown key "y" in [program.x]; known are package, command, image, dockerfile, context, build_args, entrypoint, memory, cpus, failpoints, instrument, args, env, ports, derived_ports, ready, stop, reset, user, after, files, copy, init, inputs`}},
+			`distributed.toml:2:12: unknown key "y" in [program.x]; known are package, command, path, install, image, dockerfile, context, build_args, entrypoint, memory, cpus, failpoints, instrument, args, env, ports, url, derived_ports, ready, stop, reset, user, after, in_turn, files, copy, init, inputs`}},
 		{"section as a value", "cluster = 3\nprogram = 'x'", nil, []string{
 			`distributed.toml:1:11: cluster is the integer 3; it must be a table: [cluster]`,
 			`distributed.toml:2:11: program is the string "x"; write a section [program.NAME]`}},
@@ -447,9 +447,9 @@ func TestWrongFile(t *testing.T) {
 		{"no ports at all", "[program.x]\ncommand = ['x', '{{.Addr \"a\"}}']", nil, []string{
 			`distributed.toml:2:20: program.x.command names the port "a", which is not declared; add it to ports`}},
 		{"two kinds of readiness", program("ready = { http = 'a', tcp = 'b', exec = ['x'] }"), nil, []string{
-			`distributed.toml:4:29: program.x.ready.tcp is given besides http and exec; keep one of http, https, tcp, log, exec and grpc`}},
+			`distributed.toml:4:29: program.x.ready.tcp is given besides http and exec; keep one of http, https, tcp, log, exec, grpc and mongodb`}},
 		{"two kinds of readiness in variables", program("ready = { log = 'x' }"), []string{"DIST_PROGRAM_X_READY_TCP=a", "DIST_PROGRAM_X_READY_GRPC=b"}, []string{
-			`DIST_PROGRAM_X_READY_GRPC is given besides tcp; keep one of http, https, tcp, log, exec and grpc`}},
+			`DIST_PROGRAM_X_READY_GRPC is given besides tcp; keep one of http, https, tcp, log, exec, grpc and mongodb`}},
 		{"path without http", program("ready = { tcp = 'a', path = '/x' }"), nil, []string{
 			`distributed.toml:4:29: program.x.ready.path is given without http; add http = "PORT", or remove path`}},
 		{"paths", program("ready = { http = 'a', path = 'x' }\n[program.y]\ncommand=['y']\nready.path='/a b'"), nil, []string{

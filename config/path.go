@@ -46,3 +46,10 @@ func (l *loader) resolve(key string, command []string) {
 		command[0] = l.absolute(key, command[0])
 	}
 }
+
+func checkSearchDir(text string) (problem, remedy string) {
+	if !strings.HasPrefix(text, "$") && !strings.HasPrefix(text, "/") && !filepath.IsAbs(text) {
+		return "is not an absolute path", `write one such as "/opt/kv/bin" or "$HOME/bin"`
+	}
+	return checkText(text)
+}

@@ -45,6 +45,12 @@ type Program struct {
 	// If it is nil, that is unknown, and Go's test cache does not keep the results of the program's tests.
 	Inputs *[]string `toml:"inputs" json:",omitempty"`
 
+	// Path replaces PATH for the program and its commands. Its entries may have variables and wildcards.
+	Path    []string `toml:"path" json:",omitempty"`
+	Install string   `toml:"install" json:",omitempty"` // how to get Command, for the message that it is missing
+	URL     string   `toml:"url" json:",omitempty"`     // a template for what clients connect to
+	InTurn  bool     `toml:"in_turn" json:",omitempty"` // each node starts when the one before it is ready
+
 	// Only containers have these.
 	Dockerfile string            `toml:"dockerfile" json:",omitempty"` // that Image is built from; absolute
 	Context    string            `toml:"context" json:",omitempty"`    // the directory of that build; absolute
@@ -63,7 +69,7 @@ func (p *Program) Source() (path, version string) {
 }
 
 // Ready says how to tell that a node is ready. At most one of HTTP, HTTPS, TCP, Log,
-// Exec and GRPC is set; if none is, a node is ready once each of its ports
+// Exec, GRPC and MongoDB is set; if none is, a node is ready once each of its ports
 // accepts a connection, or as soon as it runs if it has no ports.
 type Ready struct {
 	HTTP    string        `toml:"http"`    // port on which GET Path answers with a status of 2xx
@@ -79,6 +85,8 @@ type Ready struct {
 	Key   string `toml:"key" json:",omitempty"`   // PEM file with its key; absolute; "": Cert has it
 
 	ServerName string `toml:"server_name" json:",omitempty"` // that HTTPS or GRPC asks for, by SNI and as the request's host; "": the node's address
+
+	MongoDB string `toml:"mongodb" json:",omitempty"` // port on which mongod accepts writes
 }
 
 // Stop says how a node is asked to end, and how long it may take.

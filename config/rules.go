@@ -138,6 +138,7 @@ func (l *loader) checkProgram(p *Program) {
 		l.templates(prefix+"entrypoint", p.Entrypoint),
 		l.templates(prefix+"args", p.Args),
 		l.templates(prefix+"reset", p.Reset.Exec),
+		l.templates(prefix+"url", []string{p.URL}),
 	)
 	for _, name := range slices.Sorted(maps.Keys(p.Env)) {
 		t := templated{key: prefix + "env", text: p.Env[name]}
@@ -246,7 +247,7 @@ func (l *loader) checkReady(r *Ready, prefix string, section pos, ports []string
 		name string
 		set  bool
 	}{
-		{"http", r.HTTP != ""}, {"https", r.HTTPS != ""}, {"tcp", r.TCP != ""}, {"log", r.Log != ""}, {"exec", r.Exec != nil}, {"grpc", r.GRPC != ""},
+		{"http", r.HTTP != ""}, {"https", r.HTTPS != ""}, {"tcp", r.TCP != ""}, {"log", r.Log != ""}, {"exec", r.Exec != nil}, {"grpc", r.GRPC != ""}, {"mongodb", r.MongoDB != ""},
 	} {
 		if way.set {
 			ways = append(ways, way.name)
@@ -254,7 +255,7 @@ func (l *loader) checkReady(r *Ready, prefix string, section pos, ports []string
 	}
 	if len(ways) > 1 {
 		l.failKey(prefix+"ready."+ways[1], section, "is given besides "+strings.Join(slices.Delete(slices.Clone(ways), 1, 2), " and "),
-			"keep one of http, https, tcp, log, exec and grpc")
+			"keep one of http, https, tcp, log, exec, grpc and mongodb")
 	}
 	if r.Path != "" && r.HTTP == "" && r.HTTPS == "" {
 		l.failKey(prefix+"ready.path", section, "is given without http", `add http = "PORT", or remove path`)
@@ -277,7 +278,7 @@ func (l *loader) checkReady(r *Ready, prefix string, section pos, ports []string
 	if (r.HTTP != "" || r.HTTPS != "") && r.Path == "" {
 		r.Path = "/"
 	}
-	for _, port := range []struct{ key, name string }{{"http", r.HTTP}, {"https", r.HTTPS}, {"tcp", r.TCP}, {"grpc", r.GRPC}} {
+	for _, port := range []struct{ key, name string }{{"http", r.HTTP}, {"https", r.HTTPS}, {"tcp", r.TCP}, {"grpc", r.GRPC}, {"mongodb", r.MongoDB}} {
 		if port.name != "" {
 			l.checkPort(prefix+"ready."+port.key, section, port.name, ports)
 		}

@@ -24,6 +24,7 @@ type View struct {
 type GroupView struct {
 	Name  string
 	Nodes []NodeView // with Name and Addr only
+	URL   string     // of its first node; "" if it has none
 }
 
 // A NodeView is what templates see of one node.
@@ -45,6 +46,7 @@ type Expanded struct {
 	Init    [][]string
 
 	Entrypoint []string // of a container; nil: that of its image
+	URL        string
 }
 
 // Expand fills in the templates of a program for one node. Load has tried them
@@ -77,6 +79,11 @@ func (p *Program) Expand(v View) (*Expanded, error) {
 		}
 		e.Init = append(e.Init, x)
 	}
+	url, invalid := expand(p.URL, &v, maxExpanded)
+	if invalid != nil {
+		return nil, expandError(prefix+"url", &v, invalid)
+	}
+	e.URL = url
 	var err error
 	if e.Env, err = expandAll(prefix+"env.", p.Env, &v, maxExpanded); err == nil {
 		e.Files, err = expandAll(prefix+"files.", p.Texts, &v, maxFile)

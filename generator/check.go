@@ -15,6 +15,8 @@ import (
 	"github.com/distkit/dist/analyzer"
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/sim/support"
+	"github.com/distkit/dist/internal/sys/preset"
+	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -29,7 +31,7 @@ type projectConfig struct {
 func (g *generation) configOf(p *packages.Package) *projectConfig {
 	dir := packageDir(p)
 	c := &projectConfig{file: findConfig(dir, p)}
-	cfg, err := config.Load(dir)
+	cfg, err := config.Load(dir, config.Presets(preset.Names()...))
 	var problems config.Errors
 	switch {
 	case errors.As(err, &problems):
@@ -162,8 +164,11 @@ func (c *projectConfig) unknownProgram(t *analyzer.Test, name string) string {
 		return ""
 	}
 	known := slices.Concat(slices.Collect(maps.Keys(c.config.Programs)), slices.Collect(maps.Keys(c.config.Attach)))
+	known = slices.DeleteFunc(known, func(name string) bool { return c.config.Source("program."+name) == preset.Source })
 	slices.Sort(known)
-	switch {
+	switch near := spelling.Nearest(name, slices.Concat(known, preset.Names())); {
+	case near != "" && !slices.Contains(known, near):
+		return fmt.Sprintf("%s needs the program %q, which is not defined: did you mean the preset %q?", t.Name, name, near)
 	case c.file == "":
 		return fmt.Sprintf("%s needs the program %q, but there is no %s to define it", t.Name, name, config.FileName)
 	case len(known) == 0:

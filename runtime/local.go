@@ -84,6 +84,14 @@ func (g *LocalGroup) Addrs(port string) []string {
 	return slices.Clone(addrs)
 }
 
+// URL returns what clients connect to on the group's first node, as dist.Node.URL does. It panics if there is no such URL.
+func (g *LocalGroup) URL() string {
+	if g.id.URL == "" {
+		misuse.Panic(node.Misuse("dist: LocalGroup.URL: group " + g.id.Group + " has no URL: set url in the section of its program, or use Addrs"))
+	}
+	return g.id.URL
+}
+
 // Dir returns a directory for the node's data. The directory is empty when the
 // lease begins, kept through a restart, and removed when the lease ends. Dir
 // panics if the directory cannot be created.

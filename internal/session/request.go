@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -97,7 +98,7 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 	}
 	s.prepare(testing.Short())
 	var err error
-	if n.config, err = s.configured(ctx, r.Name); err != nil {
+	if n.config, err = s.configured(ctx, r.Name, slices.Concat(plan.Requirement.Programs(), r.Options.Programs())); err != nil {
 		return n, err
 	}
 	if !s.warned {
@@ -122,9 +123,9 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 	return n, err
 }
 
-// configured returns the configuration for a test. s.mu is held.
-func (s *Session) configured(ctx context.Context, test string) (*config.Config, error) {
-	c, err := s.configuration()
+// configured returns the configuration for a test that runs some programs. s.mu is held.
+func (s *Session) configured(ctx context.Context, test string, programs []string) (*config.Config, error) {
+	c, err := s.configuration(programs)
 	if err != nil {
 		f := diagnostics.Failure{Phase: diagnostics.PhaseConfig, Op: "get a cluster for " + test, Name: test, Err: err}
 		if errors.As(err, new(syscall.Errno)) { // the file cannot be read, as opposed to being invalid

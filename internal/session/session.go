@@ -6,6 +6,7 @@ import (
 	"hash/maphash"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/inputs"
+	"github.com/distkit/dist/internal/sys/preset"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/workdir"
@@ -48,8 +50,9 @@ type Session struct {
 	config    *config.Config // as last read
 	configDir string         // where the search for distributed.toml begins
 	configErr error
-	warned    bool   // a test has received the configuration's warnings
-	configFor uint64 // fingerprint of the environment it was read with; 0: not read inside m.Run yet
+	warned    bool     // a test has received the configuration's warnings
+	presets   []string // those that tests have asked for
+	configFor uint64   // fingerprint of the environment it was read with; 0: not read inside m.Run yet
 }
 
 // NewEngine returns the engine whose nodes of the test binary start in dir. A simulation replaces it.
@@ -80,7 +83,11 @@ func (s *Session) Begin() {
 	s.manager = manager.New(engine, func() []string { return inputs.NodeEnv(s.cover.NodeEnv()) })
 	s.manager.Programs(s.cover.ProgramEnv)
 	s.manager.LeaseFrom(owner)
-	scope.TempRoot, scope.Skipped = s.manager.Root, s.shared.report.Unable
+	scope.TempRoot = func() (string, error) {
+		defer engine.Guard() // a simulated search starts no node, which would see to that
+		return s.manager.Root()
+	}
+	scope.Skipped = s.shared.report.Unable
 	scope.NotCovered, scope.ConfigDir = s.notCovered, s.configDir
 	scope.Planned = func(top string) requirement.Requirement {
 		test, _ := s.plans.Find(top)
@@ -195,11 +202,17 @@ func (s *Session) End(code int) int {
 
 var environSeed = maphash.MakeSeed()
 
-// configuration returns the configuration. It reads it again if the environment has changed (t.Setenv) since the last read.
-func (s *Session) configuration() (*config.Config, error) {
+// configuration returns the configuration, with the presets among programs. It reads it again for a new preset, or if the
+// environment has changed (t.Setenv) since the last read.
+func (s *Session) configuration(programs []string) (*config.Config, error) {
+	for _, name := range programs {
+		if !slices.Contains(s.presets, name) && preset.Text(name) != nil {
+			s.presets, s.configFor = append(s.presets, name), 0
+		}
+	}
 	print := maphash.String(environSeed, strings.Join(os.Environ(), "\x00")) | 1
 	if s.configFor != print {
-		s.config, s.configErr = config.Load(s.configDir, config.Expect(s.plans.ConfigFile()))
+		s.config, s.configErr = config.Load(s.configDir, config.Expect(s.plans.ConfigFile()), config.Presets(s.presets...))
 		s.configFor = print
 	}
 	return s.config, s.configErr

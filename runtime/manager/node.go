@@ -39,6 +39,9 @@ func (n *Node) Program() string { return n.info.Program }
 // Addr is the address others dial to reach a named port; "" if there is none.
 func (n *Node) Addr(port string) string { return n.info.Addr[port] }
 
+// URL returns what clients connect to; "" if that is unknown.
+func (n *Node) URL() string { return n.info.URL }
+
 // Ports returns the names of the node's ports.
 func (n *Node) Ports() []string { return slices.Sorted(maps.Keys(n.info.Addr)) }
 

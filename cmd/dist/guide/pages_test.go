@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/cmd/internal/script"
+	"github.com/distkit/dist/internal/sys/preset"
 )
 
 // TestGuideShowsTheExamples checks that each complete test in the manual is copied from the examples, which are tested: a whole
@@ -67,8 +68,8 @@ func TestTutorialEndsAsTheExample(t *testing.T) {
 	}
 }
 
-// TestSnippetsFitConfiguration checks that on a page that defines programs in TOML, the directives name only those programs,
-// and the Go code names only their ports.
+// TestSnippetsFitConfiguration checks that on a page that defines programs in TOML, the directives name only those programs
+// or presets, and the Go code names only their ports.
 func TestSnippetsFitConfiguration(t *testing.T) {
 	for name, text := range manual(t, script.Repository(t)) {
 		for _, missing := range unconfigured(text) {
@@ -89,6 +90,11 @@ func unconfigured(page string) (missing []string) {
 	}
 	if !strings.Contains(code["toml"], "[program.") {
 		return nil
+	}
+	for _, name := range preset.Names() {
+		if strings.Contains(code["go"], "program="+name) && !strings.Contains(code["toml"], "[program."+name+"]") {
+			code["toml"] += string(preset.Text(name))
+		}
 	}
 	for _, rule := range []struct{ use, declaration string }{
 		{`program=([\w-]+)`, `\[program\.%s\]`},

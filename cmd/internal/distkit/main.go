@@ -23,6 +23,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/generator"
 	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/sys/preset"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/requirement/directive"
 )
@@ -106,6 +107,7 @@ func init() {
 		{"search", "run the searches of some packages for a given time", searchHelp, nil, false, setupSearch},
 		{"merge", "add up the results of searches on several machines", mergeHelp, nil, false, setupMerge},
 		{"plan", "show which tests need clusters, and what dist would do", planHelp, nil, false, setupPlan},
+		{"preset", "print the configuration of a built-in server", presetHelp, preset.Names, false, setupPreset},
 		{"up", "start a cluster of a program and keep it running", upHelp, programNames, false, setupUp},
 		{"down", "stop clusters started by distkit up", downHelp, clusterWords, false, setupDown},
 		{"ps", "list running clusters", psHelp, nothing, false, setupPs},

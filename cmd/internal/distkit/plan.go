@@ -14,6 +14,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/sys/preset"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -195,7 +196,7 @@ func makePlan(packages []*generator.Package, short bool) (*plan, error) {
 		for _, w := range pkg.Warnings {
 			p.warnings = append(p.warnings, w.Error())
 		}
-		cfg, err := config.Load(pkg.Dir)
+		cfg, err := config.Load(pkg.Dir, config.Presets(preset.Names()...))
 		if err != nil {
 			return nil, err
 		}

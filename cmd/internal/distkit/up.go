@@ -144,7 +144,11 @@ func setupUp(flags *flag.FlagSet) action {
 func (u *upping) run(ctx context.Context) error {
 	background := os.Getenv(envUp) != "" // we are the process that owns it
 	os.Unsetenv(envUp)
-	cfg, err := config.Load("")
+	var presets []config.Option
+	for _, w := range u.programs {
+		presets = append(presets, config.Presets(w.name))
+	}
+	cfg, err := config.Load("", presets...)
 	if err != nil {
 		return err
 	}

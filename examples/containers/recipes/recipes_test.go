@@ -29,7 +29,7 @@ func TestPageShowsWhatIsRun(t *testing.T) {
 		require.NoError(t, err)
 		return regexp.MustCompile(`(?m)^image = .*`).ReplaceAllString(string(data), "image")
 	}
-	page, _, _ := strings.Cut(read("../../../docs/reference/recipes.md"), "## Installed servers")
+	_, page, _ := strings.Cut(read("../../../docs/reference/recipes.md"), "## In containers")
 	var shown []string
 	for _, block := range regexp.MustCompile("(?s)```toml\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		shown = append(shown, block[1])

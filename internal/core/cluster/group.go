@@ -34,7 +34,7 @@ func (g *group) start(ctx context.Context) error {
 		return g.nodes[i].supervisor.Do(func(c *supervisor.Control) error { return c.Start(ctx) })
 	}
 	if g.Program != nil {
-		return allOrNone(ctx, g.nodes, start)
+		return g.allOrNone(ctx, start)
 	}
 	// Some nodes of the test binary may be enough for the test, so one that fails stops no other.
 	errs := make([]error, len(g.nodes))
@@ -158,11 +158,19 @@ func each(nodes []*node, f func(i int) error) error {
 	return fold(nodes, errs)
 }
 
-// allOrNone is like each, but the first error cancels the other calls.
-func allOrNone(ctx context.Context, nodes []*node, f func(ctx context.Context, i int) error) error {
+// allOrNone is like each, but the first error cancels the other calls. The nodes of a program with in_turn get one call at a time.
+func (g *group) allOrNone(ctx context.Context, f func(ctx context.Context, i int) error) error {
+	if g.Program != nil && g.Program.InTurn {
+		for i := range g.nodes {
+			if err := f(ctx, i); err != nil {
+				return fold(g.nodes[i:i+1], []error{err})
+			}
+		}
+		return nil
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return each(nodes, func(i int) error {
+	return each(g.nodes, func(i int) error {
 		err := f(ctx, i)
 		if err != nil {
 			cancel()

@@ -19,6 +19,7 @@ type node struct {
 	runner.Node
 	cluster    string // its ID
 	index      int    // in its group
+	url        string // see lease.NodeInfo
 	noDisk     error  // why Disk is nil
 	runner     runner.Runner
 	supervisor *supervisor.Supervisor
@@ -61,7 +62,7 @@ func (n *node) state() lease.State {
 func (n *node) describe() lease.NodeInfo {
 	info := lease.NodeInfo{
 		Name: n.Name, Index: n.index, Group: n.Group.Name, Addr: maps.Clone(n.Site.Addr), Log: n.supervisor.LogFile(),
-		Used: n.runner.Traits().History != nil, State: n.state(),
+		URL: n.url, Used: n.runner.Traits().History != nil, State: n.state(),
 	}
 	if n.Group.Program != nil {
 		info.Program = n.Group.Program.Name

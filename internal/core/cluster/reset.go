@@ -62,7 +62,7 @@ func (c *Cluster) Reset(ctx context.Context) error {
 }
 
 func (c *Cluster) commandPrograms(ctx context.Context, g *group, f func(*runner.Program, context.Context, *supervisor.Control) error) error {
-	return allOrNone(ctx, g.nodes, func(ctx context.Context, i int) error {
+	return g.allOrNone(ctx, func(ctx context.Context, i int) error {
 		return c.command(g.nodes[i], func(control *supervisor.Control) error { return f(g.programs[i], ctx, control) })
 	})
 }

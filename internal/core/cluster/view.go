@@ -30,7 +30,28 @@ func (c *Cluster) peers() *peers {
 		}
 		p.views, p.own, p.identities = append(p.views, view), append(p.own, own), append(p.identities, id)
 	}
+	for i, g := range c.groups {
+		for _, n := range g.nodes {
+			if n.url = p.url(i, n); n.index == 0 {
+				p.views[i].URL, p.identities[i].URL = n.url, n.url
+			}
+		}
+	}
 	return p
+}
+
+// url returns what clients connect to: the url of the node's program, or else its port "http". It returns "" if there is neither.
+func (p *peers) url(group int, n *node) string {
+	if program := n.Group.Program; program != nil && program.URL != "" {
+		// The program's other templates may need the result. Its runner reports an error.
+		if x, err := (&config.Program{URL: program.URL}).Expand(p.view(group, n)); err == nil {
+			return x.URL
+		}
+	}
+	if addr := n.Site.Addr["http"]; addr != "" {
+		return "http://" + addr
+	}
+	return ""
 }
 
 // view returns what the templates of a program's node see.

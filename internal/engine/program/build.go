@@ -133,7 +133,7 @@ func image(ctx context.Context, p *config.Program, o *Options) (*Executable, err
 
 // find is Build for a command.
 func find(p *config.Program, o *Options) (*Executable, error) {
-	path, err := lookPath(p.Command[0], o.Dir, o.env())
+	path, err := lookPath(p.Command[0], o.Dir, withSearchPath(o.env(), p.Path))
 	var info fs.FileInfo
 	if err == nil {
 		info, err = os.Stat(path)
@@ -142,6 +142,9 @@ func find(p *config.Program, o *Options) (*Executable, error) {
 		var details []string
 		if strings.Contains(p.Command[0], "@") {
 			details = append(details, "a command has no version: `package` takes one")
+		}
+		if p.Install != "" {
+			details = append(details, "to install it: "+p.Install)
 		}
 		return nil, &engine.Error{Failure: diagnostics.Failure{
 			Phase: diagnostics.PhaseExec, Op: "find the command of program " + p.Name, Name: p.Name, Path: path, Err: err, Details: details,

@@ -125,6 +125,8 @@ func (s *Spec) env(x *config.Expanded) []string {
 		}
 		if s.Away != nil {
 			env = engine.Elsewhere(env)
+		} else {
+			env = withSearchPath(env, s.Program.Path)
 		}
 		env = append(env[:len(env):len(env)], "PWD="+s.node().Dir)
 	}

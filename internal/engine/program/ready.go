@@ -65,7 +65,7 @@ func (s *Spec) check(e engine.Engine, x *config.Expanded, starts bool) *check {
 		if starts {
 			c.log = &matcher{pattern: regexp.MustCompile(r.Log)}
 		}
-	case r.HTTP+r.HTTPS+r.TCP+r.GRPC == "" && r.Exec == nil && len(s.Executable.Health) > 0:
+	case r.HTTP+r.HTTPS+r.TCP+r.GRPC+r.MongoDB == "" && r.Exec == nil && len(s.Executable.Health) > 0:
 		c.health, c.exec.Args, c.exec.Container.Probe = true, s.Executable.Health, true
 		fallthrough
 	default:
@@ -109,6 +109,10 @@ func (c *check) plan(ports []string) {
 		addr := one(r.GRPC)
 		c.what = "grpc.health.v1.Health/Check of " + addr
 		c.probe = func(ctx context.Context) error { return c.askGRPC(ctx, addr, r.GRPC) }
+	case r.MongoDB != "":
+		addr := one(r.MongoDB)
+		c.what = "that MongoDB at " + addr + " accepts writes"
+		c.probe = func(ctx context.Context) error { return c.askMongoDB(ctx, addr) }
 	case r.TCP != "":
 		addr := one(r.TCP)
 		c.what = "a connection to " + addr

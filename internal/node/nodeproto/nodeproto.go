@@ -108,6 +108,7 @@ type GroupIdentity struct {
 	Group string // "" if the test names none
 	Size  int
 	Addrs map[string][]string // the addresses to dial, by port name and node
+	URL   string              // of its first node; "" if it has none
 }
 
 // Names returns the names of the group's nodes, by index.

@@ -1,0 +1,58 @@
+package config_test
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/sys/preset"
+)
+
+func loadWithPresets(t *testing.T, text string, names ...string) *config.Config {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), config.FileName)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("DIST_CONFIG", file)
+	c, err := config.Load("", config.Presets(names...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestPresetsAreSections(t *testing.T) {
+	for _, name := range preset.Names() {
+		builtIn := loadWithPresets(t, "", name, "other")
+		if len(builtIn.Programs) != 1 || builtIn.Warnings != nil {
+			t.Errorf("%s: got the programs %v and the warnings %q", name, builtIn.Programs, builtIn.Warnings)
+		}
+		for _, text := range []string{string(preset.Text(name)), "[program." + name + "]\nlike = '" + name + "'"} {
+			if own := loadWithPresets(t, text); !reflect.DeepEqual(own.Programs, builtIn.Programs) {
+				t.Errorf("this differs from the preset:\n%s", text)
+			}
+		}
+	}
+}
+
+func TestOwnSectionWinsOverPreset(t *testing.T) {
+	t.Setenv("DIST_PROGRAM_NATS_URL", "tls://a")
+	c := loadWithPresets(t, `
+[program.redis]
+command = ["valkey-server"]
+[program.db]
+like = "postgres"
+args = ["--fsync=off"]
+[attach.etcd]
+nodes = [{ client = "a:1" }]
+`, preset.Names()...)
+	if p := c.Programs["redis"]; p.Ports != nil || c.Programs["etcd"] != nil {
+		t.Errorf("a preset was added to the file's own section: %+v", c.Programs)
+	}
+	if p := c.Programs["db"]; p.Command[0] != "postgres" || len(p.Args) != 1 || c.Programs["nats"].URL != "tls://a" {
+		t.Errorf("a change to a preset is lost: %+v", c.Programs)
+	}
+}
