@@ -26,6 +26,7 @@
 //     transaction isolation, message delivery or locks.
 //   - [github.com/distkit/dist/history] checks a history against a model of your own.
 //   - [github.com/distkit/dist/nemesis] injects faults on a seeded schedule.
+//   - [github.com/distkit/dist/stub] serves a handler of the test in place of a third party.
 //
 // The module's remaining packages implement these and the commands; you can ignore them. Paths such
 // as docs/tutorial.md name pages of the manual, which is in the module's repository.

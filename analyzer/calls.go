@@ -42,6 +42,7 @@ func runCalls(pass *analysis.Pass) (any, error) {
 	}
 	c.checkRequireCalls()
 	c.checkAwaits()
+	c.checkStubs()
 	c.checkGroups(p.result.Tests)
 	c.traceTests(p.result.Tests)
 	return c, nil

@@ -41,6 +41,7 @@ const (
 	OutsideTest    = Code("outsidetest")
 	OutsideTrial   = Code("outsidetrial")
 	Unawaited      = Code("unawaited")
+	OutsideServer  = Code("outsideserver")
 
 	NotPlain     = Code("notplain")
 	Unregistered = Code("unregistered")

@@ -10,7 +10,7 @@ import (
 
 // knownPackages take a testing.TB, and do not start a search with it. The exception is explore.Run itself.
 var knownPackages = []string{
-	distPath, distPath + "/explore", distPath + "/history", distPath + "/nemesis", distPath + "/workload",
+	distPath, distPath + "/explore", distPath + "/history", distPath + "/nemesis", distPath + "/stub", distPath + "/workload",
 	"github.com/stretchr/testify/assert", "github.com/stretchr/testify/require", "testing",
 }
 

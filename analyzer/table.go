@@ -215,6 +215,13 @@ var Findings = []Finding{
 		Good:  "var w *workload.Workload\nw.Await(100)(t.Context())",
 	},
 	{
+		Code:  OutsideServer,
+		Title: "httptest.Server in a test that sweeps",
+		Text:  "`explore.Exchanges` breaks only the calls to nodes. `stub.Serve` puts the same handler behind one.",
+		Bad:   "pay := httptest.NewServer(http.NotFoundHandler())",
+		Good:  "stub.Serve(t, c.Group(\"pay\"), http.NotFoundHandler())",
+	},
+	{
 		Code:  OutsideTest,
 		Title: "dist.Require outside a test",
 		Text:  "A lease ends with its test, and there is no test in `TestMain`, `init`, an example, a package variable initializer or a function that runs on a node. To keep nodes running between tests, use `reuse`.",

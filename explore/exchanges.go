@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/exchange"
 	"github.com/distkit/dist/internal/search/exchange/sweep"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/session/capture"
 )
 
@@ -31,23 +32,26 @@ import (
 //   - held: the request waits while a second, concurrent call serves the same id.
 //   - outage, reply-outage: the request or the reply is lost, and the link stays down until the call returns.
 //   - late: the connection is reset, and the request arrives after the retry.
+//   - error-reply: the server refuses the request, with a 503 or a deadlock, if dist knows the protocol.
+//   - partial-reply: the connection is reset in the middle of the rows or the body.
+//   - refused: the dial is refused.
 //
-// After an error, Exchanges retries the request with the same id, on another node if there is one, until the
-// request succeeds. Then it calls check, and sends a new request to confirm that the node has recovered.
+// After an error, Exchanges retries the request with the same id, on another node and in some runs on the same one,
+// until the request succeeds. Then it calls check, and sends a new request to confirm that the node has recovered.
 //
 // It calls t.Errorf once for each symptom, with the list of exchanges and a command that replays the failing
 // exchange. It also fails the test if the scenario fails without a fault, if the group dials no node, if a recorded
 // exchange does not recur, or if there are more than 200 exchanges.
 //
-// The options are [Lease], [AllowErrors], [Started], and [Only] with the names above. Exchanges needs Linux, but
-// neither root nor FUSE. docs/services.md has an example, and docs/reference/exchanges.md lists the time limits.
+// The options are [Lease], [AllowErrors], [Before], [Except], [Started], and [Only] with the names above. Exchanges needs
+// Linux, but neither root nor FUSE. docs/services.md has an example, and docs/reference/exchanges.md lists the time limits.
 func Exchanges(t testing.TB, group *dist.Cluster,
 	request func(ctx context.Context, n *dist.Node, id string) error,
 	check func(ctx context.Context, id string, calls []error) error,
 	opts ...Option,
 ) {
 	t.Helper()
-	ctx, cancel := beforeTimeout(t)
+	ctx, cancel := sweepContext(t)
 	defer cancel()
 	scenario := sweep.Scenario{Group: group, Request: request, Check: check}
 	err := configure(&scenario, opts)
@@ -66,18 +70,34 @@ func AllowErrors() Option {
 	return func(o *options) { o.allowErrors = true }
 }
 
+// Before calls f before each run of [Exchanges], with the run's id and the node that gets its request. Nothing is broken
+// meanwhile, so this is the place to log in, or to create what the request changes. If f fails after an earlier fault, it is
+// called again with a new id.
+func Before(f func(ctx context.Context, n *dist.Node, id string) error) Option {
+	return func(o *options) {
+		if o.before != nil || f == nil {
+			o.err = errors.New("the option Before is repeated, or its function is nil")
+		}
+		o.before = f
+	}
+}
+
+// Except makes [Exchanges] leave out each exchange whose label contains one of the texts, such as "POST /metrics". They are
+// logged as accepted gaps. The output of go test -v has the labels.
+func Except(labels ...string) Option {
+	return func(o *options) {
+		if o.except = append(o.except, labels...); slices.Contains(labels, "") {
+			o.err = errors.New("an empty text in Except would match every exchange: remove it")
+		}
+	}
+}
+
 // configure validates a scenario and applies the options to it.
 func configure(s *sweep.Scenario, opts []Option) error {
 	if s.Group == nil || s.Request == nil || s.Check == nil {
 		return errors.New("the group, request or check is nil")
 	}
-	var o options
-	for _, opt := range opts {
-		if opt == nil {
-			return errors.New("an option is nil")
-		}
-		opt(&o)
-	}
+	o := collect(opts)
 	if o.roles != nil || o.actions != nil || o.also != nil {
 		return errors.New("the options Role, Action and Also are for Faults: remove them")
 	}
@@ -86,7 +106,10 @@ func configure(s *sweep.Scenario, opts []Option) error {
 			return fmt.Errorf("unknown way to break an exchange %q: use one of %v", name, exchange.Ways)
 		}
 	}
-	s.Started, s.Lease, s.AllowErrors = o.started, o.lease, o.allowErrors
+	if o.lease > faultplan.MaxLease {
+		return leaseError(o.lease)
+	}
+	s.Started, s.Lease, s.AllowErrors, s.Before, s.Except = o.started, o.lease, o.allowErrors, o.before, o.except
 	for _, way := range exchange.Ways {
 		if o.only == nil || slices.Contains(o.only, string(way)) {
 			s.Ways = append(s.Ways, way)

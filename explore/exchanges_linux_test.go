@@ -7,8 +7,11 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"os/exec"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -75,7 +78,7 @@ func TestExchanges(t *testing.T) {
 		"blind":        {`^explore: exchange 1 \(POST /blind/<id>\).*client → api-1.*fails: lost-reply, kill, eof, late\n.*/add/<id> +` + repeated + `call 1 to api-1: .*\ncall 2 to api-2: ok\nreplay: `},
 		"large":        {`/add/<id> +` + repeated},
 		"encrypted":    {`bytes of TLS +` + repeated},
-		"careless":     {`counts 0.*\n>  2 .*/set/<id> +fails: outage\ncall 1 to api-1: ok`},
+		"careless":     {`counts 0.*\n>  2 .*/set/<id> +fails: outage, refused\ncall 1 to api-1: ok`},
 		"checks-first": {`/get/<id>\n>  3 .*fails: held, late\n`},
 		"two-bugs":     {`counts 2`, `counts 0`},
 		"crashes":      {`exchange 2 .*api-1 exited .*nil pointer`},
@@ -142,6 +145,7 @@ func TestExchangesWithoutEvidence(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	c := dist.Require(t)
+	//dist:ignore outsideserver the sweep has to notice it
 	stub := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "0") }))
 	defer stub.Close()
 	for _, test := range []struct {
@@ -199,4 +203,33 @@ func TestExchangesBlame(t *testing.T) {
 		return err
 	}
 	s.sweep(only).want(`^explore.Exchanges: .*misuse of dist`)
+}
+
+// The test runs again in a process of its own, since Ctrl-C ends all later sweeps too.
+//
+//dist:nodes=1 group=db ports=http,https
+//dist:nodes=1 group=api ports=http
+func TestInterruptKeepsFailures(t *testing.T) {
+	const inner = "EXPLORE_TEST_INTERRUPT"
+	if os.Getenv(inner) == "" {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestInterruptKeepsFailures$", "-test.v")
+		cmd.Env = append(os.Environ(), inner+"=1", "DIST_EXCHANGE=all")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%v:\n%s", err, out)
+		}
+		return
+	}
+	s := newShop(t, dist.Require(t), "blind")
+	once, failed := s.check, false
+	s.check = func(ctx context.Context, id string, calls []error) error {
+		if failed {
+			syscall.Kill(os.Getpid(), syscall.SIGINT)
+			<-ctx.Done()
+		}
+		err := once(ctx, id, calls)
+		failed = err != nil
+		return err
+	}
+	s.sweep().want(`counts 2.*replay: `, `interrupted`)
+	s.wantLog("breaking 2 exchanges takes at least")
 }

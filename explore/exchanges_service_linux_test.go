@@ -143,6 +143,11 @@ var handlers = map[string]func(o *order){
 			log.Fatal(o.err)
 		}
 	},
+	"fenced": func(o *order) {
+		if o.do("set", "") == 1 && o.self.Index() == 0 { // the other node has overtaken this one
+			log.Fatal("fenced")
+		}
+	},
 	"crashes": func(o *order) {
 		o.do("set", "")
 		if o.err != nil {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/signal"
 	"sync/atomic"
+	"testing"
 
 	"github.com/distkit/dist/internal/search"
 )
@@ -29,4 +30,20 @@ func untilInterrupt(ctx context.Context) (_ context.Context, stop func()) {
 		}
 	}()
 	return ctx, func() { cancel(nil) }
+}
+
+// sweepContext returns a context that ends with Ctrl-C, or shortly before -timeout, so that a sweep can report what it has found.
+// After Ctrl-C, later sweeps end at once.
+func sweepContext(t testing.TB) (_ context.Context, stop func()) {
+	if interrupted.Load() {
+		ctx, cancel := context.WithCancelCause(t.Context())
+		cancel(search.ErrInterrupted)
+		return ctx, func() {}
+	}
+	ctx, cancel := beforeTimeout(t)
+	ctx, release := untilInterrupt(ctx)
+	return ctx, func() {
+		release()
+		cancel()
+	}
 }

@@ -28,7 +28,7 @@ var dist = policy{
 		{commit: "d7a71d893a163ba9d4de75be6328036782de0bc5"},
 		{commit: "9bd9a933eabe6ca97cebd450ca20cc59d8eae834"},
 	},
-	planned: []string{"analyzer/golangci", "examples/..."},
+	planned: []string{"analyzer/golangci", "examples/...", "stub"},
 	moves:   moves,
 }
 

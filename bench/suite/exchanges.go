@@ -100,7 +100,7 @@ func lostReplies(t *testing.T) {
 		if lose == 0 {
 			start = time.Now()
 		}
-		lost := request(direct[0], direct[1], "id", lose) != nil
+		lost := request(direct[0], direct[1], "id", lose%(job.Calls+1)) != nil // the sweep repeats each run, to retry on the same node
 		if err := errors.Join(request(direct[0], direct[1], "id", none), post("%s/read", direct[1])); err != nil || lost == (lose == none) {
 			t.Fatalf("reply %d: lost: %v, then: %v", lose, lost, err)
 		}

@@ -37,20 +37,37 @@ type Tap struct {
 	Nodes []int
 	// Open is called for each connection, including those that are already open. It must not use the network. A From below Client
 	// stands for a node that has closed its socket before it could be identified.
-	Open func(Target, Conn) Filter
+	// past is all that the connection has carried so far, or nil if that was too much to keep.
+	Open func(link Target, c Conn, past []Burst) Filter
+	// Refuses reports whether a dial fails with ECONNREFUSED. It is called only for nodes whose system calls are traced.
+	Refuses func(link Target) bool
 }
 
-// A Filter decides which bytes pass through a tapped connection. Each method gets the result of one read, which it must not keep,
-// or no bytes when that side has closed. The two directions run concurrently.
-type Filter interface {
-	Request([]byte) (pass bool)
-	Reply([]byte) (pass bool)
+// A Direction is one of the two byte streams of a connection.
+type Direction int
+
+// The directions.
+const (
+	Requests Direction = iota // from the dialer to the server
+	Replies
+)
+
+// A Burst is bytes that have gone one way, with none the other way in between.
+type Burst struct {
+	Direction Direction
+	Bytes     []byte
 }
+
+// A Filter decides which bytes pass through a tapped connection. It gets the result of one read, which it must not keep, or no
+// bytes when that side has closed. The two directions run concurrently.
+type Filter func(Direction, []byte) (pass bool)
 
 // A Conn is a tapped connection.
 type Conn interface {
-	// Send forwards bytes that Filter.Request has withheld. Request has to withhold all other bytes meanwhile.
-	Send([]byte)
+	// Send forwards bytes, or closes the direction if there are none. Concurrent writes are not interleaved.
+	Send(Direction, []byte)
+	// ReadAhead returns the next bytes, or nil if none arrive in time. Only the direction's Filter may call it.
+	ReadAhead(d Direction, patience time.Duration) []byte
 	// Abandon resets the dialer's end, and leaves the server's end open until End.
 	Abandon()
 	// End closes both ends, with a reset or gracefully.

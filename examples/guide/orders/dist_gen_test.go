@@ -16,14 +16,12 @@ import (
 func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/examples/guide/orders",
-		Config:  "distributed.toml",
 		Tests: []requirement.Test{
-			{Name: "TestOrders", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "pg", Nodes: 1, Program: "pg"}, {Name: "redis", Nodes: 1, Program: "redis"}, {Name: "pay", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestOrders", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "postgres", Nodes: 1, Program: "postgres"}, {Name: "redis", Nodes: 1, Program: "redis"}, {Name: "pay", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 		},
-		Digest: "6b259ef74659cdde",
+		Digest: "b2791cee469e8656",
 	})
 	dist.RegisterFuncArg(serveAPI) // undefined? run: go generate
-	dist.RegisterFunc(servePay)    // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

@@ -8,9 +8,8 @@ import (
 	"testing"
 )
 
-// TestGuide checks the manual against the example's code and output, and runs the command that the manual suggests.
+// TestGuide checks the manual against the example's output, and runs the command that the manual suggests.
 func TestGuide(t *testing.T) {
-	needServers(t)
 	read := func(name string) string {
 		text, err := os.ReadFile(name)
 		if err != nil {
@@ -19,16 +18,14 @@ func TestGuide(t *testing.T) {
 		return string(text)
 	}
 	guide := read("../../../docs/services.md")
-	for _, page := range []string{guide, read("../../../docs/reference/recipes.md")} {
-		if !strings.Contains(page, read("distributed.toml")) {
-			t.Errorf("%.20q… lacks the example's distributed.toml", page)
-		}
-	}
 
 	run := func(env string, want ...string) string {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=TestOrders", "-bug")
 		cmd.Env = append(os.Environ(), env, "DIST_ARTIFACTS_KEEP=never")
 		out, err := cmd.CombinedOutput()
+		if strings.Contains(string(out), "to install it:") {
+			t.Skip("a server is missing, as TestOrders reports")
+		}
 		for _, line := range want {
 			if err == nil || !strings.Contains(string(out), strings.TrimSuffix(line, "…")) {
 				t.Fatalf("with %s: got %v, want a failure with %q:\n%s", env, err, line, out)

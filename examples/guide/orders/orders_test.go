@@ -5,7 +5,8 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
-	"os/exec"
+	"path"
+	"slices"
 	"sync"
 	"testing"
 
@@ -15,18 +16,19 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/stub"
 )
 
 var bug = flag.Bool("bug", false, "charge without an idempotency key")
 
 func serveAPI(ctx context.Context, fixed bool) error {
 	self := dist.Self(ctx)
-	db, err := pgxpool.New(ctx, "postgres://postgres@"+self.Group("pg").Addrs("sql")[0])
+	db, err := pgxpool.New(ctx, self.Group("postgres").URL())
 	if err != nil {
 		return err
 	}
-	cache := redis.NewClient(&redis.Options{Addr: self.Group("redis").Addrs("redis")[0]})
-	api := &API{DB: db, Cache: cache, Provider: "http://" + self.Group("pay").Addrs("http")[0], Fixed: fixed}
+	cache := redis.NewClient(&redis.Options{Addr: self.Group("redis").Addrs("client")[0]})
+	api := &API{DB: db, Cache: cache, Provider: self.Group("pay").URL(), Fixed: fixed}
 	ln, err := self.Listen("http")
 	if err != nil {
 		return err
@@ -34,43 +36,32 @@ func serveAPI(ctx context.Context, fixed bool) error {
 	return http.Serve(ln, api.Handler())
 }
 
-//dist:nodes=1 program=pg
+//dist:nodes=1 program=postgres
 //dist:nodes=1 program=redis
 //dist:nodes=1 group=pay ports=http
 //dist:nodes=2 group=api ports=http
 func TestOrders(t *testing.T) {
-	needServers(t)
-	c := dist.Require(t)
-	migrate(t, c.Group("pg").Addrs("sql")[0])
-	c.Group("pay").Serve(t.Context(), servePay)
+	c, pay := dist.Require(t), new(provider)
+	migrate(t, c.Group("postgres").URL())
+	stub.Serve(t, c.Group("pay"), pay)
 	dist.Serve(t.Context(), c.Group("api"), serveAPI, !*bug)
 
 	placeOrder := func(ctx context.Context, n *dist.Node, id string) error {
-		_, err := send(ctx, "POST", "http://"+n.Addr("http")+"/orders/"+id)
+		_, err := send(ctx, "POST", n.URL()+"/orders/"+id)
 		return err
 	}
 	chargedOnce := func(ctx context.Context, id string, calls []error) error {
-		n, err := send(ctx, "GET", "http://"+c.Group("pay").Addrs("http")[0]+"/charges/"+id)
-		if err == nil && n != "1" {
-			err = fmt.Errorf("the order was charged %s times", n)
+		if n := pay.charges(id); n != 1 {
+			return fmt.Errorf("the order was charged %d times", n)
 		}
-		return err
+		return nil
 	}
 	explore.Exchanges(t, c.Group("api"), placeOrder, chargedOnce)
 }
 
-func needServers(t testing.TB) {
+func migrate(t testing.TB, url string) {
 	t.Helper()
-	for _, command := range []string{"initdb", "redis-server"} {
-		if _, err := exec.LookPath(command); err != nil {
-			t.Skipf("%s is not in PATH: apt install postgresql redis-server, and add /usr/lib/postgresql/*/bin", command)
-		}
-	}
-}
-
-func migrate(t testing.TB, addr string) {
-	t.Helper()
-	db, err := pgx.Connect(t.Context(), "postgres://postgres@"+addr)
+	db, err := pgx.Connect(t.Context(), url)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,21 +71,25 @@ func migrate(t testing.TB, addr string) {
 	}
 }
 
-// servePay stands in for the payment provider. It ignores a charge whose idempotency key it has seen.
-func servePay(ctx context.Context) error {
-	var mu sync.Mutex
-	charges, seen := make(map[string]int), make(map[string]bool)
-	ln, err := dist.Self(ctx).Listen("http")
-	if err != nil {
-		return err
+// A provider stands in for the payment provider. It ignores a charge whose idempotency key it has seen.
+type provider struct {
+	mu   sync.Mutex
+	keys map[string][]string // of the charges, by order
+}
+
+func (p *provider) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.keys == nil {
+		p.keys = make(map[string][]string)
 	}
-	return http.Serve(ln, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		mu.Lock()
-		defer mu.Unlock()
-		if key := r.FormValue("idempotency_key"); r.Method == "POST" && (key == "" || !seen[key]) {
-			seen[key] = true
-			charges[r.URL.Path]++
-		}
-		_, _ = fmt.Fprint(w, charges[r.URL.Path])
-	}))
+	if id, key := path.Base(r.URL.Path), r.FormValue("idempotency_key"); key == "" || !slices.Contains(p.keys[id], key) {
+		p.keys[id] = append(p.keys[id], key)
+	}
+}
+
+func (p *provider) charges(id string) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.keys[id])
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/sockets"
@@ -135,6 +136,22 @@ func (n *Network) observe(from int, c nettrace.Call) {
 	}
 }
 
+// refuses reports whether a system call of a node is a dial that the tap refuses.
+func (n *Network) refuses(from int, c nettrace.Call) bool {
+	n.mu.Lock()
+	tap := n.tap
+	n.mu.Unlock()
+	if !tap.covers(from) || !c.Connects() || protocol(c.Protocol()) != tcp {
+		return false
+	}
+	return slices.ContainsFunc(c.Destinations(), func(addr netip.AddrPort) bool {
+		n.mu.Lock()
+		to, ok := n.fronts[addr]
+		n.mu.Unlock()
+		return ok && tap.Refuses(fault.Target{From: from, To: to})
+	})
+}
+
 // nodeAt returns the node that an address is reserved for, whether or not anything listens there.
 func (n *Network) nodeAt(addr netip.AddrPort) (node int, ok bool) {
 	n.mu.Lock()
@@ -148,7 +165,8 @@ func (n *Network) nodeAt(addr netip.AddrPort) (node int, ok bool) {
 func (n *Network) isProxy(addr netip.AddrPort) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.fronts[addr]
+	_, ok := n.fronts[addr]
+	return ok
 }
 
 // isLocal reports whether an address belongs to this machine.

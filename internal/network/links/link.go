@@ -25,6 +25,7 @@ type link struct {
 	identifying sync.Mutex                   // also held to change from
 	unanswered  atomic.Bool                  // the last bytes that were passed on went to the node
 	filter      atomic.Pointer[fault.Filter] // nil unless the link is tapped
+	past        past
 
 	ctx    context.Context // until the link has ended
 	cancel context.CancelFunc

@@ -44,7 +44,7 @@ type Network struct {
 	changing   bool // the conditions are about to change
 	listeners  []*listener
 	behind     map[netip.AddrPort]int    // what nodes bind: the ends of the links
-	fronts     map[netip.AddrPort]bool   // what others dial
+	fronts     map[netip.AddrPort]int    // what others dial
 	advertised map[netip.Addr]netip.Addr // the host of a node's Addr, by the one that it binds
 	dialled    map[netip.AddrPort]dials  // by front; see sender
 	observed   error                     // a bypass that the next Set reports
@@ -98,7 +98,7 @@ func newNetwork(dial dialFunc) (*Network, error) {
 		dial: dial, dialled: make(map[netip.AddrPort]dials),
 		conditions: make(map[network.Pair]network.Condition), links: make(map[*link]bool),
 		behind: make(map[netip.AddrPort]int), done: make(chan struct{}),
-		fronts: make(map[netip.AddrPort]bool), advertised: make(map[netip.Addr]netip.Addr),
+		fronts: make(map[netip.AddrPort]int), advertised: make(map[netip.Addr]netip.Addr),
 		datagrams: newDatagrams(),
 	}
 	n.proxy = fault.Proxy{
@@ -196,7 +196,7 @@ func (n *Network) Serve(node int, addr, to string) error {
 	}
 	entrance := &listener{TCPListener: l, node: node, flushed: make(chan struct{}, 1)}
 	n.listeners = append(n.listeners, entrance)
-	n.behind[end], n.fronts[a] = node, true
+	n.behind[end], n.fronts[a] = node, node
 	if a.Addr().IsLoopback() {
 		n.advertised[end.Addr()] = a.Addr()
 	}
@@ -225,6 +225,9 @@ func (n *Network) connect(l *link, to netip.AddrPort) {
 	n.mu.Lock()
 	delete(n.links, l)
 	n.mu.Unlock()
+	l.past.mu.Lock()
+	l.past.drop()
+	l.past.mu.Unlock()
 	if err != nil {
 		n.fail(fmt.Sprintf("a connection to node-%d was reset", node+1), err)
 	}

@@ -22,6 +22,7 @@ func (n *Network) Prepare(node int) (launch func(start func())) {
 func (n *Network) Tracer(node int) *nettrace.Tracer {
 	return &nettrace.Tracer{
 		Observe: func(c nettrace.Call) { n.observe(node, c) },
+		Refuses: func(c nettrace.Call) bool { return n.refuses(node, c) },
 		Failed:  func(err error) { n.fail(fmt.Sprintf("trace the connections of node-%d", node+1), err) },
 		Done:    n.done,
 	}

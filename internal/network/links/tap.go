@@ -5,6 +5,10 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/network"
@@ -51,31 +55,100 @@ func (n *Network) attach(l *link) {
 		return
 	}
 	if t.covers(l.from) || l.from == outside && t.covers(l.to) || l.from == unknown && !t.covers(l.to) {
-		l.filter.Store(new(t.Open(fault.Target{From: l.from, To: l.to}, tapped{l})))
+		l.past.mu.Lock()
+		defer l.past.mu.Unlock()
+		l.filter.Store(new(t.Open(fault.Target{From: l.from, To: l.to}, tapped{l}, l.past.bursts)))
 	}
+}
+
+// A past is the beginning of a link's traffic. A tap that comes later needs it to understand the rest, which refers to prepared
+// statements and to compressed headers by their numbers.
+type past struct {
+	mu     sync.Mutex
+	bursts []fault.Burst
+	size   int64
+	lost   atomic.Bool // there was too much
+}
+
+// allPasts is the size of the pasts of all links in this process.
+var allPasts atomic.Int64
+
+// drop frees the past. p.mu is held.
+func (p *past) drop() {
+	allPasts.Add(-p.size)
+	p.bursts, p.size = nil, 0
+	p.lost.Store(true)
+}
+
+// Limits, in bytes. Each read counts as burstCost more.
+const (
+	maxPast   = 256 << 10
+	maxPasts  = 32 << 20
+	burstCost = 64
+)
+
+// note adds some bytes to the link's past, and returns the filter that has yet to see them, if any.
+func (l *link) note(d fault.Direction, b []byte) *fault.Filter {
+	p := &l.past
+	if p.lost.Load() || len(b) == 0 {
+		return l.filter.Load()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	size := int64(len(b) + burstCost)
+	p.size += size
+	switch last := len(p.bursts) - 1; {
+	case allPasts.Add(size) > maxPasts, p.size > maxPast, p.lost.Load():
+		p.drop()
+	case last >= 0 && p.bursts[last].Direction == d:
+		p.bursts[last].Bytes = append(p.bursts[last].Bytes, b...)
+	default:
+		p.bursts = append(p.bursts, fault.Burst{Direction: d, Bytes: slices.Clone(b)})
+	}
+	return l.filter.Load()
 }
 
 // admits reports whether the link's filter, if any, lets a parcel pass.
 func (h *half) admits(p parcel) bool {
-	switch f := h.filter.Load(); {
-	case f == nil:
-		return true
-	case h == h.up:
-		return (*f).Request(p.bytes)
-	default:
-		return (*f).Reply(p.bytes)
+	d := fault.Requests
+	if h == h.down {
+		d = fault.Replies
 	}
+	f := h.note(d, p.bytes)
+	return f == nil || (*f)(d, p.bytes)
 }
 
 // tapped implements fault.Conn.
 type tapped struct{ l *link }
 
-func (t tapped) Send(b []byte) {
+func (t tapped) half(d fault.Direction) *half {
+	if d == fault.Requests {
+		return t.l.up
+	}
+	return t.l.down
+}
+
+func (t tapped) Send(d fault.Direction, b []byte) {
 	p := parcel{bytes: b}
 	if len(b) == 0 {
 		p.what = fin
 	}
-	t.l.up.pass(p) // an error ends the link
+	t.half(d).pass(p) // an error ends the link
+}
+
+func (t tapped) ReadAhead(d fault.Direction, patience time.Duration) []byte {
+	src, b := t.half(d).src, make([]byte, 8*smallRead)
+	src.SetReadDeadline(time.Now().Add(patience))
+	defer src.SetReadDeadline(time.Time{})
+	n, err := src.Read(b)
+	if errors.Is(err, syscall.ECONNRESET) { // the next read would see an orderly end
+		t.l.end(true)
+	}
+	if n == 0 {
+		return nil
+	}
+	t.l.note(d, b[:n])
+	return b[:n]
 }
 
 func (t tapped) End(reset bool) { t.l.end(reset) }

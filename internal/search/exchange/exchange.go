@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/exchange/protocol"
 )
 
 // Limits. A sweep is meant for one short request.
@@ -16,8 +17,8 @@ const (
 )
 
 const (
-	// large is the size in bytes from which a request may take several writes. Sizes above it count as equal.
-	large = 1024
+	// large is the size in bytes above which the sizes of requests count as equal.
+	large = protocol.Large
 	// recordOverhead is what TLS 1.3 adds to each write, in bytes.
 	recordOverhead = 22
 	// maxControl is the size in bytes of a TLS record with a window update and two pings of HTTP/2.
@@ -27,14 +28,14 @@ const (
 // idMark replaces the run's id in texts.
 const idMark = "<id>"
 
-// An Exchange consists of the bytes that the dialer of a connection has written at once, and the bytes that came back before its
-// next write.
+// An Exchange is a request and its reply. In an unknown protocol, those are the bytes that the dialer has written at once, and
+// the bytes that came back before its next write.
 type Exchange struct {
 	Link  fault.Target
 	Group string // of the server
 	At    time.Time
 
-	Size      int // of the first read of the request, in bytes
+	Size      int // see protocol.Request
 	ReplySize int
 	Latency   time.Duration // until the last bytes of the reply
 
@@ -43,11 +44,21 @@ type Exchange struct {
 	// Refused says that an outage has kept the request from the server.
 	Refused bool
 
-	text       string // "" if encrypted
-	encrypted  bool
-	hasID      bool
-	replyHasID bool
-	prev       *Exchange // on the same connection, in the same run; may be nil
+	protocol string // "" if that is unknown
+	commands string // redacted; "" if they are unknown
+	text     string // "" if encrypted
+	read     string // the text of the whole read that had the request; see Script.Find
+	payload  int    // bytes of the reply; see protocol.Piece
+
+	encrypted, ping, settles, movable, refusable bool // see protocol.Request
+	pipelined                                    bool // an earlier request came in the same read
+	hasID                                        bool
+	restHasID                                    bool // only a later piece of the request has the id, so a trap cannot go by it
+	replyHasID                                   bool
+
+	number int       // among all exchanges of the tap
+	dial   int       // how many dials to the server's group it takes in a run to send the request; 0 if it takes none of its own
+	prev   *Exchange // on the same connection, in the same run; may be nil
 
 	name *name // see Script.name; nil until then
 }
@@ -63,9 +74,9 @@ type Recording struct {
 func (e *Exchange) OfClient() bool { return e.Link.From == fault.Client }
 
 // fetches reports whether e is the exchange from which a node learns the id, as when a poll finds a job.
-func (e *Exchange) fetches() bool { return e.replyHasID && !e.hasID }
+func (e *Exchange) fetches() bool { return e.replyHasID && !e.hasID && !e.restHasID }
 
-func (e *Exchange) concernsID() bool { return e.hasID || e.replyHasID }
+func (e *Exchange) concernsID() bool { return e.hasID || e.restHasID || e.replyHasID }
 
 // sameRoute reports whether two exchanges go to the same group, and are both from the client or both from nodes. It ignores which
 // nodes take part: any worker may get a job.
@@ -73,10 +84,9 @@ func (e *Exchange) sameRoute(other *Exchange) bool {
 	return e.Group == other.Group && e.OfClient() == other.OfClient()
 }
 
-// words returns the words of the request, sorted, because maps are encoded in any order. Numbers and times are not words.
+// words returns the words of the request, sorted, because maps are encoded in any order.
 func (e *Exchange) words() []string {
-	words := strings.FieldsFunc(e.text, func(r rune) bool { return !isLetter(r) && !isDigit(r) && r != '_' })
-	words = slices.DeleteFunc(words, func(w string) bool { return len(w) < 3 || isDigit(rune(w[0])) })
+	words := wordsOf(e.text + " " + e.commands)
 	if e.hasID {
 		words = append(words, idMark)
 	}
@@ -87,7 +97,8 @@ func (e *Exchange) words() []string {
 func isLetter(r rune) bool { return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' }
 func isDigit(r rune) bool  { return '0' <= r && r <= '9' }
 
-// isTLS reports whether b begins with the header of a TLS record (RFC 8446, section 5.1).
-func isTLS(b []byte) bool {
-	return len(b) > 5 && 20 <= b[0] && b[0] <= 23 && b[1] == 3 && 1 <= b[2] && b[2] <= 3
+// wordsOf splits a text into words. Numbers and times are none.
+func wordsOf(text string) []string {
+	words := strings.FieldsFunc(text, func(r rune) bool { return !isLetter(r) && !isDigit(r) && r != '_' })
+	return slices.DeleteFunc(words, func(w string) bool { return len(w) < 3 || isDigit(rune(w[0])) })
 }

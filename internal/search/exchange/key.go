@@ -3,7 +3,6 @@ package exchange
 import (
 	"fmt"
 	"hash/crc32"
-	"math"
 	"slices"
 )
 
@@ -24,11 +23,16 @@ func ParseKey(text string) (k Key, ok bool) {
 	return k, err == nil && k.Occurrence > 0 && k.String() == text
 }
 
-// class returns the turn's key without an occurrence.
-func (t *Turn) class() Key {
-	text := command(t.text)
-	k := Key{Hash: crc32.ChecksumIEEE(fmt.Appendln(nil, t.Group, t.OfClient(), t.concernsID(), text))}
-	if text == "" {
+// hash returns the Hash of a key for a command on the turn's route.
+func (t *Turn) hash(concernsID bool, command string) uint32 {
+	return crc32.ChecksumIEEE(fmt.Appendln(nil, t.Group, t.OfClient(), concernsID, command))
+}
+
+// class returns a turn's key without an occurrence.
+func (s *Script) class(t *Turn) Key {
+	command := s.name(t.Exchange).command()
+	k := Key{Hash: t.hash(t.concernsID(), command)}
+	if command == "" {
 		k.Size = t.Size
 	}
 	return k
@@ -39,25 +43,30 @@ func (t *Turn) class() Key {
 func (s *Script) near(k Key, slack int) []*Turn {
 	ordered := movedToEnd(s.Turns, func(t *Turn) bool { return !t.Regular })
 	return slices.DeleteFunc(ordered, func(t *Turn) bool {
-		class := t.class()
+		class := s.class(t)
 		return class.Hash != k.Hash || abs(class.Size-k.Size) > slack
 	})
 }
 
 // Key returns the key of one of the script's turns.
 func (s *Script) Key(t *Turn) Key {
-	k := t.class()
+	k := s.class(t)
 	k.Occurrence = slices.Index(s.near(k, sizeSlack[1]), t) + 1
 	return k
 }
 
-// Find returns the turn with a key, if any, followed by the other turns that the key could mean if a size has shifted.
+// Find returns the turn with a key, if any, followed by the other turns that the key could mean if a size has shifted, or
+// parallel requests have changed places.
+//
+// A key may also be from a sweep that did not know the protocol. It then names a whole read, by its text or else by its size.
 func (s *Script) Find(k Key) (found []*Turn) {
 	if turns := s.near(k, sizeSlack[1]); len(turns) >= k.Occurrence {
 		found = append(found, turns[k.Occurrence-1])
 	}
-	for _, t := range s.near(k, math.MaxInt) {
-		if k.Size > 0 && !slices.Contains(found, t) {
+	for _, t := range s.Turns {
+		names := func(command string) bool { return k.Hash == t.hash(true, command) || k.Hash == t.hash(false, command) }
+		unparsed := t.protocol != "" && (names(command(t.read)) || names(command(t.text)) || names(""))
+		if (unparsed || s.class(t).Hash == k.Hash) && !slices.Contains(found, t) {
 			found = append(found, t)
 		}
 	}

@@ -7,11 +7,12 @@ import (
 	"sync"
 	"unicode"
 
+	"github.com/distkit/dist/internal/search/exchange/protocol"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
 // Labels end up in CI logs, and a password looks like any other word. So a label contains only text that is recognized as a
-// command, up to the command's first value. A sweep also works if none of these patterns match.
+// command, up to the command's first value. Replay commands depend on the patterns for unknown protocols.
 var patterns = sync.OnceValue(func() (p struct{ statement, line, command, handle, values, token *regexp.Regexp }) {
 	// An SQL statement follows binary data, whose last byte may happen to be printable.
 	p.statement = regexp.MustCompile(`(?is)^.{0,7}?[\x00-\x08].?\s*(?:/\*.*?\*/\s*)?((?:-- |(?:select|insert|update|delete|merge|with|call|create|alter|drop|truncate|lock|listen|notify|copy|savepoint|release|start|set|reset)\s)[ -~\s]*|(?:begin|commit|rollback)(?:[\s;][ -~\s]*)?)(?:[^ -~]|$)`)
@@ -19,68 +20,70 @@ var patterns = sync.OnceValue(func() (p struct{ statement, line, command, handle
 	// A Redis command and its key. In a call of a script, the key follows the script's hash.
 	p.command = regexp.MustCompile(`\*\d+\r\n\$\d+\r\n([A-Za-z._]+)\r\n(?:\$40\r\n[[:xdigit:]]{40}\r\n\$\d\r\n[1-9]\d*\r\n)?(?:\$\d+\r\n([!-~]+)\r\n)?`)
 	p.handle = regexp.MustCompile(`(?s)\x00.{0,2}?(stmt[a-z]*_\w+)\x00`)
-	p.values = regexp.MustCompile(`(?i)['?@]|\{"|(?:[(,=]|like) ?"|://|\$[a-z]*\$|\S=\S|(?:auth|pass(?:word|wd)?|secret|token|session|api.?key|identified)s?[:/ ]`)
+	p.values = regexp.MustCompile(`(?i)['?@]|\{"|(?:[(,=]|like) ?"|://|\$\w*\$|\S=\S|(?:auth|pass(?:word|wd)?|secret|token|session|api.?key|identified)s?[:/ ]`)
 	p.token = regexp.MustCompile(`[\w+-]{3,}`)
 	return p
 })
 
-// maxLabel is the maximum length of a label, in characters.
-const maxLabel = 64
+const (
+	maxLabel    = 64  // characters
+	maxCommand  = 256 // bytes of one command that are looked at
+	maxCommands = 8   // of one request
+)
 
-// A Glossary maps the names of prepared statements to their text. A warm connection sends only the name.
-type Glossary map[string]string
-
-// Learn adds the statements that a recording prepares.
-func (g Glossary) Learn(r *Recording) {
-	for _, e := range r.Exchanges {
-		if handle, rest := findHandle(e.text); handle != "" && g[handle] == "" && len(g) < MaxExchanges && !strings.HasPrefix(rest, "\x00") {
-			g[handle] = gist("\x00" + rest)
-		}
-	}
-}
-
-func findHandle(text string) (handle, rest string) {
-	if !strings.Contains(text, "stmt") { // much quicker than the pattern
-		return "", ""
-	}
-	m := patterns().handle.FindStringSubmatchIndex(text)
-	if m == nil {
-		return "", ""
-	}
-	return text[m[2]:m[3]], text[m[1]:]
-}
-
-// Label describes a request in one short line of printable text.
-func (g Glossary) Label(e *Exchange) string {
+// Label describes the request in one short line of printable text.
+func (e *Exchange) Label() string {
 	fallback := plural.Of(e.Size, "byte")
-	if bindsUnnamed(e.text) {
-		fallback = "execute the unnamed statement"
-	}
 	switch {
 	case e.Size == 0:
 		fallback = "a message from the server"
 	case e.encrypted:
 		fallback += " of TLS"
+	case e.protocol != "":
+		fallback += " of " + e.protocol
 	case e.hasID:
 		fallback += " with " + idMark
 	}
-	handle, rest := findHandle(e.text)
-	if e.Pushed && e.Size > 0 {
-		return "waiting in " + cmp.Or(g[handle], gist(e.text), fallback)
+	label := e.commands
+	if e.protocol == "" {
+		label = gist(e.text)
 	}
-	if g[handle] != "" && !strings.HasPrefix(rest, "\x00") {
-		return "prepare " + g[handle]
+	if label = shorten(cmp.Or(label, fallback)); e.Pushed && e.Size > 0 {
+		return "waiting in " + label
 	}
-	return cmp.Or(g[handle], gist(e.text), fallback)
+	return label
 }
 
-// bindsUnnamed reports whether a request is PostgreSQL's Bind of the statement that its connection has just sent,
-// as lib/pq does for each query with arguments.
-func bindsUnnamed(text string) bool {
-	return len(text) > 7 && text[:2] == "B\x00" && text[5:7] == "\x00\x00"
+// IsUnnamed reports whether the request's protocol is known, and its command is not.
+func (e *Exchange) IsUnnamed() bool { return e.protocol != "" && e.commands == "" }
+
+// describe returns as much of some commands as may be shown, with idMark for the run's id.
+func describe(commands []protocol.Command, id string) string {
+	var all []string
+	for _, c := range commands[:min(len(commands), maxCommands)] {
+		text := printable(strings.ReplaceAll(c.Verb, id, idMark)) + " " + redact(printable(strings.ReplaceAll(c.Object, id, idMark)))
+		all = append(all, strings.Join(strings.Fields(text), " "))
+	}
+	return strings.Join(all, "; ")
 }
 
-// gist returns the command in a request; "" if it has none.
+// printable returns the beginning of a text that consists of printable ASCII and white space.
+func printable(text string) string {
+	text = text[:min(len(text), maxCommand)]
+	if i := strings.IndexFunc(text, func(r rune) bool { return r > '~' || r < ' ' && !unicode.IsSpace(r) }); i >= 0 {
+		return text[:i]
+	}
+	return text
+}
+
+func shorten(label string) string {
+	if runes := []rune(label); len(runes) > maxLabel {
+		return string(runes[:maxLabel-1]) + "…"
+	}
+	return label
+}
+
+// gist guesses the command in a request of an unknown protocol; "" if it finds none.
 func gist(text string) string {
 	p := patterns()
 	var commands []string
@@ -93,18 +96,14 @@ func gist(text string) string {
 	} else if m := p.statement.FindStringSubmatch(text); m != nil {
 		commands = append(commands, redact(m[1]))
 	}
-	label := []rune(strings.Join(commands, "; "))
-	if len(label) > maxLabel {
-		label = append(label[:maxLabel-1], '…')
-	}
-	return string(label)
+	return shorten(strings.Join(commands, "; "))
 }
 
 // command returns a string that distinguishes a request from requests of other kinds, and is the same in every process; "" if
 // there is none.
 func command(text string) string {
-	if handle, _ := findHandle(text); handle != "" {
-		return handle
+	if m := patterns().handle.FindStringSubmatch(text); m != nil {
+		return m[1]
 	}
 	return strings.Map(func(r rune) rune {
 		if isLetter(r) {

@@ -24,7 +24,7 @@ var sizeSlack = []int{0, 4, 21, 34, 64, large}
 
 func (p pattern) matches(e *Exchange) bool {
 	switch {
-	case !e.sameRoute(p.model), e.ReplySize < p.minReply, e.Pushed && p.minReply == 0:
+	case !e.sameRoute(p.model), e.ping != p.model.ping, e.ReplySize < p.minReply, e.Pushed && p.minReply == 0:
 		return false
 	case p.minReply > 0 && p.model.fetches():
 		return e.fetches()
@@ -41,6 +41,10 @@ func (p pattern) resembles(model, e *Exchange) bool {
 	switch {
 	case model.hasID != e.hasID:
 		return false
+	case model.commands != "" && e.commands != "" && (want.command() != got.command() || p.slack == len(sizeSlack)-1):
+		return want.command() == got.command() // the other words may be those of one worker
+	case model.IsUnnamed() && e.commands != "": // a new connection shows what an old one has hidden
+		return off <= sizeSlack[p.slack]
 	case len(want.words) == 0:
 		return len(got.words) == 0 && off <= sizeSlack[p.slack] && (p.slack <= 1 || model.Size <= maxControl || e.Size > maxControl)
 	case want.text == got.text: // in a binary protocol, the id may be the only word
@@ -134,6 +138,9 @@ type expectation struct {
 	certain bool          // there will be a reply
 	size    int           // the reply is complete after this many bytes; 0 if the first bytes back need not be the reply
 	silence time.Duration // or else after a pause of this length
+
+	payload int           // the reply has at least so many bytes of rows or of a body
+	others  time.Duration // how long parallel requests may take
 }
 
 // The bounds of expectation.silence.

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/distkit/dist/internal/fault"
 )
 
 // A Script lists the exchanges that a request makes without faults.
@@ -16,6 +18,7 @@ type Script struct {
 	// Blurred says that encrypted exchanges were treated as noise, perhaps wrongly.
 	Blurred bool
 
+	withPings  bool // the request makes no other exchanges, as a health check does
 	recordings []*Recording
 	vocabulary map[string]int // for each word, the number of recordings that contain it
 	names      map[string]int // the same for the text of each name
@@ -44,7 +47,12 @@ func NewScript(recordings []*Recording) (*Script, error) {
 	s := &Script{recordings: recordings}
 	s.vocabulary = s.census((*Exchange).words)
 	s.names = s.census(func(e *Exchange) []string { return []string{s.name(e).text} })
-	if err := s.findTurns(); err != nil {
+	err := s.findTurns()
+	if err == nil && !s.Dials() {
+		s.withPings = true
+		err = s.findTurns()
+	}
+	if err != nil {
 		return nil, err
 	}
 	for _, t := range s.Turns {
@@ -87,32 +95,76 @@ type name struct {
 
 func (s *Script) name(e *Exchange) *name {
 	if e.name == nil {
-		words := slices.DeleteFunc(e.words(), func(w string) bool { return w != idMark && 2*s.vocabulary[w] <= len(s.recordings) })
-		e.name = &name{words, strings.Join(words, " "), sync.OnceValue(func() string { return command(e.text) })}
+		words := s.common(e.words())
+		e.name = &name{words, strings.Join(words, " "), sync.OnceValue(func() string {
+			if e.commands == "" {
+				return command(e.text)
+			}
+			return e.protocol + " " + strings.Join(s.common(wordsOf(e.commands)), " ")
+		})}
 	}
 	return e.name
 }
 
+// common removes the words that most recordings lack.
+func (s *Script) common(words []string) []string {
+	return slices.DeleteFunc(words, func(w string) bool { return w != idMark && 2*s.vocabulary[w] <= len(s.recordings) })
+}
+
 // isControl reports whether e may be a mere ping or acknowledgment.
 func (s *Script) isControl(e *Exchange) bool {
-	return len(s.name(e).words) == 0 && e.Size <= maxControl && !e.replyHasID
+	return e.protocol == "" && len(s.name(e).words) == 0 && e.Size <= maxControl && !e.replyHasID
 }
 
 // Allows reports whether a way applies to the turn, and has a different effect on it than the other ways.
 func (t *Turn) Allows(w Way) bool {
 	switch {
-	case t.OfClient() && (w == Held || w.IsOutage()):
+	case t.OfClient() && (w == Held || w.IsOutage() || w == PartialReply || w == ErrorReply || w == Refused):
 		return false
+	case w == PartialReply:
+		return t.reply.payload >= t.minPayload()
+	case w == ErrorReply:
+		return t.refusable
+	case w == Refused:
+		return t.dial > 0
 	case w.LosesReply():
 		return t.ReplySize > 0 || w == Kill
 	}
 	return !t.Pushed
 }
 
+// Settles reports whether the turn tells a broker that a message is done with.
+func (t *Turn) Settles() bool { return t.settles }
+
+// minPayload returns the size in bytes from which half a reply may be of use to a client.
+func (t *Turn) minPayload() int {
+	switch {
+	case t.protocol != "":
+		return 2
+	case t.encrypted: // half a record is not
+		return large
+	}
+	return 64
+}
+
+// Performers returns the nodes that have made a turn's exchange in a recording, by index.
+func (s *Script) Performers(t *Turn, r *Recording) (nodes []int) {
+	p := s.Select(t, LostReply, r).pattern
+	for _, e := range r.Exchanges {
+		if e.Link.From > fault.Client && p.matches(e) {
+			nodes = append(nodes, e.Link.From)
+		}
+	}
+	return nodes
+}
+
 // Vanished reports whether the runs in missed, which lacked a turn, should have had it. That is not so for a poll or a ping that
 // the recordings had equally often by chance, nor for a request that shared a write with another request. hitBefore says that the
 // turn has already been broken in another way.
 func (s *Script) Vanished(t *Turn, w Way, missed []*Recording, hitBefore bool) bool {
+	if w == Refused || w == ErrorReply { // these depend on more than the exchange
+		return false
+	}
 	if s.isOpaque(t.Exchange) && slices.Max(volumes(t, missed)) > slices.Min(volumes(t, s.recordings))-(t.Size-recordOverhead)*3/4 {
 		return false
 	}

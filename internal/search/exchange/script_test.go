@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,19 +27,26 @@ func play(tap *Tap, trap *Trap, steps []string) (r *Recording, sprung int) {
 	sprung = slices.IndexFunc(steps, func(step string) bool {
 		parts := strings.Split(step, "|")
 		if filters[parts[0]] == nil {
-			filters[parts[0]] = tap.Open(fault.Target{From: 0, To: 1}, nil)
+			filters[parts[0]] = tap.Open(fault.Target{From: 0, To: 1}, quiet{}, nil)
 		}
 		f := filters[parts[0]]
-		return parts[1] != "" && !f.Request(encode(parts[1])) || parts[2] != "" && !f.Reply(encode(parts[2]))
+		return parts[1] != "" && !f(fault.Requests, encode(parts[1])) || parts[2] != "" && !f(fault.Replies, encode(parts[2]))
 	})
 	r = tap.End()
 	r.Returned = time.Now()
 	return r, sprung
 }
 
+// A quiet connection has no more bytes, and takes any.
+type quiet struct{ fault.Conn }
+
+func (quiet) Send(fault.Direction, []byte)                    {}
+func (quiet) ReadAhead(fault.Direction, time.Duration) []byte { return nil }
+
 // scriptOf makes five recordings, of the variants in turn.
 func scriptOf(variants ...string) (*Tap, *Script, error) {
 	tap := NewTap([]fault.Node{{Group: "api"}, {Group: "db"}})
+	play(tap, nil, strings.Split(variants[0], ", ")) // to warm up
 	var recordings []*Recording
 	for i := range 5 {
 		r, _ := play(tap, nil, strings.Split(variants[i%len(variants)], ", "))
@@ -69,6 +77,8 @@ func TestTurnsAreRecognized(t *testing.T) {
 		{"pings of HTTP/2", []string{"a|140|52, a|39|90", "a|52|39, a|157|140"}, 0, "a|39|, a|52|39, a|141|140", 2},
 		{"any length", []string{"a|100|40, a|700|40", "a|400|40, a|200|40"}, 1, "a|690|40, a|300|40", 1},
 		{"large request", []string{"a|1200|, a|2400|30, a|100|30", "a|3600|30, a|100|30"}, 1, "a|1200|, a|100|30, a|100|30", 2},
+		{"pipeline", []string{"a|" + resp("get", "a") + resp("del", "a") + "|:1\r\n:1\r\n"}, 1, "a|" + resp("get", "a") + "|:1\r\n, a|" + resp("del", "a") + "|:1\r\n", 1},
+		{"another worker", []string{"a|" + resp("set", "a", "abc def") + "|:1\r\n", "b|" + resp("set", "a", "ghi") + "|:1\r\n"}, 0, "b|" + resp("set", "a", "jkl") + "|:1\r\n", 0},
 		{"gone", []string{"a|set lock ID|ok, a|del lock ID|ok"}, 0, "a|del lock ID|ok", -1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -94,7 +104,7 @@ func TestTurnsAreRecognized(t *testing.T) {
 
 // Each path that some ids take is a turn, however similar they are.
 func TestBranches(t *testing.T) {
-	_, s, err := scriptOf("a|POST /stripe/ID HTTP/1.1\r\n|ok", "a|POST /paypal/ID HTTP/1.1\r\n|ok")
+	_, s, err := scriptOf("a|POST /stripe/ID HTTP/1.1\r\n\r\n|ok", "a|POST /paypal/ID HTTP/1.1\r\n\r\n|ok")
 	if err != nil || len(s.Turns) != 2 || s.Turns[0].Regular || !s.Dials() {
 		t.Errorf("got %+v, %v; want two irregular turns", s, err)
 	}
@@ -109,6 +119,31 @@ func TestLimits(t *testing.T) {
 	} {
 		if _, _, err := scriptOf(variants...); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
+
+func TestPingsAreTurnsOnlyAlone(t *testing.T) {
+	ping := "a|" + resp("ping") + "|+PONG\r\n"
+	for steps, want := range map[string]string{ping: "ping", ping + ", a|" + resp("del", "a") + "|:1\r\n": "del a"} {
+		if _, s, err := scriptOf(steps); err != nil || len(s.Turns) != 1 || s.Turns[0].Label() != want {
+			t.Errorf("got %+v, %v; want only %q", s, err, want)
+		}
+	}
+}
+
+// A key of the release that split no protocol names a read: by the letters of its label, or else by its size.
+func TestKeysOfReads(t *testing.T) {
+	const commit = "\x07\x00\x00\x00\x03COMMIT"
+	for request, command := range map[string]string{
+		resp("multi") + resp("incr", "abc") + resp("exec"): "multiincrabcexec",
+		"\x05\x00\x00\x00\x19\x01\x00\x00\x00" + commit:    "",
+		commit: "COMMIT",
+	} {
+		_, s, err := scriptOf("a|" + request + "|")
+		key := Key{Hash: crc32.ChecksumIEEE([]byte("db false false " + command + "\n")), Occurrence: 1}
+		if err != nil || len(s.Find(key)) != 1 {
+			t.Errorf("the key of %q finds no turn: %v", request, err)
 		}
 	}
 }

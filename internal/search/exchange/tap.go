@@ -1,114 +1,116 @@
 package exchange
 
 import (
-	"bytes"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/exchange/protocol"
 )
 
 // A Tap records the connections that are passed to Open, one run at a time. Between runs, all traffic passes unrecorded.
 type Tap struct {
 	nodes []fault.Node
 
-	mu        sync.Mutex // also guards the streams and the trap
-	recording *Recording // nil between runs
+	mu      sync.Mutex       // also guards the streams and the trap
+	run     *run             // nil between runs
+	count   int              // of all exchanges so far
+	unknown map[int]bool     // the servers that have been spoken to in an unknown protocol
+	idle    map[*stream]bool // the nodes' connections of HTTP/1 whose last request has been answered
+}
+
+// A run is what a tap knows from Begin to End.
+type run struct {
+	Recording
 	id        string
 	trap      *Trap // may be nil
+	exchanges map[*protocol.Request]*Exchange
+	counted   int // exchanges, with one for a whole pipeline
+	last      map[*stream]*Exchange
+
+	// These are by the server's group, and count only what nodes do.
+	dials map[string]int
+	asked map[string]bool
 }
 
 // NewTap returns a Tap for a cluster with these nodes.
-func NewTap(nodes []fault.Node) *Tap { return &Tap{nodes: nodes} }
+func NewTap(nodes []fault.Node) *Tap {
+	return &Tap{nodes: nodes, unknown: make(map[int]bool), idle: make(map[*stream]bool)}
+}
 
 // Open implements the Open function of a fault.Tap.
-func (t *Tap) Open(link fault.Target, conn fault.Conn) fault.Filter {
-	return &stream{tap: t, conn: conn, last: &Exchange{Link: link, Group: t.nodes[link.To].Group}}
+func (t *Tap) Open(link fault.Target, conn fault.Conn, past []fault.Burst) fault.Filter {
+	s := &stream{tap: t, conn: conn, link: link, group: t.nodes[link.To].Group}
+	s.splitter.CatchUp(past)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.run != nil && link.From != fault.Client {
+		t.run.dials[s.group]++
+		s.dial = t.run.dials[s.group]
+	}
+	return s.filter
+}
+
+// Refuses implements the Refuses function of a fault.Tap.
+func (t *Tap) Refuses(link fault.Target) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.run == nil {
+		return false
+	}
+	t.run.trap.offerDial(link, t.nodes[link.To].Group)
+	return t.run.trap.isDown(link)
+}
+
+// CloseIdle closes the idle connections of HTTP/1 to a group, as its servers may at any time, so that the next request has to
+// dial. It reports whether there were any.
+func (t *Tap) CloseIdle(group string) (closed bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for s := range t.idle {
+		if s.group == group {
+			s.conn.End(false)
+			delete(t.idle, s)
+			closed = true
+		}
+	}
+	return closed
 }
 
 // Begin starts to record the run with this id. trap may be nil.
 func (t *Tap) Begin(id string, trap *Trap) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.recording, t.id, t.trap = new(Recording), id, trap
+	t.run = &run{
+		id: id, trap: trap, exchanges: make(map[*protocol.Request]*Exchange), last: make(map[*stream]*Exchange),
+		dials: make(map[string]int), asked: make(map[string]bool),
+	}
 }
 
 // End returns the recording, which no longer changes.
 func (t *Tap) End() *Recording {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r := t.recording
-	t.recording, t.trap = nil, nil
-	return r
+	r := t.run.Recording
+	t.run = nil
+	return &r
 }
 
-// A stream is one connection.
-type stream struct {
-	tap  *Tap
-	conn fault.Conn
-
-	last *Exchange
-	in   *Recording // the recording that last belongs to; nil if none
-	trap *Trap      // the trap that has caught the stream; nil if none
-}
-
-// Request implements fault.Filter.
-func (s *stream) Request(b []byte) bool {
-	t := s.tap
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	continues := s.isCurrent() && s.last.ReplySize == 0 && s.last.Size >= large
-	if len(b) > 0 && !continues {
-		e := &Exchange{Link: s.last.Link, Group: s.last.Group, Size: len(b), encrypted: s.last.encrypted || isTLS(b)}
-		if !e.encrypted && t.id != "" {
-			e.text = strings.ReplaceAll(string(b[:min(len(b), maxText)]), t.id, idMark)
-			e.hasID = bytes.Contains(b, []byte(t.id))
-		}
-		s.begin(e)
-		if t.trap.refuses(e) {
-			e.Refused = true
-			s.conn.End(true)
-			return false
-		}
-		t.trap.offer(s)
+// add records a new exchange. The tap's mu is held.
+func (t *Tap) add(e *Exchange) {
+	t.count++
+	e.At, e.number = time.Now(), t.count
+	r := t.run
+	if !e.pipelined {
+		r.counted++
 	}
-	return s.trap == nil || s.trap.request(b)
-}
-
-// Reply implements fault.Filter.
-func (s *stream) Reply(b []byte) bool {
-	t := s.tap
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if len(b) > 0 && t.recording != nil {
-		if old := s.last; !s.isCurrent() {
-			s.begin(&Exchange{Link: old.Link, Group: old.Group, Size: old.Size, text: old.text, encrypted: old.encrypted || isTLS(b), Pushed: true})
-		}
-		e := s.last
-		e.ReplySize += len(b)
-		e.Latency = time.Since(e.At)
-		e.replyHasID = e.replyHasID || bytes.Contains(b, []byte(t.id))
-		t.trap.offer(s)
-	}
-	return s.trap == nil || s.trap.reply(b)
-}
-
-func (s *stream) isCurrent() bool { return s.in != nil && s.in == s.tap.recording }
-
-// begin makes e the stream's latest exchange.
-func (s *stream) begin(e *Exchange) {
-	e.At = time.Now()
-	r := s.tap.recording
-	switch {
-	case r == nil:
-	case len(r.Exchanges) == MaxExchanges:
-		r.Overflow = true
-	default:
+	if r.Overflow = r.counted > MaxExchanges; !r.Overflow {
 		r.Exchanges = append(r.Exchanges, e)
-		if s.isCurrent() {
-			e.prev = s.last
-		}
 	}
-	s.last, s.in = e, r
+}
+
+// masked returns the beginning of a text, with idMark for the id.
+func (r *run) masked(text string) string {
+	return strings.ReplaceAll(text[:min(len(text), maxText)], r.id, idMark)
 }

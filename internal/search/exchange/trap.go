@@ -4,6 +4,10 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/exchange/protocol"
+	"github.com/distkit/dist/internal/sys/sleep"
 )
 
 // maxWithheld is how many bytes of a request a Trap buffers. Then the sender has to wait.
@@ -21,15 +25,26 @@ type Trap struct {
 	released chan struct{} // requests are no longer withheld
 
 	// These are guarded by the tap's mu.
-	matched    []*Exchange
-	disarmed   bool
-	down       bool // the link of the caught exchange is down
-	stream     *stream
-	holding    bool
-	withheld   []byte
-	finished   bool // the dialer has closed its half after the withheld bytes
+	matched  []*Exchange
+	dials    int
+	disarmed bool
+	caught   *Exchange
+	stream   *stream // nil if a dial was caught
+	run      *run
+	down     bool // the link of the caught exchange is down
+
+	holding  bool
+	aside    bool // only the caught request is withheld
+	withheld []byte
+	finished bool // the dialer has closed its half after the withheld bytes
+
+	refusal *protocol.Refusal // of the caught request; nil until that has been made
+	refused *protocol.Request
+
 	dropping   bool // replies are being dropped
-	replied    int  // bytes of replies since the request was let through
+	cut        bool // one has been, so nothing may follow
+	allowance  int  // bytes of the reply's payload that still pass
+	replied    int  // bytes of the reply since the request was let through
 	serverGone bool
 }
 
@@ -45,51 +60,116 @@ func (t *Trap) Sprung() <-chan struct{} { return t.sprung }
 func (t *Trap) Caught() *Exchange {
 	t.tap.mu.Lock()
 	defer t.tap.mu.Unlock()
-	if t.stream == nil {
-		t.disarmed = true
-		return nil
-	}
-	return t.matched[len(t.matched)-1]
+	t.disarmed = true
+	return t.caught
 }
 
-// offer springs the trap, which may be nil, if the stream's latest exchange is the selected exchange.
-func (t *Trap) offer(s *stream) {
-	if t == nil || t.disarmed || t.stream != nil || slices.Contains(t.matched, s.last) || !t.selector.matches(s.last) {
+// Repeated reports whether a node has sent the command of the caught exchange again. Call it before the run ends.
+func (t *Trap) Repeated() bool {
+	t.tap.mu.Lock()
+	defer t.tap.mu.Unlock()
+	command := func(e *Exchange) string { return t.selector.script.name(e).command() }
+	return slices.ContainsFunc(t.run.Exchanges, func(e *Exchange) bool {
+		return e.number > t.caught.number && e.sameRoute(t.caught) && command(e) == command(t.caught)
+	})
+}
+
+// offer springs the trap, which may be nil, if e is the selected exchange. request is nil if that has passed already.
+func (t *Trap) offer(s *stream, e *Exchange, request *protocol.Request) (sprung bool) {
+	if t == nil || t.disarmed || t.way == Refused || slices.Contains(t.matched, e) || !t.selector.matches(e) {
+		return false
+	}
+	if t.matched = append(t.matched, e); len(t.matched) <= t.selector.skip || t.way == ErrorReply && !e.refusable {
+		return false
+	}
+	t.stream, s.trap = s, t
+	switch {
+	case t.way == ErrorReply:
+		t.refused = request
+	case e.movable && request != nil:
+		t.holding, t.aside = true, true
+	default:
+		t.dropping, t.holding = t.way.LosesReply(), !t.way.LosesReply()
+	}
+	if t.way == PartialReply {
+		t.allowance = t.selector.reply.payload / 2
+	}
+	t.spring(e)
+	return true
+}
+
+// offerDial springs the trap, which may be nil, if a dial to a group is the one that it is to refuse.
+func (t *Trap) offerDial(link fault.Target, group string) {
+	if t == nil || t.disarmed || t.way != Refused || group != t.selector.model.Group {
 		return
 	}
-	t.matched = append(t.matched, s.last)
-	if len(t.matched) > t.selector.skip {
-		t.stream, s.trap = s, t
-		t.dropping, t.holding = t.way.LosesReply(), !t.way.LosesReply()
-		close(t.sprung)
+	if t.dials++; t.dials >= t.selector.model.dial {
+		e := *t.selector.model
+		e.Link, e.Refused, t.down = link, true, true
+		t.tap.add(&e)
+		t.spring(&e)
 	}
 }
 
-// refuses reports whether e runs into the outage of the trap, which may be nil.
-func (t *Trap) refuses(e *Exchange) bool {
-	return t != nil && t.down && e.Link == t.stream.last.Link
+func (t *Trap) spring(e *Exchange) {
+	t.caught, t.disarmed, t.run = e, true, t.tap.run
+	close(t.sprung)
 }
 
-// request and reply are the filter of the caught connection. The tap's mu is held.
-func (t *Trap) request(b []byte) (pass bool) {
-	t.signal()
+// isDown reports whether a link is in the outage of the trap, which may be nil.
+func (t *Trap) isDown(link fault.Target) bool { return t != nil && t.down && link == t.caught.Link }
+
+// request, reply and closed are the filter of the caught connection. The tap's mu is held.
+func (t *Trap) request(p protocol.Piece, out *outbox) {
 	if t.holding && len(t.withheld) > maxWithheld {
 		t.tap.mu.Unlock()
 		<-t.released
 		t.tap.mu.Lock()
 	}
-	if t.holding {
-		t.withheld = append(t.withheld, b...)
-		t.finished = len(b) == 0 && !t.dropping
+	switch refused := p.Of != nil && p.Of == t.refused; {
+	case refused && p.Opens:
+		t.refusal = new(p.Of.Refuse(p.Bytes))
+		out.add(fault.Replies, t.refusal.Answer)
+		out.add(fault.Requests, t.refusal.Forward)
+	case refused && !t.refusal.KeepRest:
+	case t.holding && (!t.aside || t.run.exchanges[p.Of] == t.caught):
+		t.withheld = append(t.withheld, p.Bytes...)
+	default:
+		out.add(fault.Requests, p.Bytes)
 	}
-	return !t.holding && (len(b) > 0 || t.way.LosesReply() || !t.dropping)
 }
 
-func (t *Trap) reply(b []byte) (pass bool) {
+func (t *Trap) reply(p protocol.Piece, out *outbox) {
+	e, b := t.run.exchanges[p.Of], p.Bytes
+	if e == t.caught || p.Of != nil && p.Of.Protocol == "" { // in an unknown protocol, it may be any of the next replies
+		t.replied += len(b)
+	}
+	switch {
+	case t.refusal != nil && t.refusal.Rewrite != nil && p.Of == t.refused:
+		b = t.refusal.Rewrite(b)
+	case !t.dropping:
+	case t.cut, !t.way.LosesReply():
+		b, t.cut = nil, true
+	case p.Of == nil, e != nil && e.number < t.caught.number: // an upload needs its window updates
+	case e == t.caught && t.allowance > 0 && !p.Payload:
+	case e == t.caught && t.allowance > len(b):
+		t.allowance -= len(b)
+	case e == t.caught:
+		b, t.cut = b[:t.allowance], true
+	default:
+		b, t.cut = nil, true
+	}
+	out.add(fault.Replies, b)
+}
+
+func (t *Trap) closed(d fault.Direction) (pass bool) {
 	t.signal()
-	t.serverGone = len(b) == 0
-	t.replied += len(b)
-	return !t.dropping
+	if d == fault.Replies {
+		t.serverGone = true
+		return !t.dropping
+	}
+	t.finished = t.holding && !t.dropping
+	return !t.holding && (t.way.LosesReply() || !t.dropping)
 }
 
 func (t *Trap) signal() {
@@ -118,14 +198,37 @@ func (t *Trap) await(ctx context.Context, limit time.Duration, silence func() ti
 	}
 }
 
+// Isolate returns when the requests before the caught one have been passed on, or after limit. If others may overtake it, they
+// get the time to finish, so that the fault of the connection hits only this one. Call it first.
+func (t *Trap) Isolate(ctx context.Context, limit time.Duration) {
+	t.await(ctx, limit, func() time.Duration {
+		if t.stream != nil && t.stream.sending[fault.Requests] {
+			return limit
+		}
+		return 0
+	})
+	if !t.aside { // only this goroutine changes it from now on
+		return
+	}
+	sleep.For(ctx, t.selector.reply.others)
+	t.tap.mu.Lock()
+	t.aside, t.dropping = false, t.way.LosesReply()
+	t.tap.mu.Unlock()
+	if t.way.LosesReply() {
+		t.forward(limit)
+	}
+}
+
 // AwaitReply returns when the server has acted on the request, as far as the trap can tell, or after limit.
 func (t *Trap) AwaitReply(ctx context.Context, limit time.Duration) {
 	want := t.selector.reply
 	t.await(ctx, limit, func() time.Duration {
 		switch {
+		case t.stream.sending[fault.Replies] && t.way == PartialReply:
+			return limit
 		case t.serverGone, want.size > 0 && t.replied >= want.size:
 			return 0
-		case t.replied == 0 && want.certain:
+		case t.replied == 0 && !t.cut && want.certain:
 			return limit
 		}
 		return want.silence
@@ -148,7 +251,8 @@ func (t *Trap) release() {
 	}
 }
 
-// SetOutage begins or ends an outage, in which each request between the two nodes resets its connection.
+// SetOutage begins or ends an outage, in which each request between the two nodes resets its connection, and each dial is
+// refused.
 func (t *Trap) SetOutage(down bool) {
 	t.tap.mu.Lock()
 	defer t.tap.mu.Unlock()
@@ -167,6 +271,15 @@ func (t *Trap) Abandon(ctx context.Context) {
 // Deliver passes the withheld request on, and waits as AwaitReply does. The connection then works as before, or is
 // closed after Abandon.
 func (t *Trap) Deliver(ctx context.Context, limit time.Duration) {
+	t.forward(limit)
+	t.AwaitReply(ctx, limit)
+	if t.way == Late {
+		t.End(true)
+	}
+}
+
+// forward sends what is withheld, and lets all later requests pass.
+func (t *Trap) forward(limit time.Duration) {
 	stuck := time.AfterFunc(limit, func() { t.End(true) }) // the server may not read
 	t.tap.mu.Lock()
 	t.replied = 0
@@ -174,18 +287,14 @@ func (t *Trap) Deliver(ctx context.Context, limit time.Duration) {
 		b := t.withheld
 		t.withheld = nil
 		t.tap.mu.Unlock()
-		t.stream.conn.Send(b)
+		t.stream.conn.Send(fault.Requests, b)
 		t.tap.mu.Lock()
 	}
 	t.release()
-	left, finished := t.dropping, t.finished
+	finished := t.finished
 	t.tap.mu.Unlock()
 	if finished {
-		t.stream.conn.Send(nil)
+		t.stream.conn.Send(fault.Requests, nil)
 	}
 	stuck.Stop()
-	t.AwaitReply(ctx, limit)
-	if left {
-		t.End(true)
-	}
 }

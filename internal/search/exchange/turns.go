@@ -19,6 +19,7 @@ type analysis struct {
 	settled    map[*Exchange]bool // the counterparts, in other recordings, of exchanges that were already analyzed
 	fits       map[class]fit      // a cache, since a poll occurs thousands of times
 	background int
+	counted    int // turns, with one for a whole pipeline
 }
 
 // A class holds all properties of a model that a pattern depends on.
@@ -36,15 +37,17 @@ func (s *Script) findTurns() error {
 	for i, r := range s.recordings {
 		for _, e := range r.Exchanges {
 			// The first recording has all regular turns.
-			if a.settled[e] || i > 0 && a.background >= maxBackground && !e.concernsID() {
+			if a.settled[e] || e.ping && !s.withPings || i > 0 && a.background >= maxBackground && !e.concernsID() {
 				continue
 			}
 			if t := a.turnOf(e); t != nil {
-				s.Turns = append(s.Turns, t)
+				if s.Turns = append(s.Turns, t); !e.pipelined {
+					a.counted++
+				}
 			} else if e.encrypted && !e.OfClient() {
 				s.Blurred = true
 			}
-			if len(s.Turns) > MaxTurns {
+			if a.counted > MaxTurns {
 				return fmt.Errorf("the request has more than %d exchanges: sweep a part of it", MaxTurns)
 			}
 		}
@@ -75,7 +78,7 @@ func (a *analysis) classOf(e *Exchange, minReply int) class {
 		if x == nil {
 			break
 		}
-		c.names[i] = a.name(x).text
+		c.names[i] = a.name(x).text + a.name(x).command()
 		if len(a.name(x).words) <= 1 {
 			c.sizes[i] = x.Size
 		}
@@ -117,14 +120,17 @@ func (a *analysis) turnOf(e *Exchange) *Turn {
 	t.Regular = f.even() && !idle || n == 0 && f.least > 0 && e.concernsID()
 	if t.isBackground() {
 		ping := a.isControl(e) && t.minReply <= 1 && (!e.encrypted || f.least == 0 || a.background >= maxBackground/4)
-		if ping || t.Trails > 0 || len(counterparts) == 1 && !e.encrypted || a.background >= maxBackground {
+		// A worker's acknowledgment follows the job, and has no id. It may be missing now and then, as in a rebalance.
+		ack := e.settles && n == 0
+		if ping || t.Trails > 0 && !ack || len(counterparts) == 1 && !e.encrypted || a.background >= maxBackground {
 			return nil
 		}
 		a.background++
 	}
 	t.reply = a.expect(t, counterparts)
 	t.always = n < f.least && (t.Regular || e.encrypted && !a.isControl(e))
-	t.Ambiguous = a.isOpaque(e) && !a.isControl(e) && (f.slack > 1 || !f.even() || pattern{script: a.Script, model: e, slack: 1}.in(a.recordings).most > 1)
+	t.Ambiguous = a.isOpaque(e) && !a.isControl(e) && (f.slack > 1 || !f.even() || pattern{script: a.Script, model: e, slack: 1}.in(a.recordings).most > 1) ||
+		e.movable && f.most > 1
 	return t
 }
 
@@ -143,16 +149,20 @@ func (a *analysis) tellingReply(e *Exchange) int {
 
 // expect returns the expectation for the reply of a turn.
 func (s *Script) expect(t *Turn, counterparts []*Exchange) expectation {
-	want := expectation{size: t.ReplySize}
+	want := expectation{size: t.ReplySize, payload: t.payload}
 	var latency time.Duration
 	for _, e := range counterparts {
 		want.size, latency = min(want.size, e.ReplySize), max(latency, e.Latency)
+		want.payload = min(want.payload, e.payload)
 	}
 	want.certain = want.size > 0 && t.Regular && t.minReply == 0 && !s.isControl(t.Exchange)
 	// An HTTP/2 server may answer with a ping, and its real reply then follows the acknowledgment of the ping.
 	for _, r := range s.recordings {
 		for _, e := range r.Exchanges {
-			if e.sameRoute(t.Exchange) && !e.Pushed && (e.encrypted || s.isControl(e)) {
+			if e.sameRoute(t.Exchange) && e.movable {
+				want.others = max(want.others, min(2*(e.Latency+minSilence), maxSilence))
+			}
+			if t.protocol == "" && e.sameRoute(t.Exchange) && !e.Pushed && (e.encrypted || s.isControl(e)) {
 				want.size, latency = 0, max(latency, e.Latency)
 			}
 		}
@@ -163,7 +173,7 @@ func (s *Script) expect(t *Turn, counterparts []*Exchange) expectation {
 
 // isOpaque reports whether the protocol of e may be multiplexed, so that one write need not be one request.
 func (s *Script) isOpaque(e *Exchange) bool {
-	return s.name(e).command() == "" && slices.ContainsFunc(s.recordings, func(r *Recording) bool {
+	return e.protocol == "" && s.name(e).command() == "" && slices.ContainsFunc(s.recordings, func(r *Recording) bool {
 		return slices.ContainsFunc(r.Exchanges, func(other *Exchange) bool { return other.sameRoute(e) && (other.encrypted || s.isControl(other)) })
 	})
 }

@@ -14,10 +14,14 @@ const (
 	Late        Way = "late"
 	Outage      Way = "outage"
 	ReplyOutage Way = "reply-outage"
+
+	ErrorReply   Way = "error-reply"
+	PartialReply Way = "partial-reply"
+	Refused      Way = "refused"
 )
 
 // Ways lists the ways in the order of a sweep: ways that are quick, and simple to explain, come first.
-var Ways = []Way{LostReply, LostRequest, Kill, Held, EOF, Late, Outage, ReplyOutage}
+var Ways = []Way{LostReply, LostRequest, Kill, Held, EOF, ErrorReply, PartialReply, Late, Outage, ReplyOutage, Refused}
 
 var explanations = map[Way]string{
 	LostReply:   "its reply is lost, and the connection is reset",
@@ -28,13 +32,19 @@ var explanations = map[Way]string{
 	Late:        "the connection is reset, and the request arrives after the retry",
 	Outage:      "its request is lost, and the link stays down",
 	ReplyOutage: "its reply is lost, and the link stays down",
+
+	ErrorReply:   "the server refuses it with an error",
+	PartialReply: "its reply ends halfway, and the connection is reset",
+	Refused:      "its dial is refused, and the server stays down",
 }
 
 // Explain returns a clause that says what happens to the exchange; "" for an unknown way.
 func (w Way) Explain() string { return explanations[w] }
 
 // LosesReply reports whether the request passes as usual, so that the server acts.
-func (w Way) LosesReply() bool { return w == LostReply || w == EOF || w == Kill || w == ReplyOutage }
+func (w Way) LosesReply() bool {
+	return w == LostReply || w == EOF || w == Kill || w == ReplyOutage || w == PartialReply
+}
 
 // IsOutage reports whether the link stays down, so that a client library's own retries fail too.
 func (w Way) IsOutage() bool { return w == Outage || w == ReplyOutage }

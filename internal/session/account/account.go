@@ -41,14 +41,24 @@ func Report(t testing.TB, l owed.List) {
 		capture.Notef(t, "%s", line)
 	}
 	for _, line := range a.Gaps {
-		capture.Notef(t, "%s", line)
-		// Ginkgo hides the log of a spec that passes, even with -v.
-		if shown := t.Failed() || failures != nil || testing.Verbose() && scope.IsStandard(t); !shown {
-			fmt.Fprintln(os.Stderr, line)
+		if failures != nil {
+			capture.Notef(t, "%s", line)
+		} else {
+			Show(t, line)
 		}
 	}
 	if failures != nil && !t.Failed() {
 		capture.Errorf(t, "%v", finding.New(finding.Unknown, "not checked").Text(strings.Join(failures, "\n")))
+	}
+}
+
+// Show logs a line that qualifies a pass, and prints it too if the log would stay hidden.
+func Show(t testing.TB, line string) {
+	t.Helper()
+	capture.Notef(t, "%s", line)
+	// Ginkgo hides the log of a spec that passes, even with -v.
+	if shown := t.Failed() || testing.Verbose() && scope.IsStandard(t); !shown {
+		fmt.Fprintln(os.Stderr, line)
 	}
 }
 

@@ -159,6 +159,10 @@ func (t Tracer) Serve(fd int) {
 			}
 			switch {
 			case c.number != unix.SYS_SYNC && c.number != unix.SYS_SYNCFS:
+				if t.Refuses != nil && t.Refuses(c) {
+					respond(fd, response{id: c.id, err: -int32(unix.ECONNREFUSED)})
+					continue
+				}
 				t.Observe(c)
 			case t.Sync != nil:
 				go func() {

@@ -3,7 +3,7 @@
 // The kernel's socket tables cannot tell that: a closed connection has no owner there, and a
 // datagram leaves no entry. So the process starts under a seccomp filter that pauses connect,
 // sendmsg, sendmmsg and sendto with an address until this process has seen the destination
-// (seccomp_unotify(2)). Every call then proceeds unchanged. This needs Linux 5.5 and no
+// (seccomp_unotify(2)). The call then proceeds, or is refused. This needs Linux 5.5 and no
 // privileges, but unless the caller is root, setuid programs do not gain any under the filter.
 // Requests made through io_uring, and programs for another architecture, are not seen.
 //
@@ -17,6 +17,8 @@ import "syscall"
 type Tracer struct {
 	// Observe gets network calls one at a time, each before it takes effect.
 	Observe func(Call)
+	// Refuses, unless it is nil, is asked first. A call that it refuses fails with ECONNREFUSED, and is not observed.
+	Refuses func(Call) bool
 	// Sync, unless it is nil, gets each syncfs with its descriptor, and each sync with -1. It may block.
 	// syncfs then fails with the result or proceeds. sync just returns: it would flush the whole machine.
 	Sync func(thread, fd int) syscall.Errno

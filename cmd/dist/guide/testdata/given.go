@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,6 +29,7 @@ import (
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/history"
 	"github.com/distkit/dist/nemesis"
+	"github.com/distkit/dist/stub"
 	"github.com/distkit/dist/workload"
 	"go.uber.org/goleak"
 )

@@ -74,6 +74,29 @@ func (r *run) nodePanicked(err error) {
 	}
 }
 
+// prepare takes the step before the run, if there is one. After a fault it may need several tries, each with a new id.
+func (r *run) prepare(ctx context.Context, n *dist.Node) error {
+	s := r.s
+	if s.Before == nil {
+		return nil
+	}
+	for end := time.Now().Add(s.Lease + maxRounds*s.limits.patience); ; r.id = newID() {
+		id := r.id
+		c := r.start(ctx, "the function given to Before", max(time.Until(end), s.limits.patience), func(ctx context.Context) error { return s.Before(ctx, n.Try(), id) })
+		<-c.done
+		if c.misuse != nil || c.err == nil {
+			sleep.For(ctx, s.limits.linger) // its background work is no part of the run
+			return c.misuse
+		}
+		r.revive(ctx)
+		if s.hit == nil || time.Now().After(end) || sleep.For(ctx, maxBackoff) != nil {
+			r.fail(fmt.Errorf("the function given to Before: %w", c.err))
+			r.starved = c.timedOut && s.isStarved()
+			return nil
+		}
+	}
+}
+
 // call sends the request to a node.
 func (r *run) call(ctx context.Context, n *dist.Node, timeout time.Duration) *call {
 	c := r.start(ctx, "request", timeout, func(ctx context.Context) error { return r.s.Request(ctx, n.Try(), r.id) })
@@ -102,12 +125,12 @@ const (
 	maxBackoff  = 100 * time.Millisecond
 )
 
-// retry repeats the last call, which has failed. Retries alternate between two nodes. If nothing was broken, they all go to the
-// first node, to check that it has recovered.
+// retry repeats the last call, which has failed. Retries alternate between two nodes, beginning with the one that the
+// attempt names. If nothing was broken, they all go to the first node, to check that it has recovered.
 func (r *run) retry(ctx context.Context, timeout time.Duration) {
 	sleep.For(ctx, min(time.Duration(len(r.calls)-1)*backoffStep, maxBackoff))
 	n := r.s.first()
-	if r.caught != nil && (r.last().node == n || !r.calls[0].isDone()) {
+	if r.caught != nil && (r.last().node == n || !r.calls[0].isDone()) && !(r.sameNode && len(r.calls) == 1) {
 		n = r.s.second()
 	}
 	r.call(ctx, n, timeout)

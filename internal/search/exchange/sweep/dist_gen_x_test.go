@@ -18,6 +18,10 @@ func init() {
 		Package: "github.com/distkit/dist/internal/search/exchange/sweep_test",
 		Config:  "../../../../distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestWorkers", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestRedelivery", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestRetryOnTheSameNode", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestBeforeAndExcept", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestWays", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestBugsAreFound", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestFailuresAreGroupedBySymptom", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
@@ -30,7 +34,7 @@ func init() {
 			{Name: "TestCheckIsRepeatedOnlyIfUnanswered", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestWorkAfterTheResponse", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 		},
-		Digest: "b9e715e5b43e55c5",
+		Digest: "57ddec536b214212",
 	})
 }
 

@@ -29,7 +29,7 @@ func (s *sweep) draw(r *run) {
 	all := r.recording.Exchanges
 	broken := slices.Index(all, r.caught)
 	for _, x := range all[max(broken-maxDrawn, 0):min(broken+maxDrawn, len(all))] {
-		e := events.Event{Node: s.nameOf(x.Link.From), Peer: s.nameOf(x.Link.To), Text: s.glossary.Label(x), Bytes: x.ReplySize}
+		e := events.Event{Node: s.nameOf(x.Link.From), Peer: s.nameOf(x.Link.To), Text: x.Label(), Bytes: x.ReplySize}
 		if x.OfClient() {
 			e.Node = ""
 		}

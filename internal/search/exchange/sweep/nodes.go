@@ -59,6 +59,9 @@ func (r *run) restart(ctx context.Context, n *dist.Node) {
 		<-c.done
 		err = cmp.Or(c.misuse, c.err)
 	}
+	if ctx.Err() != nil {
+		return
+	}
 	if err != nil {
 		r.fail(fmt.Errorf("%s does not start again: %w", n.Name(), err))
 		return
@@ -67,11 +70,23 @@ func (r *run) restart(ctx context.Context, n *dist.Node) {
 	r.note(n.Name(), "restarted")
 }
 
+// bounce gives a node a new process.
+func (r *run) bounce(ctx context.Context, n *dist.Node) error {
+	err := r.kill(ctx, n)
+	r.restart(ctx, n)
+	return err
+}
+
+// canRestart reports whether the service comes back by itself when a node is restarted.
+func (s *sweep) canRestart() bool {
+	return s.Started != nil || slices.Contains(s.faults.Servers(), s.first().Name())
+}
+
 // revive restarts the nodes that have exited by themselves.
 func (r *run) revive(ctx context.Context) {
 	select {
 	case err := <-r.panics:
-		r.fail(err)
+		r.crash(err)
 	default:
 	}
 	r.reviewLogs()
@@ -98,7 +113,7 @@ func (r *run) reviewLogs() {
 		s.reviewed[i] = engine.LogSize(file)
 		for _, p := range recovered.Find(file, from, s.reviewed[i]) {
 			if exit.Sweep.Judge(p.Facts).Fails {
-				cmp.Or(r.after, r).fail(&handlerPanic{n.Name, p.Diagnose(n.Name, s.t.Name())})
+				cmp.Or(r.after, r).crash(&handlerPanic{n.Name, p.Diagnose(n.Name, s.t.Name())})
 			}
 		}
 	}
@@ -140,16 +155,18 @@ func (r *run) judgeExit(ctx context.Context, n *dist.Node) {
 	}
 	err := fmt.Errorf("%s exited (%v): %s\n%s", n.Name(), status, excerpt.FirstLine(words), log)
 	if exit.Sweep.Judge(facts).Fails {
-		r.fail(err)
+		r.crash(err)
+		r.exited = true
 	} else {
 		s.excused = append(s.excused, err)
 	}
 }
 
-// outageOf returns when the sweep last broke a connection that a node may have needed.
+// outageOf returns when the sweep last broke a connection that a node may have needed. To hold a request beyond the lease
+// counts as that, since it fences the node.
 func (r *run) outageOf(n *dist.Node) exit.Outage {
 	switch {
-	case r.caught != nil && r.way != exchange.Held && !r.caught.OfClient() && r.s.memberAt(r.caught).Name() == n.Name():
+	case r.caught != nil && (r.way != exchange.Held || r.s.Lease > 0) && !r.caught.OfClient() && r.s.memberAt(r.caught).Name() == n.Name():
 		return exit.CurrentOutage
 	case r.caught != nil || r.s.hit != nil:
 		return exit.EarlierOutage

@@ -22,7 +22,7 @@ func (s *sweep) record(ctx context.Context) (err error) {
 		err := r.once(ctx, n)
 		checks = append(checks, r.checkTook)
 		if err == nil && r.failure != nil {
-			err = fmt.Errorf("the scenario fails without any fault, in run %d: %w", len(checks), r.failure)
+			err = r.unprovoked(fmt.Sprint("the scenario fails without any fault, in run ", len(checks)))
 		}
 		return r, err
 	}
@@ -61,7 +61,7 @@ func (s *sweep) record(ctx context.Context) (err error) {
 	}
 	if !s.script.Dials() {
 		return fmt.Errorf("the group dials nothing through the links for this request, so there is nothing to break: "+
-			"run its database and stubs as nodes, have it dial their Addr, and wait in request for any background work%s", s.untappedLine())
+			"run its database as a node and its stubs with stub.Serve, have it dial their Addr, and wait in request for any background work%s", s.untappedLine())
 	}
 	return nil
 }

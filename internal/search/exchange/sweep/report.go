@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"text/tabwriter"
 	"time"
 
@@ -23,9 +24,14 @@ import (
 
 // results are what a sweep has found so far.
 type results struct {
+	tried       int // targets
 	hit, missed []target
-	hung        []target       // targets whose first call timed out
+	hung        []target       // targets whose first or last call timed out
 	vanished    *exchange.Turn // the first turn that was missed although it should have occurred; nil if there is none
+	unjudged    *exchange.Turn // one whose refusal the check cannot judge; nil if there is none
+	unsettled   *exchange.Turn // an acknowledgment whose loss had no consequence in time; nil if there is none
+	standbys    []string       // the nodes that cannot serve alone
+	unproven    string         // why no node can be made to serve alone; "" if nothing is known to prevent that
 	failures    []*run
 	excused     []error          // exits
 	elsewhere   []netip.AddrPort // see fault.Proxy.Untapped
@@ -42,14 +48,28 @@ const (
 // showProgress reports how far the sweep is, until stop is called.
 func (s *sweep) showProgress() (stop func()) {
 	s.progress.Store(new("recording the request"))
+	s.agenda.Store(new(""))
 	done := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		capture.Progress(s.t, progressEvery, done, func() string { return "explore: " + s.t.Name() + ": " + *s.progress.Load() })
+		capture.Progress(s.t, progressEvery, done, func() string {
+			return *s.agenda.Swap(new("")) + "explore: " + s.t.Name() + ": " + *s.progress.Load()
+		})
 	})
 	return func() {
 		close(done)
 		wg.Wait()
+	}
+}
+
+// announce lists what the sweep is going to do. Without -v that waits for the first progress, so a quick sweep stays silent.
+func (s *sweep) announce(targets int) {
+	s.t.Helper()
+	text := fmt.Sprintf("explore: %s: breaking %s takes at least %s:\n%s", s.t.Name(), plural.Of(len(s.script.Turns), "exchange"), plural.Of(targets, "run"), s.table(nil))
+	if testing.Verbose() {
+		capture.Notef(s.t, "%s", text)
+	} else {
+		s.agenda.Store(new(text + "\n"))
 	}
 }
 
@@ -93,7 +113,15 @@ func (s *sweep) numberOf(t *exchange.Turn) int { return slices.Index(s.script.Tu
 
 func (s *sweep) headline(r *run) string {
 	return fmt.Sprintf("explore: exchange %d (%s) fails if %s:\n%s",
-		s.numberOf(r.turn), s.glossary.Label(r.turn.Exchange), r.way.Explain(), excerpt.Lines(r.failure.Error(), "  "))
+		s.numberOf(r.turn), r.label(), r.way.Explain(), excerpt.Lines(r.failure.Error(), "  "))
+}
+
+// label returns that of the broken exchange, which may know a statement that was prepared too long before the recordings.
+func (r *run) label() string {
+	if r.turn.IsUnnamed() {
+		return r.caught.Label()
+	}
+	return r.turn.Label()
 }
 
 // table lists the turns. It marks the turn of the first failure, and says in which ways each turn has failed.
@@ -117,6 +145,9 @@ func (s *sweep) table(failures []*run) string {
 			}
 		}
 		remarks := []string{fails, waysOf(t, "hangs: ", s.hung), waysOf(t, "not hit: ", neverHit)}
+		if s.leavesOut(t) {
+			remarks = append(remarks, "left out")
+		}
 		if !t.Regular {
 			remarks = append(remarks, "in some runs")
 		}
@@ -124,7 +155,7 @@ func (s *sweep) table(failures []*run) string {
 			remarks = append(remarks, "after request returned")
 		}
 		remarks = slices.DeleteFunc(remarks, func(r string) bool { return r == "" })
-		fmt.Fprintf(w, "%s %2d\t%s → %s\t%s\t%s\n", mark, i+1, s.nameOf(t.Link.From), s.nameOf(t.Link.To), s.glossary.Label(t.Exchange), strings.Join(remarks, "; "))
+		fmt.Fprintf(w, "%s %2d\t%s → %s\t%s\t%s\n", mark, i+1, s.nameOf(t.Link.From), s.nameOf(t.Link.To), t.Label(), strings.Join(remarks, "; "))
 	}
 	w.Flush()
 	var lines []string
@@ -159,8 +190,12 @@ func (r *run) describe() string {
 	s := r.s
 	_, stuck := errors.AsType[*stuckError](r.failure)
 	switch {
-	case r.restarted && (stuck || r.lasting) && s.Started == nil && !slices.Contains(s.faults.Servers(), s.first().Name()):
+	case r.restarted && (stuck || r.lasting) && !s.canRestart():
 		b.WriteString("\nnote:   nothing starts the service again after a restart: run it with Serve, or pass explore.Started")
+	case errors.As(r.failure, new(*deadWorker)):
+		b.WriteString("\nnote:   if it only takes longer to reconnect, pass explore.Lease")
+	case r.exited && r.way == exchange.Held && s.Lease == 0:
+		b.WriteString("\nnote:   if a node may exit when it is fenced, pass explore.Lease")
 	case r.lasting:
 		b.WriteString("\nnote:   if the replay passes, the damage has built up over several faults, as when each leaks a connection")
 	case stuck:
@@ -182,11 +217,20 @@ func (s *sweep) summary(targets int) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "explore: %s, %s in %v, %d failed", plural.Of(len(s.script.Turns), "exchange"), plural.Of(len(s.hit), "broken run"),
 		time.Since(s.began).Round(10*time.Millisecond), len(s.failures))
-	if left := targets - len(s.hit) - len(s.missed); left > 0 && s.stopped != "" {
+	if left := targets - s.tried; left > 0 && s.stopped != "" {
 		fmt.Fprintf(&b, "; %d not tried: %s", left, s.stopped)
 	}
-	if s.failures == nil {
+	if announced := testing.Verbose() && s.missed == nil && s.hung == nil; s.failures == nil && !announced {
 		b.WriteString("\n" + s.table(nil))
+	}
+	if s.Except != nil && s.leftOut() == nil {
+		fmt.Fprintf(&b, "\nnote:   no label contains any of %q, so Except has left nothing out", s.Except)
+	}
+	if s.standbys != nil {
+		fmt.Fprintf(&b, "\nnote:   other nodes stood in for %s, which cannot serve alone", strings.Join(s.standbys, " and "))
+	}
+	for _, line := range (owed.Policy{Accept: []string{owed.Exchange.Name}}).Settle("", s.leftOut()).Accepted {
+		b.WriteString("\n" + line)
 	}
 	if s.excused != nil {
 		fmt.Fprintf(&b, "\nnote:   %s, such as: %s", excuse.Deprived.Line(len(s.excused)), excerpt.FirstLine(s.excused[0].Error()))
@@ -196,11 +240,41 @@ func (s *sweep) summary(targets int) string {
 
 // owed returns what the sweep had to exercise, beyond what lackOfEvidence requires.
 func (s *sweep) owed() owed.List {
-	return owed.List{
+	dials := func(t target) bool { return t.way == exchange.Refused && t.turn.Regular }
+	list := owed.List{
+		owed.Fault.Item(string(exchange.Refused), slices.ContainsFunc(s.hit, dials) || !slices.ContainsFunc(s.missed, dials), "no dial could be refused: the nodes' system calls are not traced"),
+		owed.Worker.Item("", s.unproven == "", "a node was not seen to recover, since others did its work, and "+s.unproven),
 		owed.Server.Item("", s.elsewhere == nil, s.untapped()),
 		owed.Encrypted.Item("", !s.script.Blurred, "some encrypted exchanges look like polls or pings, and were left out"),
 		owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"),
 	}
+	for _, t := range s.script.Turns {
+		if t.IsUnnamed() && t.Regular && !t.Pushed && !t.OfClient() && !s.leavesOut(t) && slices.Contains(s.Ways, exchange.ErrorReply) {
+			list = append(list, owed.Unnamed.Unmet("", fmt.Sprintf("the command of exchange %d (%s) is unknown, so no error was tried for it", s.numberOf(t), t.Label())))
+		}
+	}
+	for _, t := range s.missed {
+		if t.way == exchange.ErrorReply && t.turn.Regular && !slices.Contains(s.hit, t) {
+			list = append(list, owed.Fault.Unmet(string(t.way), fmt.Sprintf("exchange %d (%s) was never caught whole", s.numberOf(t.turn), t.turn.Label())))
+		}
+	}
+	if t := s.unsettled; t != nil {
+		list = append(list, owed.Redelivery.Unmet("", fmt.Sprintf("exchange %d (%s) was lost, and its message was not delivered again before the check", s.numberOf(t), t.Label())))
+	}
+	if t := s.unjudged; t != nil {
+		list = append(list, owed.Refusal.Unmet("", fmt.Sprintf("the request never succeeds once the server has refused exchange %d (%s), and check assumes that it does", s.numberOf(t), t.Label())))
+	}
+	return list
+}
+
+// leftOut returns the gaps that the test has accepted by the option Except.
+func (s *sweep) leftOut() (list owed.List) {
+	for _, t := range s.script.Turns {
+		if s.leavesOut(t) {
+			list = append(list, owed.Exchange.Unmet(t.Label(), "it is not broken"))
+		}
+	}
+	return list
 }
 
 func (s *sweep) untapped() string {
@@ -225,7 +299,7 @@ func (s *sweep) lackOfEvidence() error {
 	}
 	if t := s.vanished; t != nil {
 		return unknown.Mark(fmt.Errorf("not checked: exchange %d (%s) was recorded, and then missing from %d runs: the request has to do the same for each new id; if a node only backs off, pass explore.Lease",
-			s.numberOf(t), s.glossary.Label(t.Exchange), regularTries))
+			s.numberOf(t), t.Label(), regularTries))
 	}
 	if s.hit == nil {
 		return unknown.Mark(errors.New("not checked: no exchange was broken in the ways that were asked for"))

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/sys/sleep"
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // A run covers one request ID: its calls, at most one fault, and the check. Its methods return the errors that end the sweep;
@@ -23,12 +24,13 @@ import (
 type run struct {
 	s  *sweep
 	id string
-	target
+	attempt
 	after *run // the broken run that this run follows; nil for any other run
 
 	calls     []*call
 	caught    *exchange.Exchange // nil if nothing was broken
 	notes     []note
+	exited    bool // a node has exited without an excuse
 	restarted bool // a node was restarted during the run
 	recording *exchange.Recording
 	checkTook time.Duration
@@ -45,10 +47,11 @@ type note struct {
 	node, text string
 }
 
-func (s *sweep) newRun() *run {
-	// The ID contains a digit, so that finding.Gist drops it.
-	id := fmt.Sprintf("%c%d%010x", 'g'+rand.N(20), rand.N(10), rand.Uint64N(1<<40))
-	return &run{s: s, id: id, panics: make(chan error, 1)}
+func (s *sweep) newRun() *run { return &run{s: s, id: newID(), panics: make(chan error, 1)} }
+
+// newID returns an ID that contains a digit, so that finding.Gist drops it.
+func newID() string {
+	return fmt.Sprintf("%c%d%010x", 'g'+rand.N(20), rand.N(10), rand.Uint64N(1<<40))
 }
 
 func (r *run) note(node, text string) { r.notes = append(r.notes, note{time.Now(), node, text}) }
@@ -61,9 +64,25 @@ func (r *run) fail(err error) {
 	}
 }
 
+// crash is like fail, for a panic or an exit. That replaces a timeout which the machine's load may yet excuse.
+func (r *run) crash(err error) {
+	if r.starved {
+		r.failure, r.starved = nil, false
+	}
+	r.fail(err)
+}
+
+// unprovoked returns the error that ends the sweep when a run without a fault has failed.
+func (r *run) unprovoked(what string) error {
+	if r.starved {
+		return fmt.Errorf("%w: %v", errOverloaded, r.failure)
+	}
+	return fmt.Errorf("%s: %w", what, r.failure)
+}
+
 // once performs a run without a fault or a retry.
 func (r *run) once(ctx context.Context, n *dist.Node) error {
-	return r.perform(ctx, nil, func() error {
+	return r.perform(ctx, n, nil, func() error {
 		c := r.call(ctx, n, r.s.limits.patience)
 		<-c.done
 		r.reviewLogs() // a panic says more than the EOF that it causes
@@ -76,7 +95,7 @@ func (r *run) once(ctx context.Context, n *dist.Node) error {
 
 // persistent performs a run without a fault. It retries, to allow for the aftereffects of an earlier fault.
 func (r *run) persistent(ctx context.Context) error {
-	return r.perform(ctx, nil, func() error {
+	return r.perform(ctx, r.s.first(), nil, func() error {
 		r.call(ctx, r.s.first(), r.s.Lease+r.s.limits.patience)
 		r.finish(ctx)
 		return nil
@@ -87,7 +106,11 @@ func (r *run) persistent(ctx context.Context) error {
 func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
 	s := r.s
 	trap := s.tap.NewTrap(selector, r.way)
-	return r.perform(ctx, trap, func() error {
+	return r.perform(ctx, s.first(), trap, func() error {
+		closed := r.way == exchange.Refused && s.tap.CloseIdle(r.turn.Group)
+		if closed {
+			sleep.For(ctx, minLinger) // for the pools to notice
+		}
 		first := r.call(ctx, s.first(), r.faultLimit()+s.Lease+s.limits.patience)
 		select {
 		case <-trap.Sprung():
@@ -96,6 +119,9 @@ func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
 		}
 		r.caught = trap.Caught()
 		if r.caught == nil {
+			if closed && first.err != nil { // it has used a closed connection after all, which is a fault too
+				r.caught = r.turn.Exchange
+			}
 			r.finish(ctx)
 			return nil
 		}
@@ -103,20 +129,31 @@ func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
 			return err
 		}
 		r.finish(ctx)
-		switch {
-		case r.turn.Trails > 0: // the exchange follows the response, so no call waits for the service to recover
-			sleep.For(ctx, s.limits.hold)
-		case first.err == nil: // the call may not have waited either, if a background goroutine has always finished before the response
-			sleep.For(ctx, minLinger)
-		}
+		r.awaitAftermath(ctx, trap)
 		return nil
 	})
+}
+
+// awaitAftermath gives the service time for what no call has waited for, such as a job that is delivered again when its lease
+// has expired.
+func (r *run) awaitAftermath(ctx context.Context, trap *exchange.Trap) {
+	s, unnoticed := r.s, r.calls[0].err == nil
+	if unnoticed { // a background goroutine may be about to retry
+		sleep.For(ctx, minLinger)
+	}
+	// A worker's acknowledgment races with the response, so the recordings may or may not show that it trails.
+	if r.turn.Trails > 0 || unnoticed && r.way != exchange.Held && !trap.Repeated() {
+		sleep.For(ctx, s.limits.hold)
+	}
+	if r.way == exchange.LostRequest && r.turn.Settles() && s.Lease == 0 && !trap.Repeated() {
+		s.unsettled = r.turn
+	}
 }
 
 // faultLimit returns how long the run's fault may last.
 func (r *run) faultLimit() time.Duration {
 	switch r.way {
-	case exchange.Outage, exchange.ReplyOutage:
+	case exchange.Outage, exchange.ReplyOutage, exchange.Refused:
 		return r.s.limits.outage
 	case exchange.Held, exchange.Late:
 		return r.s.limits.hold
@@ -127,11 +164,12 @@ func (r *run) faultLimit() time.Duration {
 // inject breaks the caught exchange, and returns when all is healed and delivered.
 func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) error {
 	s := r.s
+	trap.Isolate(ctx, s.limits.patience)
 	if r.way.LosesReply() {
 		trap.AwaitReply(ctx, s.limits.patience)
 	}
 	switch r.way {
-	case exchange.LostRequest, exchange.LostReply, exchange.EOF:
+	case exchange.LostRequest, exchange.LostReply, exchange.EOF, exchange.PartialReply:
 		trap.End(r.way != exchange.EOF)
 	case exchange.Kill:
 		victim := s.memberAt(r.caught)
@@ -144,6 +182,8 @@ func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) erro
 	case exchange.Outage, exchange.ReplyOutage:
 		trap.SetOutage(true)
 		trap.End(true)
+		fallthrough
+	case exchange.Refused:
 		returned := first.done
 		if r.turn.Trails > 0 {
 			returned = nil
@@ -182,14 +222,22 @@ func (r *run) finish(ctx context.Context) {
 	}
 	for range maxRounds {
 		r.retryBeyond(ctx, s.limits.patience)
-		r.starved = !r.isOver(ctx) && scope.Of(s.t).Load(s.Lease+s.limits.patience) == load.Starved
+		r.starved = !r.isOver(ctx) && !r.mayBeFinal() && s.isStarved()
 		if !r.starved {
 			break
 		}
 	}
-	if !r.isOver(ctx) {
+	if !r.isOver(ctx) && !r.mayBeFinal() {
 		r.fail(&stuckError{r.last().err, time.Since(began)})
 	}
+}
+
+// mayBeFinal reports whether a server has refused the request, so that the service may give it up for good.
+func (r *run) mayBeFinal() bool { return r.caught != nil && r.way == exchange.ErrorReply }
+
+// isStarved reports whether the machine was overloaded while the last timeout ran out.
+func (s *sweep) isStarved() bool {
+	return scope.Of(s.t).Load(s.Lease+s.limits.patience) == load.Starved
 }
 
 // A stuckError says that no retry has succeeded.
@@ -202,9 +250,12 @@ func (e *stuckError) Error() string {
 	return fmt.Sprintf("the request still fails %v after the fault: %v", e.after.Round(100*time.Millisecond), e.last)
 }
 
-// perform records the traffic of some calls, and then checks the invariant.
-func (r *run) perform(ctx context.Context, trap *exchange.Trap, calls func() error) error {
+// perform records the traffic of some calls, of which the first goes to n, and then checks the invariant.
+func (r *run) perform(ctx context.Context, n *dist.Node, trap *exchange.Trap, calls func() error) error {
 	s := r.s
+	if err := r.prepare(ctx, n); err != nil || r.failure != nil {
+		return cmp.Or(context.Cause(ctx), s.misuse, err)
+	}
 	s.tap.Begin(r.id, trap)
 	err := calls()
 	for _, c := range r.calls {
@@ -214,12 +265,40 @@ func (r *run) perform(ctx context.Context, trap *exchange.Trap, calls func() err
 	sleep.For(ctx, s.limits.linger)
 	r.recording = s.tap.End()
 	r.recording.Returned = r.last().ended
-	s.glossary.Learn(r.recording)
 	r.revive(ctx)
 	if err == nil && r.failure == nil && ctx.Err() == nil {
-		err = r.check(ctx)
+		if err = r.check(ctx); err == nil && r.failure != nil && r.mayBeFinal() && !r.succeeded() && !s.AllowErrors {
+			err = r.doubtCheck(ctx)
+		}
 	}
 	return cmp.Or(context.Cause(ctx), s.misuse, err)
+}
+
+// doubtCheck withdraws the failure of a check that takes success for granted, as it may without AllowErrors. Such a check fails
+// in the same way for an id that was never requested, and whose calls have not timed out: a check may also object to that.
+func (r *run) doubtCheck(ctx context.Context) error {
+	blank := r.s.newRun()
+	for _, c := range r.calls {
+		if errors.Is(c.err, context.DeadlineExceeded) {
+			c = &call{err: errors.New(c.err.Error())}
+		}
+		blank.calls = append(blank.calls, c)
+	}
+	err := blank.prepare(ctx, r.s.first())
+	if err == nil && blank.failure == nil {
+		err = blank.check(ctx)
+	}
+	if blank.failure != nil && blank.complaint() == r.complaint() {
+		r.failure, r.starved, r.s.unjudged = nil, false, r.turn
+	}
+	return err
+}
+
+var duration = lazy.Regexp(`[\d.]+[nµm]?s\b`)
+
+// complaint returns the failure of a check, without what has to differ between two runs.
+func (r *run) complaint() string {
+	return duration().ReplaceAllString(strings.ReplaceAll(r.ownWords(r.failure), r.id, ""), "")
 }
 
 // check calls the invariant. It retries if the check could not reach the service, because the check's client may still be
@@ -238,17 +317,16 @@ func (r *run) check(ctx context.Context) error {
 		if c.misuse != nil || c.err == nil {
 			return c.misuse
 		}
-		disconnected := r.restarted || r.caught != nil && r.caught.OfClient()
+		disconnected := cmp.Or(r.after, r).restarted || r.restarted || r.caught != nil && r.caught.OfClient()
 		unanswered := finding.SaysUnanswered(r.ownWords(c.err))
-		starved := c.timedOut && scope.Of(s.t).Load(s.limits.patience) == load.Starved
+		starved := c.timedOut && s.isStarved()
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case starved && r.checkTook < maxRounds*(s.Lease+s.limits.patience), unanswered && disconnected && r.checkTook < s.limits.patience:
 			sleep.For(ctx, maxBackoff)
-		case starved && unanswered:
-			return fmt.Errorf("%w: check: %v", errOverloaded, c.err)
 		default:
+			r.starved = starved && unanswered && r.failure == nil
 			r.fail(c.err)
 			return nil
 		}

@@ -58,8 +58,11 @@ type life struct {
 type story struct {
 	id     string
 	events []string
+	calls  []int  // the nodes
 	broken string // the command whose exchange the sweep has interfered with first; "" if there is none
 }
+
+func (s *story) isRepeat() bool { return len(s.calls) > 1 && s.calls[0] == s.calls[1] }
 
 // simulate runs a subtest in fake time. c has two nodes.
 func simulate(t *testing.T, c *dist.Cluster, name string, handle func(*order) error, test func(*testing.T, *service)) {
@@ -143,12 +146,14 @@ func (s *service) brokenRuns() (runs []*story) {
 	return runs
 }
 
-// wantBroken checks which commands the sweep has broken, in order.
+// wantBroken checks which commands the sweep has broken, in order, without the repeats for a retry on the same node.
 func (s *service) wantBroken(want string) {
 	s.t.Helper()
 	var got []string
 	for _, run := range s.brokenRuns() {
-		got = append(got, run.broken)
+		if !run.isRepeat() {
+			got = append(got, run.broken)
+		}
 	}
 	if !slices.Equal(got, strings.Fields(want)) {
 		s.t.Errorf("the sweep has broken %q, want %q", got, want)
@@ -162,6 +167,7 @@ func (s *service) request(ctx context.Context, n *dist.Node, id string) error {
 			s.runs = append(s.runs, &story{id: id})
 		}
 		o.ctx, o.run = s.lives[o.node].ctx, len(s.runs)
+		s.runs[o.run-1].calls = append(s.runs[o.run-1].calls, o.node)
 	})
 	var failure error
 	err := s.exchange(ctx, fault.Target{From: fault.Client, To: o.node}, "ORDER", id, func() { failure = s.handle(o) })
@@ -223,7 +229,11 @@ func (s *service) exchange(ctx context.Context, link fault.Target, command, id s
 	if s.do(func() { tap = s.tap }); tap == nil {
 		return errors.New("the sweep is over")
 	}
-	filter := tap.Open(link, c)
+	if link.From != fault.Client && tap.Refuses(link) {
+		time.Sleep(transit)
+		return errors.New("refused")
+	}
+	filter := tap.Open(link, c, nil)
 	interfered := func() {
 		s.do(func() {
 			if run := s.runs[len(s.runs)-1]; run.broken == "" {
@@ -233,15 +243,15 @@ func (s *service) exchange(ctx context.Context, link fault.Target, command, id s
 	}
 	c.deliver = func() {
 		time.Sleep(transit)
-		if serve(); filter.Reply([]byte("OK\n")) {
+		if serve(); filter(fault.Replies, []byte("OK\n")) {
 			c.finish(nil)
 		} else {
 			interfered()
 		}
 	}
-	if request := []byte(command + " " + id + "\n"); filter.Request(request) {
-		c.Send(request)
-	} else {
+	if request := []byte(command + " " + id + "\n"); filter(fault.Requests, request) {
+		c.Send(fault.Requests, request)
+	} else if !c.readAhead {
 		interfered()
 	}
 	select {
@@ -255,8 +265,9 @@ func (s *service) exchange(ctx context.Context, link fault.Target, command, id s
 
 // A conn carries one exchange.
 type conn struct {
-	deliver func()
-	result  chan error // for the dialer, which gets only the first
+	deliver   func()
+	readAhead bool       // the tap has hoped for a protocol, and then sent the request itself
+	result    chan error // for the dialer, which gets only the first
 }
 
 func (c *conn) finish(err error) {
@@ -268,8 +279,13 @@ func (c *conn) finish(err error) {
 
 var errReset = errors.New("reset")
 
-func (c *conn) Send([]byte) { go c.deliver() }
-func (c *conn) Abandon()    { c.finish(errReset) }
+func (c *conn) ReadAhead(fault.Direction, time.Duration) []byte {
+	c.readAhead = true
+	return nil
+}
+
+func (c *conn) Send(fault.Direction, []byte) { go c.deliver() }
+func (c *conn) Abandon()                     { c.finish(errReset) }
 
 func (c *conn) End(reset bool) {
 	if reset {
@@ -288,7 +304,7 @@ type result struct {
 	summary  string
 }
 
-func (r *result) Logf(format string, args ...any) { r.summary = fmt.Sprintf(format, args...) }
+func (r *result) Logf(format string, args ...any) { r.summary += fmt.Sprintf(format, args...) }
 
 func (r *result) Errorf(format string, args ...any) {
 	r.failures = append(r.failures, fmt.Sprintf(format, args...))

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -27,8 +28,10 @@ type Scenario struct {
 	Request func(ctx context.Context, n *dist.Node, id string) error
 	Check   func(ctx context.Context, id string, calls []error) error
 
-	Started     func(context.Context, *dist.Node) error // may be nil
+	Started     func(context.Context, *dist.Node) error                  // may be nil
+	Before      func(ctx context.Context, n *dist.Node, id string) error // may be nil
 	Ways        []exchange.Way
+	Except      []string // parts of labels
 	Lease       time.Duration
 	AllowErrors bool
 }
@@ -46,12 +49,14 @@ type sweep struct {
 
 	script   *exchange.Script
 	latest   *exchange.Recording // of the last run without a fault
-	glossary exchange.Glossary
 	limits   limits
 	reviewed []int64 // by node, how many bytes of its log have been searched for panics
 	misuse   error   // the first failure that was a misuse of dist
 
+	retried map[retry]bool
+
 	progress atomic.Pointer[string]
+	agenda   atomic.Pointer[string] // what to show before the next progress
 	results
 }
 
@@ -68,7 +73,7 @@ var sweeps scope.Counter
 // error that has prevented a verdict.
 func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 	t.Helper()
-	s := &sweep{Scenario: scenario, t: t, number: sweeps.Next(t), began: time.Now(), glossary: make(exchange.Glossary)}
+	s := &sweep{Scenario: scenario, t: t, number: sweeps.Next(t), began: time.Now(), retried: make(map[retry]bool)}
 	chosen, err := selectionOf(s.number)
 	if err != nil {
 		return err
@@ -87,6 +92,7 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 	if err != nil {
 		return err
 	}
+	s.announce(len(targets))
 	err = s.breakAll(ctx, targets, chosen)
 	err = cmp.Or(err, s.findUntapped()) // a retry may dial other addresses
 	s.report(len(targets))
@@ -118,7 +124,7 @@ func (s *sweep) install() (remove func(), err error) {
 	}
 	s.skipLogs()
 	s.tap = exchange.NewTap(all)
-	return s.proxy.Tap(fault.Tap{Nodes: indexes, Open: s.tap.Open})
+	return s.proxy.Tap(fault.Tap{Nodes: indexes, Open: s.tap.Open, Refuses: s.tap.Refuses})
 }
 
 // first returns the node that gets each request, and second the node that gets its retry.
@@ -137,7 +143,7 @@ func (s *sweep) targets(chosen selection) (targets []target, err error) {
 	add := func(such func(*exchange.Turn) bool) {
 		for _, way := range ways {
 			for _, turn := range turns {
-				if such(turn) && turn.Allows(way) {
+				if such(turn) && turn.Allows(way) && (chosen.isReplay() || !s.leavesOut(turn)) {
 					targets = append(targets, target{turn, way})
 				}
 			}
@@ -148,10 +154,18 @@ func (s *sweep) targets(chosen selection) (targets []target, err error) {
 	for range ambiguousRuns - 1 {
 		add(func(t *exchange.Turn) bool { return t.Ambiguous })
 	}
+	if targets == nil && turns != nil && chosen.isReplay() {
+		return nil, fmt.Errorf("%s does not apply to the exchange that %s names (%s): unset it", chosen.way, envExchange, turns[0].Label())
+	}
 	if targets == nil && chosen.isReplay() {
 		return nil, fmt.Errorf("the request no longer has the exchange that %s names: unset it to break all of these:\n%s", envExchange, s.table(nil))
 	}
 	return targets, nil
+}
+
+// leavesOut reports whether the test has asked not to break a turn.
+func (s *sweep) leavesOut(t *exchange.Turn) bool {
+	return slices.ContainsFunc(s.Except, func(part string) bool { return strings.Contains(t.Label(), part) })
 }
 
 func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection) error {
@@ -163,11 +177,39 @@ func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection
 			return nil
 		}
 		s.progress.Store(new(fmt.Sprintf("%d of %d runs, %d failed", i, len(targets), len(s.failures))))
-		if err := s.breakOne(ctx, t, chosen.isReplay()); err != nil {
+		s.tried++
+		r, err := s.breakOne(ctx, attempt{target: t}, chosen.isReplay())
+		if err == nil && r != nil && s.owesRetry(r) {
+			_, err = s.breakOne(ctx, attempt{target: t, sameNode: true}, chosen.isReplay())
+		}
+		if err != nil {
 			return fmt.Errorf("at exchange %d (%s): %w", s.numberOf(t.turn), t.way, err)
 		}
 	}
 	return nil
+}
+
+// An attempt is a target, and where the retry goes.
+type attempt struct {
+	target
+	sameNode bool
+}
+
+// A retry is a class of runs whose first call leaves the node in the same state.
+type retry struct {
+	turn           *exchange.Turn
+	acted, refused bool // what the server has done with the request
+}
+
+// owesRetry reports whether to repeat a run with the retry on the same node, which may remember the id. Once is enough for each
+// class of runs.
+func (s *sweep) owesRetry(r *run) bool {
+	class := retry{r.turn, r.way.LosesReply(), r.way == exchange.ErrorReply}
+	if s.retried[class] || r.failure != nil || r.restarted || r.calls[0].err == nil || r.way == exchange.Held || len(s.members) == 1 {
+		return false
+	}
+	s.retried[class] = true
+	return true
 }
 
 // hasEnough reports whether the sweep should stop and show the failures it has, instead of making the user wait for more.
@@ -183,9 +225,10 @@ const (
 	irregularTries = 3
 )
 
-// breakOne runs the scenario until it hits the target, and then makes sure that the service is as it was before.
-func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
-	tries := irregularTries
+// breakOne runs the scenario until it hits the target, and then makes sure that the service is as it was before. It returns
+// the run that has hit, if any.
+func (s *sweep) breakOne(ctx context.Context, a attempt, insist bool) (*run, error) {
+	t, tries := a.target, irregularTries
 	if insist || t.turn.Regular {
 		tries = regularTries
 	}
@@ -199,15 +242,15 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 			sleep.For(ctx, s.Lease+s.limits.patience)
 		}
 		r := s.newRun()
-		r.target = t
+		r.attempt = a
 		if err := r.broken(ctx, s.script.Select(t.turn, t.way, later...)); err != nil {
-			return err
+			return nil, err
 		}
 		if r.caught != nil {
-			return s.conclude(ctx, r)
+			return r, s.conclude(ctx, r)
 		}
 		if r.failure != nil {
-			return fmt.Errorf("the scenario fails in a run without a fault, after %d with one: %w", len(s.hit), r.failure)
+			return nil, r.unprovoked(fmt.Sprintf("the scenario fails in a run without a fault, after %d with one", len(s.hit)))
 		}
 		later = append(later, r.recording)
 	}
@@ -215,32 +258,5 @@ func (s *sweep) breakOne(ctx context.Context, t target, insist bool) error {
 	if vanished() {
 		s.vanished = t.turn
 	}
-	return nil
-}
-
-// conclude follows a broken run with a run without a fault. The second run refills the connection pools, so that the next run
-// has the recorded turns. It also reveals lasting damage while the cause is still known.
-func (s *sweep) conclude(ctx context.Context, r *run) error {
-	s.hit = append(s.hit, r.target)
-	if r.calls[0].timedOut {
-		s.hung = append(s.hung, r.target)
-	}
-	next := s.newRun()
-	next.after = r
-	err := next.persistent(ctx)
-	switch {
-	case err != nil:
-	// The load explains a stuck request only if it has slowed the next one, too.
-	case next.starved && r.failure == nil, r.starved && next.took() > s.limits.patience/4:
-		return fmt.Errorf("%w: %v", errOverloaded, cmp.Or(r.failure, next.failure))
-	case next.failure != nil:
-		s.stopped, r.lasting = "the scenario has since failed without a fault", r.failure == nil
-		r.fail(fmt.Errorf("the next request, with a new id and no fault, fails: %w", next.failure))
-	case len(next.calls) == 1:
-		s.latest = next.recording
-	}
-	if r.failure != nil && r.failure != s.misuse {
-		s.failures = append(s.failures, r)
-	}
-	return err
+	return nil, nil
 }

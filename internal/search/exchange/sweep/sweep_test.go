@@ -75,7 +75,8 @@ func TestWays(t *testing.T) {
 				s.wantBroken("ORDER SET")
 			}
 			runs := s.brokenRuns()
-			if got := strings.Join(runs[len(runs)-1].events, ", "); got != want {
+			firsts := slices.DeleteFunc(slices.Clone(runs), (*story).isRepeat)
+			if got := strings.Join(firsts[len(firsts)-1].events, ", "); got != want {
 				t.Errorf("got  %s\nwant %s", got, want)
 			}
 			if want := recorded + 2*len(runs); len(s.runs) != want {
@@ -103,7 +104,7 @@ func TestBugsAreFound(t *testing.T) {
 				idempotent(o)
 			}
 			return nil
-		}, []string{"fails: outage\n"}},
+		}, []string{"fails: outage, refused\n"}},
 	} {
 		simulate(t, c, name, test.handle, func(t *testing.T, s *service) {
 			s.Ways = exchange.Ways
@@ -326,7 +327,7 @@ func TestRetries(t *testing.T) {
 			return nil
 		}
 		s.sweep().wantFailures()
-		if want := []string{"[reset <nil>]", "[reset locked]"}; !slices.Equal(outcomes, want) {
+		if want := []string{"[reset <nil>]", "[reset <nil>]", "[reset locked]", "[reset locked]"}; !slices.Equal(outcomes, want) {
 			t.Errorf("the check got %q, want %q", outcomes, want)
 		}
 	})

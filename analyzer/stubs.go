@@ -1,0 +1,32 @@
+package analyzer
+
+import (
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// checkStubs reports the servers of package httptest that a test with a sweep starts in its own process.
+func (c *callsPass) checkStubs() {
+	sweeping := c.leadingTo(func(fn *function) bool {
+		return slices.ContainsFunc(fn.edges, func(e edge) bool { return e.callee != nil && exploreName(e.callee) == "Exchanges" })
+	})
+	notCalled := func(e *edge) bool { return e.call == nil } // it may run on a node
+	for _, fn := range c.funcs {
+		if !sweeping[fn] {
+			continue
+		}
+		c.each(fn, notCalled, func(at *function, _ *edge) {
+			for _, e := range at.edges {
+				if e.call != nil && isTestServer(e.callee) {
+					c.reportOnce(OutsideServer, e.call, "explore.Exchanges cannot break calls to an httptest.Server: pass its handler to stub.Serve")
+				}
+			}
+		})
+	}
+}
+
+// isTestServer reports whether fn, which may be nil, creates an httptest.Server.
+func isTestServer(fn *types.Func) bool {
+	return fn != nil && fn.Pkg().Path() == "net/http/httptest" && strings.HasPrefix(fn.Name(), "New") && strings.HasSuffix(fn.Name(), "Server")
+}

@@ -1,0 +1,141 @@
+// Package protocol splits the two byte streams of a connection into messages, names the requests, pairs them with their replies,
+// and knows how a server would refuse one. It has no side effects.
+//
+// Each protocol is one file with a parser, and one row of the table below. A parser only measures and describes; a [Splitter]
+// cuts the bytes, so no mistake of a parser can alter them. What no parser understands is split as it was read.
+package protocol
+
+import (
+	"bytes"
+	"time"
+)
+
+// A Request is a message that begins an exchange. A server's message that answers nothing, such as a delivery, is one too.
+type Request struct {
+	Protocol string    // "" if that is unknown
+	Commands []Command // nil if they are unknown
+	Text     string    // the beginning of the message, by which it is told from others
+	Size     int       // in bytes, without the parts that only follow in later frames; 0 for a server's message
+
+	Encrypted bool
+	Ping      bool // it only keeps the connection alive, or tidies it up
+	Answered  bool // only for HTTP1: its reply is complete, or has a known length
+	Settles   bool // it tells a broker that a message is done with
+	Movable   bool // other requests on the connection may overtake it
+
+	// Refuse, unless it is nil, says how to refuse the request. It gets the bytes of the opening piece.
+	Refuse func(opening []byte) Refusal
+}
+
+// A Command is what a request asks for.
+type Command struct {
+	Verb   string // is defined by the protocol or by a schema, and so is no secret
+	Object string // a key, a path or a statement, which may contain secrets
+}
+
+// A Refusal makes a request fail, and leaves the server as a real error would.
+type Refusal struct {
+	Forward []byte // the server gets this instead of the opening piece
+	Answer  []byte // the dialer gets this at once
+	// Rewrite, unless it is nil, replaces each piece of the server's reply to Forward. That keeps a pipeline's replies in order.
+	Rewrite func(piece []byte) []byte
+	// KeepRest lets the later pieces of the request pass. Otherwise they are dropped.
+	KeepRest bool
+}
+
+// refusedBy is in the text of each made-up error, so that nobody looks for its cause in the server.
+const refusedBy = "injected by dist"
+
+// A parser follows one connection. Each method gets bytes that begin at a frame, and describes that frame. If it returns short,
+// it is called again with more bytes.
+type parser interface {
+	request(b []byte) frame
+	reply(b []byte) frame
+}
+
+// A frame is a unit of a protocol. It may be longer than the bytes from which it was parsed.
+type frame struct {
+	size    int
+	of      *Request // see Piece
+	opens   bool
+	payload bool
+}
+
+var (
+	short    = frame{}
+	confused = frame{size: -1}
+)
+
+// window is how many bytes of a message a parser waits for. The result never depends on any beyond that.
+const window = 16 << 10
+
+// maxPending bounds the requests of one connection that are remembered until their replies come, since some never do.
+const maxPending = 1 << 12
+
+// A protocol is one row of the table.
+type protocol struct {
+	name string
+	// begins reports whether b begins with a request, which need not be the first of its connection.
+	begins func(b []byte) bool
+	parser func() parser
+	// patience is how long to wait for the rest of a frame before its beginning is passed on.
+	patience time.Duration
+}
+
+// HTTP1 is the name of a protocol whose servers may close an idle connection at any time.
+const HTTP1 = "HTTP/1"
+
+const usualPatience = 100 * time.Millisecond
+
+var protocols = []protocol{
+	{HTTP1, beginsHTTP1, func() parser { return new(http1) }, usualPatience},
+	// Refusals and Movable requests are inserted between frames, so those have to pass whole.
+	{"HTTP/2", beginsHTTP2, newHTTP2, 5 * time.Second},
+	{"PostgreSQL", beginsPostgres, newPostgres, usualPatience},
+	{"Redis", beginsRedis, func() parser { return new(redis) }, usualPatience},
+	{"NATS", beginsNATS, newNATS, usualPatience},
+	{"AMQP", beginsAMQP, newAMQP, usualPatience},
+	{"MongoDB", beginsMongoDB, func() parser { return new(mongodb) }, usualPatience},
+	{"Kafka", beginsKafka, newKafka, usualPatience},
+	{"MySQL", beginsMySQL, newMySQL, usualPatience},
+}
+
+// head returns as much of a frame as fits into the window. ok is false if that has not arrived yet.
+func head(b []byte, size int) (_ []byte, ok bool) {
+	if n := min(size, window); n <= len(b) {
+		return b[:n], true
+	}
+	return nil, false
+}
+
+// named returns a request with one command.
+func named(verb, object string, text []byte) *Request {
+	return &Request{Commands: []Command{{verb, object}}, Text: string(text)}
+}
+
+// opening returns the frame with which a request begins.
+func opening(size int, r *Request) frame { return frame{size: size, of: r, opens: true} }
+
+// through returns b up to and including a delimiter. If there is none, it returns nil, and short or confused.
+func through(b []byte, delimiter string) ([]byte, frame) {
+	const longest = 4 * window
+	switch i := bytes.Index(b[:min(len(b), longest)], []byte(delimiter)); {
+	case i >= 0:
+		return b[:i+len(delimiter)], frame{}
+	case len(b) >= longest:
+		return nil, confused
+	}
+	return nil, short
+}
+
+// remember adds a request to those that wait for a reply.
+func remember[K comparable](pending map[K]*Request, key K, r *Request) {
+	if len(pending) >= maxPending {
+		clear(pending)
+	}
+	pending[key] = r
+}
+
+func isPrintable(b []byte) bool {
+	return !bytes.ContainsFunc(b, func(r rune) bool { return r < ' ' || r > '~' })
+}

@@ -1,0 +1,167 @@
+package protocol
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// redis parses RESP 2 and 3. A transaction is one request, which opens with its EXEC: nothing happens before that.
+// See https://redis.io/docs/latest/develop/reference/protocol-spec/.
+type redis struct {
+	requests, replies respReader
+	waiting           []*Request // for a reply, in order; nil for a part of a transaction
+	last              *Request
+	transaction       *Request // since MULTI; nil outside of one
+	subscribed        bool
+}
+
+// A respReader reads the values of one direction.
+type respReader struct {
+	left int      // elements that the current value still lacks
+	of   *Request // that it belongs to
+}
+
+// read measures a value, or as much of it as begins in the window, and returns its first strings.
+func (r *respReader) read(b []byte) (_ frame, texts []string) {
+	size, left := 0, max(r.left, 1)
+	for ; left > 0 && size < window; left-- {
+		rest := b[size:]
+		if len(rest) > 0 && strings.IndexByte("+-:_,#($!=*~>%|", rest[0]) < 0 {
+			return confused, nil
+		}
+		line, problem := through(rest, "\r\n")
+		if line == nil {
+			return problem, nil
+		}
+		size += len(line)
+		n, err := strconv.ParseInt(string(line[1:len(line)-2]), 10, 31)
+		switch kind := line[0]; {
+		case strings.IndexByte("+-:_,#(", kind) >= 0, n < 0:
+		case err != nil:
+			return confused, nil
+		case kind == '*', kind == '~', kind == '>':
+			left += int(n)
+		case kind == '%':
+			left += 2 * int(n)
+		case kind == '|': // attributes precede the value
+			left += 2*int(n) + 1
+		case len(b) < min(size+int(n)+2, window):
+			return short, nil
+		default:
+			if end := size + int(n); end <= window && len(texts) < 4 {
+				texts = append(texts, string(b[size:end]))
+			}
+			size += int(n) + 2
+		}
+	}
+	r.left = left
+	return frame{size: size, of: r.of}, texts
+}
+
+func beginsRedis(b []byte) bool {
+	line, _ := through(b, "\r\n")
+	if line == nil || line[0] != '*' || len(b) == len(line) {
+		return false
+	}
+	_, err := strconv.ParseUint(string(line[1:len(line)-2]), 10, 31)
+	return err == nil && b[len(line)] == '$'
+}
+
+// redisSession has the commands that concern the connection. A busy server does not refuse all of them, and some have secrets.
+var redisSession = []string{
+	"auth", "hello", "client", "select", "quit", "reset", "ping", "echo", "multi", "discard", "watch", "unwatch",
+	"subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe",
+}
+
+func (p *redis) request(b []byte) frame {
+	continues := p.requests.left > 0
+	f, args := p.requests.read(b)
+	switch {
+	case f.size <= 0, continues:
+		return f
+	case b[0] != '*' || args == nil:
+		return confused
+	}
+	name := strings.ToLower(args[0])
+	r := named(args[0], redisKey(name, args), b[:min(f.size, window)])
+	r.Ping, p.subscribed = name == "ping", p.subscribed || strings.HasSuffix(name, "subscribe")
+	r.Settles = strings.HasPrefix(name, "xack")
+	if !slices.Contains(redisSession, name) {
+		r.Refuse = refuseRedis("PING", "")
+	}
+	if name == "multi" || p.transaction != nil {
+		r = p.enqueue(name, r)
+	}
+	if p.requests.of, p.waiting = r, append(p.waiting, r); r == nil {
+		return frame{size: f.size}
+	}
+	p.last = r
+	return opening(f.size, r)
+}
+
+// enqueue adds a command to the transaction. It returns the transaction if that is complete, and otherwise nil.
+func (p *redis) enqueue(name string, r *Request) *Request {
+	if p.transaction == nil {
+		p.transaction = new(Request)
+	}
+	t := p.transaction
+	if len(t.Text) < window {
+		t.Commands, t.Text = append(t.Commands, r.Commands...), t.Text+r.Text
+	}
+	switch name {
+	case "exec":
+		t.Refuse = refuseRedis("DISCARD", "EXECABORT Transaction discarded because of: ")
+	case "discard", "reset":
+	default:
+		return nil
+	}
+	p.transaction = nil
+	return t
+}
+
+// redisKey returns the first key of a command, or its subcommand.
+func redisKey(name string, args []string) string {
+	switch {
+	case strings.HasPrefix(name, "eval"), strings.HasPrefix(name, "fcall"): // a script, the number of keys, and the keys
+		if len(args) > 3 && args[2] != "0" {
+			return args[3]
+		}
+	case len(args) > 1 && name != "auth" && name != "ping" && name != "echo":
+		return args[1]
+	}
+	return ""
+}
+
+// refuseRedis answers as a server does while a slow script runs. The server gets another command, whose reply is one line.
+func refuseRedis(instead, prefix string) func([]byte) Refusal {
+	return func([]byte) Refusal {
+		return Refusal{
+			Forward: []byte("*1\r\n$" + strconv.Itoa(len(instead)) + "\r\n" + instead + "\r\n"),
+			Rewrite: func([]byte) []byte {
+				return []byte("-" + prefix + "BUSY Redis is busy running a script (" + refusedBy + ")\r\n")
+			},
+		}
+	}
+}
+
+func (p *redis) reply(b []byte) frame {
+	continues := p.replies.left > 0
+	f, texts := p.replies.read(b)
+	if f.size <= 0 {
+		return f
+	}
+	switch pushes := b[0] == '>' || b[0] == '*' && p.subscribed; {
+	case continues:
+	case pushes && len(texts) > 1 && strings.HasSuffix(texts[0], "message"):
+		f = opening(f.size, named("message on", texts[1], nil))
+	case pushes && texts != nil && texts[0] == "invalidate":
+		f = opening(f.size, named("invalidate", "", nil))
+	case len(p.waiting) > 0:
+		f.of, p.waiting = p.waiting[0], p.waiting[1:]
+	default: // a subscription is confirmed once for each channel
+		f.of = p.last
+	}
+	p.replies.of, f.payload = f.of, !f.opens && (continues || len(texts) > 1)
+	return f
+}

@@ -1,0 +1,177 @@
+package protocol
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+)
+
+// Large is the size in bytes from which a request of an unknown protocol may take several writes.
+const Large = 1024
+
+// A Piece is a run of bytes that belong to one message.
+type Piece struct {
+	Bytes []byte
+	// Of is the request that the bytes are part of, or reply to. It is nil for what concerns only the connection, such as a
+	// window update, and for the beginning of a message that cannot be named yet.
+	Of      *Request
+	Opens   bool // it is the first piece of Of
+	Payload bool // it has rows or a body, which a client may use before the reply is complete
+}
+
+// A Splitter follows one connection. The zero Splitter is ready for use.
+type Splitter struct {
+	// Impatient says not to wait for more bytes in the hope of recognizing a protocol.
+	Impatient bool
+
+	protocol protocol
+	parser   parser // nil while the protocol is unknown
+	halves   [2]half
+
+	encrypted bool
+	misled    bool // the server has replied to what the parser took for half a request
+	last      *Request
+	replied   bool // since last
+}
+
+// A half is the state of one direction.
+type half struct {
+	passed []byte // the beginning of the next frame, which was flushed
+	rest   frame  // what is still to come of the current frame
+}
+
+// Split cuts the next bytes of one direction into pieces. It returns as rest the beginning of a frame that it cannot describe
+// yet. Pass that again when more has arrived, or with flush after [Splitter.Patience]; then there is no rest.
+func (s *Splitter) Split(d fault.Direction, b []byte, flush bool) (pieces []Piece, rest []byte) {
+	if d == fault.Replies && s.halves[fault.Requests].passed != nil {
+		s.giveUp()
+		s.misled = true
+	}
+	if s.parser == nil && d == fault.Requests && s.recognize(b) && !flush {
+		return nil, b
+	}
+	for h := &s.halves[d]; len(b) > 0; {
+		if h.rest.size == 0 {
+			h.rest = s.next(d, b)
+		}
+		switch {
+		case h.rest == short && flush:
+			h.passed = append(h.passed, b...)
+			return append(pieces, Piece{Bytes: b}), nil
+		case h.rest == short:
+			return pieces, b
+		}
+		n := min(h.rest.size, len(b))
+		pieces = append(pieces, Piece{b[:n], h.rest.of, h.rest.opens, h.rest.payload})
+		h.rest.size, h.rest.opens, b = h.rest.size-n, false, b[n:]
+	}
+	return pieces, nil
+}
+
+// CatchUp reads what the connection has carried before.
+func (s *Splitter) CatchUp(past []fault.Burst) {
+	var rests [2][]byte // a frame may go on after bytes in the other direction
+	for _, b := range past {
+		d := b.Direction
+		if _, rests[d] = s.Split(d, slices.Concat(rests[d], b.Bytes), false); s.parser == nil && rests[d] != nil {
+			_, rests[d] = s.Split(d, rests[d], true)
+		}
+	}
+	for _, d := range []fault.Direction{fault.Replies, fault.Requests} {
+		if rests[d] != nil {
+			s.Split(d, rests[d], true)
+		}
+	}
+}
+
+// Patience returns how long to wait for what follows the rest.
+func (s *Splitter) Patience() time.Duration { return cmp.Or(s.protocol.patience, usualPatience/4) }
+
+// recognize looks for a protocol in which b begins a request. It reports whether more bytes could reveal one.
+func (s *Splitter) recognize(b []byte) (wait bool) {
+	if s.encrypted || s.misled || isTLS(b) || s.isUploading() {
+		return false
+	}
+	for _, p := range protocols {
+		if p.begins(b) {
+			s.protocol, s.parser = p, p.parser()
+			return false
+		}
+	}
+	return len(b) < Large && !s.Impatient
+}
+
+func (s *Splitter) giveUp() { s.protocol, s.parser, s.halves = protocol{}, nil, [2]half{} }
+
+// next describes the frame that b begins or, if its beginning was flushed, continues.
+func (s *Splitter) next(d fault.Direction, b []byte) frame {
+	f := s.parse(d, b)
+	if f == confused {
+		s.giveUp()
+		f = s.unknown(d, b)
+	}
+	if f.opens {
+		f.of.Protocol = s.protocol.name
+	}
+	if d == fault.Replies {
+		s.replied = true
+	} else if f.opens {
+		s.last, s.replied = f.of, false
+	}
+	return f
+}
+
+func (s *Splitter) parse(d fault.Direction, b []byte) frame {
+	if s.parser == nil {
+		return confused
+	}
+	h, parse := &s.halves[d], s.parser.request
+	if d == fault.Replies {
+		parse = s.parser.reply
+	}
+	if h.passed != nil {
+		b = slices.Concat(h.passed, b)
+	}
+	f := parse(b)
+	switch {
+	case f == short:
+		return f
+	case f.size <= len(h.passed):
+		return confused
+	case f.opens && d == fault.Requests:
+		if f.of.Size = f.size; h.passed != nil {
+			f.of.Refuse, f.of.Movable = nil, false
+		}
+	}
+	f.size, h.passed = f.size-len(h.passed), nil
+	return f
+}
+
+// unknown takes one read for a request, and all that comes back before the next for its reply.
+func (s *Splitter) unknown(d fault.Direction, b []byte) frame {
+	s.encrypted = s.encrypted || isTLS(b)
+	if d == fault.Replies {
+		s.last = cmp.Or(s.last, &Request{Encrypted: s.encrypted})
+		return frame{size: len(b), of: s.last, payload: true}
+	}
+	if s.isUploading() {
+		return frame{size: len(b), of: s.last}
+	}
+	r := &Request{Size: len(b), Encrypted: s.encrypted}
+	if !s.encrypted {
+		r.Text = string(b[:min(len(b), window)])
+	}
+	return opening(len(b), r)
+}
+
+// isUploading reports whether the next read probably continues a request of an unknown protocol.
+func (s *Splitter) isUploading() bool {
+	return s.last != nil && s.last.Protocol == "" && s.last.Size >= Large && !s.replied
+}
+
+// isTLS reports whether b begins with the header of a TLS record (RFC 8446, section 5.1).
+func isTLS(b []byte) bool {
+	return len(b) > 5 && 20 <= b[0] && b[0] <= 23 && b[1] == 3 && 1 <= b[2] && b[2] <= 3
+}

@@ -1,0 +1,179 @@
+package exchange
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/exchange/protocol"
+)
+
+// maxPipeline is how many messages of one read become exchanges. Any more count as part of the last.
+const maxPipeline = 8
+
+// A stream is one connection. It turns pieces into exchanges, and forwards what its trap lets through.
+type stream struct {
+	tap   *Tap
+	conn  fault.Conn
+	link  fault.Target
+	group string // of the server
+
+	begun [2]int // by direction: the exchanges of this read, and of those that it took to complete its messages
+
+	// These are guarded by the tap's mu.
+	splitter protocol.Splitter
+	dial     int     // for its first request; see Exchange
+	trap     *Trap   // the trap that has caught the stream; nil if none
+	sending  [2]bool // by direction: bytes have been let through, and not yet been written
+}
+
+// filter is a fault.Filter.
+func (s *stream) filter(d fault.Direction, b []byte) (pass bool) {
+	if len(b) == 0 {
+		return s.closed(d)
+	}
+	s.begun[d] = 0
+	for first, flush := true, false; ; first = false {
+		out, rest, patience := s.sift(d, b, flush)
+		if first && rest == nil && out[1-d] == nil && bytes.Equal(out[d], b) {
+			s.sent(d)
+			return true
+		}
+		for _, to := range []fault.Direction{fault.Replies, fault.Requests} { // a refusal precedes the server's reaction
+			if len(out[to]) > 0 {
+				s.conn.Send(to, out[to])
+			}
+		}
+		if s.sent(d); rest == nil {
+			return false
+		}
+		more := s.conn.ReadAhead(d, patience)
+		b, flush = slices.Concat(rest, more), more == nil
+	}
+}
+
+func (s *stream) closed(d fault.Direction) (pass bool) {
+	s.tap.mu.Lock()
+	defer s.tap.mu.Unlock()
+	delete(s.tap.idle, s)
+	return s.trap == nil || s.trap.closed(d)
+}
+
+func (s *stream) sent(d fault.Direction) {
+	s.tap.mu.Lock()
+	defer s.tap.mu.Unlock()
+	if s.sending[d] = false; s.trap != nil {
+		s.trap.signal()
+	}
+}
+
+// An outbox has the bytes to send, by direction.
+type outbox [2][]byte
+
+func (o *outbox) add(d fault.Direction, b []byte) { o[d] = append(o[d], b...) }
+
+// sift records some bytes, and decides what to send for them. rest and patience are those of the splitter.
+func (s *stream) sift(d fault.Direction, b []byte, flush bool) (out outbox, rest []byte, patience time.Duration) {
+	t := s.tap
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s.splitter.Impatient = t.unknown[s.link.To]
+	pieces, rest := s.splitter.Split(d, b, flush)
+	caught := 0 // the first piece that the trap decides on
+	if t.run != nil {
+		caught = s.record(d, pieces, b)
+		if d == fault.Requests && pieces != nil && t.run.trap.isDown(s.link) {
+			s.conn.End(true)
+			return out, nil, 0
+		}
+	}
+	for i, p := range pieces {
+		s.classify(d, p.Of)
+		switch {
+		case s.trap == nil || i < caught:
+			out.add(d, p.Bytes)
+		case d == fault.Requests:
+			s.trap.request(p, &out)
+		default:
+			s.trap.reply(p, &out)
+		}
+	}
+	s.sending[d] = true
+	return out, rest, s.splitter.Patience()
+}
+
+// classify tells the tap what a piece of r, which may be nil, reveals about the connection.
+func (s *stream) classify(d fault.Direction, r *protocol.Request) {
+	switch t := s.tap; {
+	case r == nil:
+	case d == fault.Requests:
+		delete(t.idle, s)
+		t.unknown[s.link.To] = r.Protocol == ""
+	case r.Answered && s.link.From != fault.Client:
+		t.idle[s] = true
+	}
+}
+
+// record adds the pieces of one read to the run, and offers their exchanges to its trap. If a request springs that, record
+// returns the index of its piece.
+func (s *stream) record(d fault.Direction, pieces []protocol.Piece, read []byte) (caught int) {
+	r := s.tap.run
+	for i, p := range pieces {
+		if p.Of == nil {
+			continue
+		}
+		e, hasID := r.exchanges[p.Of], bytes.Contains(p.Bytes, []byte(r.id))
+		if e == nil && s.begun[d] >= maxPipeline {
+			e = r.last[s]
+		}
+		isNew := e == nil
+		if isNew {
+			e = s.begin(d, p, read, s.begun[d] > 0)
+			s.begun[d]++
+		}
+		if r.exchanges[p.Of] = e; d == fault.Requests {
+			e.restHasID = e.restHasID || hasID
+			if isNew && r.trap.offer(s, e, p.Of) {
+				caught = i
+			}
+			continue
+		}
+		e.ReplySize, e.Latency, e.replyHasID = e.ReplySize+len(p.Bytes), time.Since(e.At), e.replyHasID || hasID
+		if p.Payload {
+			e.payload += len(p.Bytes)
+		}
+		r.trap.offer(s, e, nil)
+	}
+	return caught
+}
+
+// begin adds the exchange whose first piece in this run is p.
+func (s *stream) begin(d fault.Direction, p protocol.Piece, read []byte, pipelined bool) *Exchange {
+	r, request := s.tap.run, p.Of
+	e := &Exchange{
+		Link: s.link, Group: s.group, Size: request.Size, Pushed: d == fault.Replies, prev: r.last[s], pipelined: pipelined,
+		protocol: request.Protocol, commands: describe(request.Commands, r.id), encrypted: request.Encrypted, ping: request.Ping, settles: request.Settles,
+	}
+	if s.tap.add(e); !e.ping {
+		r.last[s] = e
+	}
+	text := request.Text
+	if !e.Pushed && !p.Opens && !e.encrypted { // an upload that has lasted since an earlier run
+		text = string(p.Bytes)
+	}
+	if e.text = r.masked(text); e.Pushed {
+		return e
+	}
+	e.read, e.hasID = r.masked(string(read[:min(len(read), maxText)])), strings.Contains(text, r.id) || strings.Contains(e.commands, idMark)
+	e.movable, e.refusable, e.Refused = p.Opens && request.Movable, p.Opens && request.Refuse != nil, r.trap.isDown(s.link)
+	if e.OfClient() || e.ping {
+		return e
+	}
+	if e.dial, s.dial = s.dial, 0; e.protocol == protocol.HTTP1 && !r.asked[s.group] { // see Tap.CloseIdle
+		e.dial = 1
+	}
+	r.asked[s.group] = true
+	return e
+}
