@@ -8,7 +8,7 @@ import (
 )
 
 // A use is a call to a function of package dist or to a Serve or Do method, or one of the two node functions in a
-// call to explore.Crashes.
+// call to explore.Crashes or DiskErrors.
 type use struct {
 	name string // "Call", "Register", ...
 	call *ast.CallExpr
@@ -19,7 +19,7 @@ type use struct {
 
 // callee names the function, for findings.
 func (u *use) callee() string {
-	if u.name == "Crashes" {
+	if sweepsDisk(u.name) {
 		return "explore." + u.name
 	}
 	return "dist." + u.name
@@ -75,8 +75,8 @@ func (p *planPass) readCalls(f *file) {
 				if disk := p.damagedDisk(n); disk != nil {
 					diskless[disk] = true
 				}
-				if callee := p.plainFunc(n.Fun); callee != nil && isCrashes(callee) && len(n.Args) == 4 {
-					p.uses = append(p.uses, use{"Crashes", n, f, fn, n.Args[2]}, use{"Crashes", n, f, fn, n.Args[3]})
+				if callee := p.plainFunc(n.Fun); callee != nil && isCrashes(callee) && len(n.Args) >= 4 {
+					p.uses = append(p.uses, use{callee.Name(), n, f, fn, n.Args[2]}, use{callee.Name(), n, f, fn, n.Args[3]})
 				}
 				if name, arg := p.servedFunc(n); arg != nil {
 					p.uses = append(p.uses, use{name, n, f, fn, arg})

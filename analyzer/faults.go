@@ -64,8 +64,10 @@ func needsOf(fn *types.Func) fault.Need {
 	return fault.NeedsOf(strings.TrimPrefix(receiver, "*") + "." + fn.Name())
 }
 
-// isCrashes reports whether fn is explore.Crashes, which records a node's disk.
-func isCrashes(fn *types.Func) bool { return exploreName(fn) == "Crashes" }
+// isCrashes reports whether fn is explore.Crashes or explore.DiskErrors, which record a node's disk.
+func isCrashes(fn *types.Func) bool { return sweepsDisk(exploreName(fn)) }
+
+func sweepsDisk(name string) bool { return name == "Crashes" || name == "DiskErrors" }
 
 // parts reports whether fn can reach a network fault, under any condition: a cluster must be prepared for network
 // faults before the test runs.

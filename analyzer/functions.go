@@ -95,7 +95,7 @@ func (p *planPass) servesAny() bool {
 }
 
 func (p *planPass) servesValue(u use) bool {
-	return u.arg != nil && u.name != "Crashes" && p.plainFunc(u.arg) == nil
+	return u.arg != nil && !sweepsDisk(u.name) && p.plainFunc(u.arg) == nil
 }
 
 func (p *planPass) callsServer(fn *function) bool {

@@ -52,22 +52,43 @@ func msyncSpan(tid uint32, n *inode) span {
 	page := uint64(os.Getpagesize())
 	from, to := call.args[0], (call.args[0]+call.args[1]+page-1)/page*page
 	s := span{Off: size, End: 0}
-	maps, _ := os.ReadFile(fmt.Sprintf("/proc/%d/maps", tid))
-	for line := range bytes.Lines(maps) {
-		// 7f0c6a400000-7f0c6a401000 rw-s 00000000 00:2f 12 /path
-		if _, rest, _ := bytes.Cut(line, []byte(" ")); len(rest) < 4 || rest[3] != 's' {
-			continue
-		}
-		var start, end, off, ino uint64
-		var mode, device string
-		fmt.Sscanf(string(line), "%x-%x %s %x %s %d", &start, &end, &mode, &off, &device, &ino)
-		if ino == n.key.ino && start < to && from < end {
-			s.Off = min(s.Off, int64(off+max(from, start)-start))
-			s.End = max(s.End, min(size, int64(off+min(to, end)-start)))
+	for _, m := range mappingsOf(tid, n) {
+		if m.start < to && from < m.end {
+			s.Off = min(s.Off, int64(m.off+max(from, m.start)-m.start))
+			s.End = max(s.End, min(size, int64(m.off+min(to, m.end)-m.start)))
 		}
 	}
 	if s.Off >= s.End || s == (span{Off: 0, End: size}) {
 		return durable.WholeFile
 	}
 	return s
+}
+
+// A mapping shows a file from an offset on, between two addresses.
+type mapping struct{ start, end, off uint64 }
+
+// mappingsOf returns a thread's shared mappings of a file.
+func mappingsOf(tid uint32, n *inode) (all []mapping) {
+	maps, _ := os.ReadFile(fmt.Sprintf("/proc/%d/maps", tid))
+	for line := range bytes.Lines(maps) {
+		// 7f0c6a400000-7f0c6a401000 rw-s 00000000 00:2f 12 /path
+		if _, rest, _ := bytes.Cut(line, []byte(" ")); len(rest) < 4 || rest[3] != 's' {
+			continue
+		}
+		var m mapping
+		var ino uint64
+		var mode, device string
+		if fmt.Sscanf(string(line), "%x-%x %s %x %s %d", &m.start, &m.end, &mode, &m.off, &device, &ino); ino == n.key.ino {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// isMapped reports whether a span lies within a file that a thread has mapped.
+func isMapped(tid uint32, n *inode, s span) bool {
+	n.mu.Lock()
+	size := n.stamp.size
+	n.mu.Unlock()
+	return s.End <= size && mappingsOf(tid, n) != nil
 }

@@ -31,6 +31,7 @@ type connection struct {
 	exiting            atomic.Bool     // the main process is exiting
 	crashed            atomic.Bool     // a trigger has fired, so no further operation may take effect
 	locks              locks
+	saboteur           atomic.Pointer[saboteur] // nil unless the connection is being recorded
 
 	mu       sync.RWMutex
 	nodes    map[uint64]*node
@@ -94,6 +95,7 @@ func (d *Disk) serve(fd, pid int, r *router, ready func(*recorder)) error {
 	}
 	ready(front)
 	s.Serve()
+	front.stop() // a recording ends with its process at the latest
 	c.end()
 	return nil
 }

@@ -116,6 +116,9 @@ func (c *connection) inject(r request) (err error) {
 	if slow && !c.wait(&r) || !c.count(&r) {
 		return errKilled
 	}
+	if s := c.saboteur.Load(); s != nil && err == nil && r.op != volume.Read {
+		return s.decide(d, &r)
+	}
 	return err
 }
 

@@ -40,12 +40,27 @@ func (c *connection) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte
 	if !r.writeback && misaligned(in.Flags, in.Offset, in.Size) {
 		return 0, fuse.EINVAL
 	}
-	r.room = c.d.faults.Load() != nil && c.d.needsSpace(f.n, s)
+	r.room = (c.d.faults.Load() != nil || c.saboteur.Load() != nil) && c.d.needsSpace(f.n, s)
 	err := c.inject(r)
+	if err == errShort {
+		half := len(data) / 2
+		if in.Flags&unix.O_DIRECT != 0 {
+			half = max(sectorSize, half-half%sectorSize)
+		}
+		data, s.End, err = data[:half], s.Off+int64(half), nil
+	}
+	// FUSE has copied the data into the page cache already, and a mapping would go on showing what the file does not have. No
+	// real file system does that, but a write may take effect and still fail.
+	sab := c.saboteur.Load()
+	shown := err != nil && sab != nil && sab.noted.Injected != "" && isMapped(in.Pid, f.n, s)
+	if shown {
+		sab.noted.Injected += ", after it has taken effect"
+		sab.written = true
+	}
 	// A real full disk rejects a store to a mapped hole immediately, with SIGBUS. Here the store has
 	// already succeeded, so msync gets the error. The page is still written, because dropping it would
 	// lose data that a full disk never loses.
-	if err == nil || err == unix.ENOSPC && r.writeback && r.room {
+	if err == nil || shown || err == unix.ENOSPC && r.writeback && r.room {
 		err = cmp.Or(c.d.change(c.epoch, func() error {
 			if in.WriteFlags&fuse.WRITE_KILL_SUIDGID != 0 {
 				c.d.dropSetID(f.n)

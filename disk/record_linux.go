@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"sync"
@@ -49,7 +50,11 @@ func (r *recorder) GetXAttr(cancel <-chan struct{}, h *fuse.InHeader, attr strin
 		r.flusher.Store(0)
 		r.mark(record.Flushed)
 	default:
-		return r.connection.GetXAttr(cancel, h, attr, dest)
+		f, ok := record.Command(attr).Failure()
+		if !ok {
+			return r.connection.GetXAttr(cancel, h, attr, dest)
+		}
+		r.do(func() fuse.Status { return fuse.OK }, func() { r.saboteur.Load().Failure = f })
 	}
 	if err != nil {
 		return uint32(copy(dest, err.Error())), fuse.OK
@@ -68,6 +73,7 @@ func (r *recorder) start() (err error) {
 	}
 	r.d.Sync()
 	r.log = record.NewWriter(r.out)
+	r.saboteur.Store(new(saboteur))
 	r.snapshot()
 	return nil
 }
@@ -81,6 +87,7 @@ func (r *recorder) stop() error {
 	r.snapshot()
 	err := errors.Join(r.log.Flush(), r.out.Close())
 	r.log = nil
+	r.saboteur.Store(nil)
 	return err
 }
 
@@ -95,6 +102,11 @@ func (r *recorder) mark(kind record.Kind) {
 
 // do executes a request. While recording, it then calls log if the request has succeeded.
 func (r *recorder) do(request func() fuse.Status, log func()) fuse.Status {
+	return r.try(request, log, record.Op{})
+}
+
+// try is like do. If a saboteur fails the request, it logs failed as an op of the kind Other.
+func (r *recorder) try(request func() fuse.Status, log func(), failed record.Op) fuse.Status {
 	r.gate.RLock()
 	defer r.gate.RUnlock()
 	if r.log == nil {
@@ -103,9 +115,13 @@ func (r *recorder) do(request func() fuse.Status, log func()) fuse.Status {
 	r.order.Lock()
 	defer r.order.Unlock()
 	status := request()
-	if status.Ok() {
+	switch {
+	case status.Ok(), r.saboteur.Load().written:
 		log()
-	} else {
+	case r.saboteur.Load().noted.Injected != "":
+		failed.Kind = record.Other
+		r.add(failed)
+	default:
 		r.add(record.Op{Kind: record.Other})
 	}
 	return status
@@ -123,6 +139,7 @@ func (r *recorder) add(op record.Op) {
 		r.logged = last.at
 	}
 	d.naming.Unlock()
+	r.saboteur.Load().annotate(&op)
 	r.log.Add(op)
 }
 
@@ -229,7 +246,7 @@ func (r *recorder) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) 
 		return status
 	}, func() {
 		op := r.describe(record.Write, in.NodeId)
-		op.Off, op.Data, op.Mapped = int64(in.Offset), data, in.WriteFlags&fuse.WRITE_CACHE != 0
+		op.Off, op.Data, op.Mapped = int64(in.Offset), data[:cmp.Or(int(n), len(data))], in.WriteFlags&fuse.WRITE_CACHE != 0
 		piece := fileRequest(volume.Write, cancel, &in.InHeader, r.file(in.Fh).n)
 		piece.written = span{Off: op.Off, End: op.Off + int64(len(data))}
 		op.Joined = op.Mapped || r.writes.continues(&piece)
@@ -258,13 +275,11 @@ func (r *recorder) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 	}
 	f := r.file(in.Fh)
 	s := f.takeSync(in)
-	return r.do(func() fuse.Status { return r.fsync(cancel, in, f.n, s) }, func() {
-		op := record.Op{Kind: record.Sync, File: f.n.key.ino}
-		if s != durable.WholeFile {
-			op.Off, op.Len = s.Off, s.End-s.Off
-		}
-		r.add(op)
-	})
+	op := record.Op{Kind: record.Sync, File: f.n.key.ino}
+	if s != durable.WholeFile {
+		op.Off, op.Len = s.Off, s.End-s.Off
+	}
+	return r.try(func() fuse.Status { return r.fsync(cancel, in, f.n, s) }, func() { r.add(op) }, op)
 }
 
 // syncDisk handles a thread's call to sync(2) or syncfs(2).

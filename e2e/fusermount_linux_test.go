@@ -57,7 +57,7 @@ func TestFusermount(t *testing.T) {
 
 	t.Run("suite", func(t *testing.T) {
 		t.Parallel()
-		run(t, "-deny=mount", suite, "-test.v", "-distkit="+path(t, Distkit)).CheckEnded(t, 0, `PASS: TestCrashes `, `PASS: TestExplore `, `PASS: TestKilled/all,_clean`)
+		run(t, "-deny=mount", suite, "-test.v", "-distkit="+path(t, Distkit)).CheckEnded(t, 0, `PASS: TestCrashes `, `PASS: TestDiskErrors `, `PASS: TestExplore `, `PASS: TestKilled/all,_clean`)
 	})
 	t.Run("no user namespaces", func(t *testing.T) {
 		t.Parallel()

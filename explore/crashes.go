@@ -1,13 +1,17 @@
 package explore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/disk/record"
 	"github.com/distkit/dist/internal/search/crash/sweep"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/scope"
@@ -26,6 +30,10 @@ import (
 //   - torn: a power failure that loses only the last sectors (512 bytes) of the last write.
 //   - reorder: a few random states in between: a prefix of the directory changes, a prefix of each
 //     file's appends, and any of its overwritten blocks (4 KiB). The seed is fixed unless DIST_SEED is set.
+//   - subsector: an append is torn near its start or its end, where other sizes of values could put a sector
+//     boundary. A failure is a gap, which fails the test only with DIST_STRICT.
+//   - recovery: verify itself is recorded on some of these states, and crashed in the same ways. For that, it
+//     has to pass twice in a row on one directory.
 //
 // After fill returns, the node is killed and restarted, so verify cannot find the old process's PID,
 // locks or ports still in use.
@@ -41,29 +49,79 @@ import (
 //
 // Two cases are only logged. One is a failure after a torn write while the store is being created in an
 // empty directory, before the first sync and the first Ack: no data is at risk yet. The other is a store
-// that passes only because the sync of an unrelated file or directory persisted its directory changes.
+// that passes only because ext4 persists names whose directory was not synced.
 //
 // fill and verify are node functions, as for [dist.Call]. Files that are in the directory before the call count as
 // durable; afterwards the directory is as fill left it. Crashes has the same requirements as [dist.Node.PowerOff].
 // The method comes from ALICE (Pillai et al., OSDI 2014).
 func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (struct{}, error), verify func(ctx context.Context, acked []string) (struct{}, error)) {
 	t.Helper()
-	ctx, cancel := beforeTimeout(t)
-	defer cancel()
-	if err := sweep.Run(ctx, t, n, fill, verify); err != nil {
-		if context.Cause(ctx) == errNoTime && !errors.Is(err, errNoTime) {
-			err = fmt.Errorf("%w: %w", err, errNoTime)
+	runSweep(t, "Crashes", func(ctx context.Context) error {
+		t.Helper()
+		return sweep.Crashes(ctx, t, sweep.Store{Node: n, Fill: fill, Verify: verify})
+	})
+}
+
+// DiskErrors checks that a store loses nothing that it acknowledges when one of its file operations fails. It takes the same
+// functions as [Crashes], has the same requirements, and reports in the same way.
+//
+// It records fill once on the node. Then it runs fill again for each kind of write, sync or change of a name, and for each of
+// these errors, which [Only] selects:
+//
+//   - eio: the operation fails with EIO. As on Linux, no later sync writes the pages of a failed one.
+//   - full: it fails with ENOSPC, and so do the next two operations that need space.
+//   - short-write: half of the data is written, and the rest fails with ENOSPC.
+//
+// Each run has a new process, outside the cluster, and a copy of the directory from before the call. The store may go on, return
+// errors, panic or exit. So fill should go on after a write that has failed, and merely not [Ack] it. verify then runs on what a
+// kill or a power failure would leave: soon after the error, and at the end. A write that has failed may or may not be present.
+//
+// Last, verify gets the same errors while it recovers from some crash states. It may fail then, but the next verify has to pass.
+func DiskErrors(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (struct{}, error), verify func(ctx context.Context, acked []string) (struct{}, error), opts ...Option) {
+	t.Helper()
+	runSweep(t, "DiskErrors", func(ctx context.Context) error {
+		t.Helper()
+		ways, err := diskErrorsOf(opts)
+		if err != nil {
+			return err
 		}
-		capture.Errorf(t, "explore.Crashes: %v", err)
+		return sweep.DiskErrors(ctx, t, sweep.Store{Node: n, Fill: fill, Verify: verify}, ways)
+	})
+}
+
+func diskErrorsOf(opts []Option) ([]record.Way, error) {
+	o := collect(opts)
+	for _, name := range o.only {
+		if !slices.Contains(record.Ways, record.Way(name)) {
+			return nil, fmt.Errorf("unknown disk error %q: use one of %v", name, record.Ways)
+		}
+	}
+	if !reflect.DeepEqual(o, options{only: o.only}) {
+		return nil, cmp.Or(o.err, errors.New("it takes no option but Only: remove the others"))
+	}
+	return slices.DeleteFunc(slices.Clone(record.Ways), func(w record.Way) bool { return o.only != nil && !slices.Contains(o.only, string(w)) }), nil
+}
+
+// runSweep fails the test for the error of a sweep of crash states.
+func runSweep(t testing.TB, name string, run func(context.Context) error) {
+	t.Helper()
+	ctx, cancel := sweepContext(t)
+	defer cancel()
+	if err := run(ctx); err != nil {
+		if cause := context.Cause(ctx); cause != nil && !errors.Is(err, cause) {
+			err = fmt.Errorf("%w: %w", err, cause)
+		}
+		capture.Errorf(t, "explore.%s: %v", name, err)
 	}
 }
 
-// Ack tells [Crashes] that the store has acknowledged a write as durable: verify receives the key for
+// Ack tells [Crashes] and [DiskErrors] that the store has acknowledged a write as durable: verify receives the key for
 // every later crash point. Call it in fill, right after the write returns. A key is any string that
-// lets verify check the write. Keys may repeat.
+// lets verify check the write. Keys may repeat. verify may acknowledge its own writes: it then receives those keys too,
+// after a second crash.
 //
 // Ack is ordered relative to the file operations, and safe for concurrent use. It does not sync anything.
-// Outside of Crashes it does nothing, so that fill can be called on its own.
+// Outside of these sweeps it does nothing, so that fill can be called on its own.
 func Ack(ctx context.Context, key string) {
 	sweep.Ack(key)
 }

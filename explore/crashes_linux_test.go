@@ -398,8 +398,9 @@ func TestKilled(t *testing.T) {
 	stderr := bufio.NewScanner(must(cmd.StderrPipe()))
 	check(cmd.Start())
 	defer cmd.Process.Kill()
+	shown := regexp.MustCompile(`^explore: TestVictim: 1 of \d+ states verified, 0 failed; about `)
 	var verifiers []os.DirEntry
-	for progress := ""; len(verifiers) < 2*cores || !strings.HasPrefix(progress, "explore: TestVictim: 1 of 6 states verified, 0 failed; about "); {
+	for progress := ""; len(verifiers) < 2*cores || !shown.MatchString(progress); {
 		if !stderr.Scan() {
 			t.Fatalf("the sweep has ended after %q", progress)
 		}

@@ -29,30 +29,41 @@ func init() {
 			{Name: "TestVictim", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestTornAtCreation", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestLeaseExpiresBeforeTheLastRetry", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestFencedNodeMayExit", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchanges", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesReplay", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesLiveness", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesInBackground", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesWithoutEvidence", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesBlame", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestInterruptKeepsFailures", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestExchangesWithStub", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "pay", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 1}}}, Faults: true},
 			{Name: "TestServerThatIsNoNodeIsAGap", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestUntornWritesAreAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestAgainstLive", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSubjectWithPoints", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"unused"}}, Faults: true, Disks: true},
+			{Name: "TestFlawsUnderCrashes", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestFlawsUnderDiskErrors", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestPowerFailsAfterKill", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestStores", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
 	})
 	runtime.Func("github.com/distkit/dist/explore_test.boundURL", boundURL)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.breakAssertion", breakAssertion) // undefined? run: go generate
+	dist.RegisterFuncArg(buy)                                                           // undefined? run: go generate
 	dist.RegisterFunc(change)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.create", create)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.fill", fill)                     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fillJournal", fillJournal)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fillSnapshot", fillSnapshot)     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.remember", remember)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.runScript", runScript)           // undefined? run: go generate
 	dist.RegisterFunc(serveCounters)                                                    // undefined? run: go generate
 	dist.RegisterFunc(serveOrders)                                                      // undefined? run: go generate
 	dist.RegisterFuncArg(serveSettings)                                                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.verify", verify)                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verifyJournal", verifyJournal)   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verifySnapshot", verifySnapshot) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.wholeHeader", wholeHeader)       // undefined? run: go generate
 }

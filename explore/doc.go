@@ -15,7 +15,7 @@
 //
 // Plain go test replays the saved plans and runs one trial. DIST_EXPLORE=5m go test searches.
 //
-// [Crashes] tries every crash point of a short workload on a storage library:
+// [Crashes] tries every crash point of a short workload on a storage library, and [DiskErrors] makes its file operations fail:
 //
 //	//dist:nodes=1
 //	func TestCrashes(t *testing.T) { explore.Crashes(t, dist.Require(t).Node(0), fill, verify) }

@@ -57,6 +57,7 @@ func TestUnreplayedPlansAreGaps(t *testing.T) {
 func TestServerThatIsNoNodeIsAGap(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Setenv("DIST_STRICT", "1")
+	//dist:ignore outsideserver the sweep has to notice it
 	stub := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("1")) }))
 	defer stub.Close()
 	s := newShop(t, dist.Require(t), "idempotent")
@@ -76,6 +77,7 @@ func TestServerThatIsNoNodeIsAGap(t *testing.T) {
 //dist:nodes=1
 func TestUntornWritesAreAGap(t *testing.T) {
 	t.Setenv("DIST_STRICT", "1")
+	t.Setenv("DIST_ACCEPT_GAPS", `["verify", "recovery"]`)
 	t.Run("long", func(t *testing.T) { sweep(t, "a long write").want() })
 	t.Run("short", func(t *testing.T) {
 		r := sweep(t, "a short write")

@@ -29,6 +29,7 @@ func init() {
 			{Name: "TestDrainMakesNoExcuses", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestReceiveSignature", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestEnding", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestValueSizes", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestStream", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestStreamOfEarlierWorkloads", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestStalledWatch", Requirement: requirement.Requirement{Nodes: 1}},
@@ -47,7 +48,7 @@ func init() {
 			{Name: "TestSavedHistory", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestOutageExcusesFewMessages", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "95c8d85519501586",
+		Digest: "56d0ca4c64479878",
 	})
 	runtime.Func("github.com/distkit/dist/workload_test.serve", serve) // undefined? run: go generate
 }

@@ -12,6 +12,7 @@ import (
 // starting at 1. The history records only the numbers.
 type items struct {
 	prefix string
+	sizes  sizes
 	last   oplog.Value
 }
 
@@ -24,11 +25,15 @@ func readStep(f oplog.Func) []oplog.Step {
 	return []oplog.Step{{Func: f, Key: oplog.Nil, Value: oplog.Nil, Old: oplog.Nil}}
 }
 
-func (it *items) text(v oplog.Value) string { return it.prefix + strconv.Itoa(int(v)) }
+func (it *items) text(v oplog.Value) string { return it.sizes.pad(v, it.prefix+strconv.Itoa(int(v))) }
 
 var anyItem = regexp.MustCompile(`^w[0-9a-f]{8}-[1-9][0-9]*$`)
 
-// parse converts a string that the system returned to a value. foreign is true if the string is another workload's item.
+// unpad checks and removes the padding of a string that the system returned. That takes too long for a clients.Result, which
+// holds up all other clients.
+func (it *items) unpad(text string) string { return it.sizes.unpad(it.prefix, text) }
+
+// parse converts a result of unpad to a value. foreign is true if the string is another workload's item.
 func (it *items) parse(text string, symbols *oplog.Symbols) (v oplog.Value, foreign bool) {
 	if number, ok := strings.CutPrefix(text, it.prefix); ok {
 		if n, err := strconv.Atoi(number); err == nil && n > 0 && strconv.Itoa(n) == number {

@@ -43,9 +43,17 @@ func (p *padder) enable() {
 	p.filler, p.size, p.nodes = strings.Repeat(padByte, maxPadded), maxPadded, make(map[string]sizeTest)
 }
 
+// vary fixes the size of each value. The user has vouched for them, so there is no limit to find.
+func (p *padder) vary(s sizes) {
+	p.filler = strings.Repeat(padByte, s.limit)
+	for v := range p.sizes {
+		p.sizes[v], _ = s.draw(oplog.Value(v))
+	}
+}
+
 // choose sets the size of a new value that is published on a node.
 func (p *padder) choose(v oplog.Value, node string) {
-	if v <= paddedValues && (p.accepted || p.nodes[node].failure == nil) {
+	if p.size > 0 && v <= paddedValues && (p.accepted || p.nodes[node].failure == nil) {
 		p.sizes[v] = p.size
 	}
 }

@@ -71,7 +71,10 @@ func Queue(t testing.TB, c *dist.Cluster, guarantee Guarantee, dial func(*dist.N
 	workload := clients.Workload{
 		Name: "queue", Model: string(guarantee), Optional: []reflect.Type{reflect.TypeFor[receiver]()}, NeedsFinalRead: true, Excuse: excuse.UnansweredDequeue,
 	}
-	w := start(t, c, workload, dial, opts, func(clients.Options) clients.Generator { return g })
+	w := start(t, c, workload, dial, opts, func(o clients.Options) clients.Generator {
+		g.sizes = sizesOf(o)
+		return g
+	})
 	// Each unanswered dequeue excuses one lost message, so the backlog during a fault must be much larger than the
 	// number of clients.
 	w.driver.Within(w.driver.Timeout, func() bool { return g.acked == 0 || g.backlog >= min(8*w.driver.Clients, maxBacklog/2) })
@@ -160,6 +163,7 @@ func (g *queue) Perform(ctx context.Context, adapter any, steps []oplog.Step) (c
 			return nil, clients.Misuse("dequeued a message from another running workload: give each workload its own queue")
 		}
 	}
+	message = g.unpad(message)
 	return func(op *oplog.Op, symbols *oplog.Symbols) (sequel clients.Sequel) {
 		v, foreign := g.parse(message, symbols)
 		if op.Steps[0].Value = v; foreign { // the queue was not empty, but the message is not part of this history

@@ -30,14 +30,16 @@ type swapper interface {
 
 // Register starts clients that read and write keys. [Workload.Check] requires the history to be
 // linearizable. Keys look like "w5f3a09c1-17", with a prefix unique to the workload; values are
-// decimal numbers.
+// decimal numbers, unless there is [ValueSizes].
 //
 // Like the other workloads, it returns once the first write is acknowledged, or after one
 // [Timeout].
 func Register(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (RegisterClient, error), opts ...Option) *Workload {
 	t.Helper()
 	w := clients.Workload{Name: "register", Optional: []reflect.Type{reflect.TypeFor[swapper]()}}
-	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator { return &registers{keys: newKeys(max(2, o.Clients/3))} })
+	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
+		return &registers{keys: newKeys(max(2, o.Clients/3)), sizes: sizesOf(o)}
+	})
 }
 
 // The search for a linearization is exponential in the operations that overlap on a key, and an unanswered write
@@ -58,6 +60,7 @@ const (
 
 type registers struct {
 	keys
+	sizes    sizes
 	value    oplog.Value // the last value written
 	latest   *key        // the key of the last acknowledged write
 	nextRead time.Time   // the earliest time for the next rate-limited read
@@ -106,16 +109,17 @@ func (g *registers) read(r *rand.Rand, slot int, want clients.Intent) []oplog.St
 
 func (g *registers) Perform(ctx context.Context, adapter any, steps []oplog.Step) (clients.Result, error) {
 	c, s := adapter.(RegisterClient), steps[0]
-	key, value := g.name(s.Key), strconv.Itoa(int(s.Value))
+	key := g.name(s.Key)
 	switch s.Func {
 	case oplog.Read:
 		got, err := c.Get(ctx, key)
+		got = g.sizes.unpad("", got)
 		return func(op *oplog.Op, symbols *oplog.Symbols) clients.Sequel {
 			op.Steps[0].Value = symbols.Value(got)
 			return nil
 		}, err
 	case oplog.CAS:
-		swapped, err := c.(swapper).CompareAndSwap(ctx, key, strconv.Itoa(int(s.Old)), value)
+		swapped, err := c.(swapper).CompareAndSwap(ctx, key, g.text(s.Old), g.text(s.Value))
 		return func(op *oplog.Op, _ *oplog.Symbols) clients.Sequel {
 			if !swapped {
 				op.Steps[0].Func = oplog.CASMiss
@@ -123,8 +127,10 @@ func (g *registers) Perform(ctx context.Context, adapter any, steps []oplog.Step
 			return nil
 		}, err
 	}
-	return nil, c.Put(ctx, key, value)
+	return nil, c.Put(ctx, key, g.text(s.Value))
 }
+
+func (g *registers) text(v oplog.Value) string { return g.sizes.pad(v, strconv.Itoa(int(v))) }
 
 func (g *registers) Done(l *oplog.Log, op *oplog.Op) {
 	g.keys.Done(l, op)

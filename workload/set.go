@@ -27,7 +27,7 @@ type SetClient interface {
 func Set(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (SetClient, error), opts ...Option) *Workload {
 	t.Helper()
 	return start(t, c, clients.Workload{Name: "set", NeedsFinalRead: true}, dial, opts, func(o clients.Options) clients.Generator {
-		return &set{items: items{prefix: newPrefix()}, maxPause: o.Patience() / 5}
+		return &set{items: items{prefix: newPrefix(), sizes: sizesOf(o)}, maxPause: o.Patience() / 5}
 	})
 }
 
@@ -74,7 +74,11 @@ func (g *set) Perform(ctx context.Context, adapter any, steps []oplog.Step) (cli
 	if steps[0].Func == oplog.Add {
 		return nil, c.Add(ctx, g.text(steps[0].Value))
 	}
-	elements, err := c.Elements(ctx)
+	padded, err := c.Elements(ctx)
+	elements := make([]string, len(padded))
+	for i, e := range padded {
+		elements[i] = g.unpad(e)
+	}
 	return func(op *oplog.Op, symbols *oplog.Symbols) clients.Sequel {
 		list := make([]oplog.Value, 0, min(len(elements), int(g.last)))
 		for _, e := range elements {

@@ -75,7 +75,9 @@ func Stream(t testing.TB, c *dist.Cluster, gaps Gaps, dial func(*dist.Node) (Str
 		// Trims hide bugs that affect old events, and padding slows the system down, so only some runs use them.
 		r := rand.New(rand.NewPCG(o.Seed, math.MaxUint64))
 		g.trimEvery = []int{0, eagerTrims, lazyTrims}[r.IntN(3)]
-		if r.IntN(3) == 0 {
+		if o.ValueSize > 0 {
+			g.padding.vary(sizesOf(o))
+		} else if r.IntN(3) == 0 {
 			g.padding.enable()
 		}
 		return g

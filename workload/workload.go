@@ -83,6 +83,7 @@ func start[C any](t testing.TB, c *dist.Cluster, w clients.Workload, dial func(*
 	}
 	o.require(c != nil, "the cluster is nil: pass the result of dist.Require")
 	o.require(dial != nil, "the dial function is nil")
+	o.require(o.driver.ValueSize == 0 || slices.Contains([]string{"register", "set", "queue", "stream"}, w.Name), "ValueSizes is for Register, Set, Queue and Stream: remove it")
 	if models := verdict.Models(w.Name); len(models) > 1 {
 		o.require(slices.Contains(models, w.Model), "there is no model %q: use one of %s", w.Model, strings.Join(models, ", "))
 	}

@@ -198,7 +198,9 @@ func fill(ctx context.Context, _ struct{}) (struct{}, error) {
 	if err = os.Symlink(filepath.Join(dir, "data"), filepath.Join(dir, "current")); err == nil {
 		_, err = write(ctx, file{filepath.Join(dir, "data"), syncs})
 	}
-	explore.Ack(ctx, "data")
+	if err == nil {
+		explore.Ack(ctx, "data")
+	}
 	return struct{}{}, err
 }
 
@@ -229,6 +231,25 @@ func TestCrashes(t *testing.T) {
 	explore.Crashes(f, c.Node(1), fill, verify)
 	if !strings.Contains(f.text, "the write is lost") || strings.Contains(f.text, "even without a crash") {
 		t.Errorf("a store that does not sync gets: %s", f.text)
+	}
+}
+
+func fillCarelessly(ctx context.Context, none struct{}) (struct{}, error) {
+	fill(ctx, none)
+	explore.Ack(ctx, "data")
+	return none, nil
+}
+
+//dist:nodes=2
+func TestDiskErrors(t *testing.T) {
+	c := dist.Require(t)
+	explore.DiskErrors(t, c.Node(0), fill, verify)
+	wantFiles(t, c.Node(0), "current data")
+
+	f := &findings{TB: t}
+	explore.DiskErrors(f, c.Node(1), fillCarelessly, verify)
+	if !strings.Contains(f.text, "the write is lost") || !strings.Contains(f.text, "the error was at") {
+		t.Errorf("a store that ignores errors gets: %s", f.text)
 	}
 }
 

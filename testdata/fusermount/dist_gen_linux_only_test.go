@@ -19,15 +19,17 @@ func init() {
 			{Name: "TestProgram", Requirement: requirement.Requirement{Nodes: 1, Program: "shell"}, Disks: true},
 			{Name: "TestNetwork", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestCrashes", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
+			{Name: "TestDiskErrors", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestNodeExitsDuringSweep", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestVictim", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
 	})
-	runtime.Func("github.com/distkit/dist/testdata/fusermount.ask", ask)         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/fusermount.fill", fill)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/fusermount.realDir", realDir) // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/fusermount.serve", serve)     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/fusermount.verify", verify)   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/fusermount.write", write)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/fusermount.ask", ask)                       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/fusermount.fill", fill)                     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/fusermount.fillCarelessly", fillCarelessly) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/fusermount.realDir", realDir)               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/fusermount.serve", serve)                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/fusermount.verify", verify)                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/fusermount.write", write)                   // undefined? run: go generate
 }

@@ -24,7 +24,16 @@ func init() {
 			{Name: "TestBbolt", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestBuntdb", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestDiskqueue", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestErrorsOfBolt", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestErrorsOfPebble", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestErrorsOfSQLiteWAL", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestErrorsOfSQLiteJournal", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestErrorsOfEtcd", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestGoleveldb335", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestTornTailOfTidwall", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestTornTailOfRosedb", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestEtcdLog", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestErrorsOfNutsdb", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPebble", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPogreb", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPogrebCompaction", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
@@ -33,8 +42,16 @@ func init() {
 			{Name: "TestSQLiteJournal", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestWAL", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
-		Digest: "a3164307974de786",
+		Digest: "e3b3c99d594624b0",
 	})
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addShort[github.com/distkit/dist/examples/bugs/stores.roseLog]", addShort[roseLog])               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addShort[github.com/distkit/dist/examples/bugs/stores.tidwallLog]", addShort[tidwallLog])         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addVaried[github.com/distkit/dist/examples/bugs/stores.boltStore]", addVaried[boltStore])         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addVaried[github.com/distkit/dist/examples/bugs/stores.etcdLog]", addVaried[etcdLog])             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addVaried[github.com/distkit/dist/examples/bugs/stores.nutsStore]", addVaried[nutsStore])         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addVaried[github.com/distkit/dist/examples/bugs/stores.pebbleStore]", addVaried[pebbleStore])     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addVaried[github.com/distkit/dist/examples/bugs/stores.sqliteJournal]", addVaried[sqliteJournal]) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addVaried[github.com/distkit/dist/examples/bugs/stores.sqliteWAL]", addVaried[sqliteWAL])         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fillDiskqueue", fillDiskqueue)                                                                    // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fillRaftWAL", fillRaftWAL)                                                                        // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fillWAL", fillWAL)                                                                                // undefined? run: go generate
@@ -48,6 +65,14 @@ func init() {
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fill[github.com/distkit/dist/examples/bugs/stores.pogrebStore]", fill[pogrebStore])               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fill[github.com/distkit/dist/examples/bugs/stores.sqliteJournal]", fill[sqliteJournal])           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fill[github.com/distkit/dist/examples/bugs/stores.sqliteWAL]", fill[sqliteWAL])                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.boltStore]", reread[boltStore])               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.etcdLog]", reread[etcdLog])                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.nutsStore]", reread[nutsStore])               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.pebbleStore]", reread[pebbleStore])           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.roseLog]", reread[roseLog])                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.sqliteJournal]", reread[sqliteJournal])       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.sqliteWAL]", reread[sqliteWAL])               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.tidwallLog]", reread[tidwallLog])             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verifyDiskqueue", verifyDiskqueue)                                                                // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verifyRaftWAL", verifyRaftWAL)                                                                    // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verifyWAL", verifyWAL)                                                                            // undefined? run: go generate

@@ -18,13 +18,14 @@ type finding struct {
 	in             releases
 }
 
-// releases says which releases have a finding: the release in go.mod, the release in other.work, or both.
+// releases says which releases have a finding: the release in go.mod, the release in other.work, both, or neither.
 type releases int
 
 const (
 	both releases = iota
 	pinned
 	other
+	neither
 )
 
 var otherBuild = flag.Bool("other", false, "the test was built with GOWORK=other.work")
@@ -41,7 +42,7 @@ func expect(t *testing.T, want ...finding) testing.TB {
 			found := slices.ContainsFunc(c.found, func(f finding) bool {
 				return strings.Contains(f.model, w.model) && strings.Contains(f.symptom, w.symptom)
 			})
-			if expected := w.in == both || (w.in == other) == *otherBuild; found != expected {
+			if expected := w.in == both || w.in != neither && (w.in == other) == *otherBuild; found != expected {
 				t.Errorf("%q after a crash of model %s: found %v, want %v", w.symptom, w.model, found, expected)
 			}
 		}
@@ -63,6 +64,15 @@ func (c *catcher) Errorf(format string, args ...any) {
 	} else {
 		c.TB.Error(text)
 	}
+}
+
+// Logf also collects the failures that are only gaps.
+func (c *catcher) Logf(format string, args ...any) {
+	c.Helper()
+	if m := headline.FindStringSubmatch(fmt.Sprintf(format, args...)); m != nil && strings.Contains(m[1], "subsector") {
+		c.found = append(c.found, finding{model: m[1], symptom: m[2]})
+	}
+	c.TB.Logf(format, args...)
 }
 
 // A binary can have only one release of a module, so the other releases need their own build.

@@ -1,12 +1,10 @@
-// Package crashes is the example of docs/reference/crashes.md.
+// Package crashes is the example of docs/storage.md.
 package crashes
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -16,56 +14,45 @@ import (
 
 //go:generate go tool distgen
 
-// valueOf returns a value that is longer than a sector, so that its write can be torn.
-func valueOf(key string) string { return strings.Repeat(key, 600) }
+// valueOf returns from 10 to 5,000 bytes: some bugs need a record that spans sectors or pages.
+func valueOf(key string) string { return strings.Repeat(key, []int{10, 600, 5000}[key[0]%3]) }
 
-func fill(ctx context.Context, _ struct{}) (struct{}, error) {
-	db := store(dist.Self(ctx).Dir())
-	for _, key := range []string{"a", "b", "c"} {
-		if err := db.Put(key, valueOf(key)); err != nil {
-			return struct{}{}, err
-		}
-		explore.Ack(ctx, key)
+func fill(ctx context.Context, _ struct{}) (none struct{}, _ error) {
+	db, err := open(dist.Self(ctx).Dir())
+	if err != nil {
+		return none, err
 	}
-	return struct{}{}, nil
+	defer db.Close()
+	for _, key := range []string{"a", "b", "c", "d"} {
+		if db.Put(key, valueOf(key)) == nil { // go on after an error, as an application would
+			explore.Ack(ctx, key)
+		}
+	}
+	return none, nil
 }
 
-func verify(ctx context.Context, acked []string) (struct{}, error) {
-	db := store(dist.Self(ctx).Dir())
-	for _, key := range acked {
-		if got, err := db.Get(key); got != valueOf(key) {
-			return struct{}{}, fmt.Errorf("key %s has %d bytes: %v", key, len(got), err)
+func verify(ctx context.Context, acked []string) (none struct{}, _ error) {
+	for _, next := range []string{"x", "y"} { // read, write, reopen, and read again
+		db, err := open(dist.Self(ctx).Dir())
+		if err != nil {
+			return none, err
 		}
+		for _, key := range acked {
+			if db.Get(key) != valueOf(key) {
+				return none, fmt.Errorf("key %s is lost", key)
+			}
+		}
+		if err := errors.Join(db.Put(next, valueOf(next)), db.Close()); err != nil {
+			return none, err
+		}
+		explore.Ack(ctx, next) // it has to survive a second crash
+		acked = append(acked, next)
 	}
-	return struct{}{}, nil
+	return none, nil
 }
 
 //dist:nodes=1
 func TestCrashes(t *testing.T) { explore.Crashes(t, dist.Require(t).Node(0), fill, verify) }
 
-// A store is a directory with a file for each key.
-type store string
-
-func (s store) Get(key string) (string, error) {
-	value, err := os.ReadFile(filepath.Join(string(s), key))
-	return string(value), err
-}
-
-func (s store) Put(key, value string) error {
-	f, err := os.Create(filepath.Join(string(s), "new"))
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(value)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), filepath.Join(string(s), key)); err != nil {
-		return err
-	}
-	dir, err := os.Open(string(s))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
-}
+//dist:nodes=1
+func TestDiskErrors(t *testing.T) { explore.DiskErrors(t, dist.Require(t).Node(0), fill, verify) }

@@ -15,6 +15,7 @@ func init() {
 		Package: "github.com/distkit/dist/examples/guide/crashes",
 		Tests: []requirement.Test{
 			{Name: "TestCrashes", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestDiskErrors", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
 	})
 	runtime.Func("github.com/distkit/dist/examples/guide/crashes.fill", fill)     // undefined? run: go generate

@@ -135,6 +135,7 @@ type Options struct {
 	EveryNode bool
 	NoRestart bool
 	Seed      uint64
+	ValueSize int // the limit of workload.ValueSizes, in bytes; 0 without it
 }
 
 // Patience is how long the final read waits for data that may only be late.

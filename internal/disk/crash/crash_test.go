@@ -29,7 +29,7 @@ func write(file uint64, off int64, b byte, n int) record.Op {
 
 func timeline(t *testing.T, ops ...record.Op) *Timeline {
 	t.Helper()
-	tl, err := replay(snapshot, ops)
+	tl, err := replay(snapshot, ops, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -171,10 +171,10 @@ func TestModelsAgainstOracle(t *testing.T) {
 		for _, s := range states {
 			seen[s.Model]++
 			tree, m := tl.Tree(s), moments[tl.points[s.Point-1].pos]
-			if _, twice := tried[key{tree.hash(), s.Acks}]; twice {
+			if _, twice := tried[key{tree.Hash(), s.Acks}]; twice {
 				t.Fatalf("seed %d: %+v is tried twice", seed, s)
 			}
-			tried[key{tree.hash(), s.Acks}] = s
+			tried[key{tree.Hash(), s.Acks}] = s
 			got := tree.flat()
 			if s.Model == Unrelated { // ext4 cannot leave it
 				continue
@@ -193,20 +193,20 @@ func TestModelsAgainstOracle(t *testing.T) {
 				if !maps.Equal(tree.flat(), want) {
 					t.Fatalf("seed %d: model %v at point %d differs from the oracle", seed, model, i+1)
 				}
-				s, ok := tried[key{tree.hash(), p.acks}]
+				s, ok := tried[key{tree.Hash(), p.acks}]
 				if !ok { // then it is there when the next Ack returns
-					s, ok = tried[key{tree.hash(), p.acks + 1}]
+					s, ok = tried[key{tree.Hash(), p.acks + 1}]
 				}
 				if !ok || !maps.Equal(tl.Tree(s).flat(), want) {
 					t.Fatalf("seed %d: model %v at point %d, with %d Acks, is not covered by %+v", seed, model, i+1, p.acks, s)
 				}
 			}
 		}
-		if first := states[0]; first.Acks != tl.Acks || tl.Tree(first).hash() != tl.Tree(tl.Final()).hash() {
+		if first := states[0]; first.Acks != tl.Acks || tl.Tree(first).Hash() != tl.Tree(tl.Final()).Hash() {
 			t.Fatalf("seed %d: the first state, %+v, is not the final one", seed, first)
 		}
 	}
-	if len(seen) != int(Models) {
+	if len(seen) != int(Unrelated)+1 {
 		t.Errorf("only these models were drawn: %v", seen)
 	}
 }
@@ -328,7 +328,7 @@ func TestUnusableRecord(t *testing.T) {
 		{Before: snapshot, After: snapshot, Ops: []record.Op{create(2, "f")}},
 		{Before: snapshot, After: snapshot, Ops: []record.Op{{Kind: record.Remove, Dir: root, Name: "f"}}},
 	} {
-		if _, err := New(r); !errors.Is(err, errOutside) {
+		if _, err := New(r, nil); !errors.Is(err, errOutside) {
 			t.Errorf("%+v: got %v", r.Ops, err)
 		}
 	}

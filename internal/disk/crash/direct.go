@@ -10,10 +10,26 @@ import (
 // directSyncs finds the directory changes that a store has synced itself, as opposed to changes that the journal committed along
 // with something else. A change is synced directly by a sync of the whole disk, of a directory that it changed, or of the file
 // that it named. The changes that it depends on are synced with it: earlier changes of the same names, and the creation of the
-// parent directories.
+// parent directories. That is the rule byFile. Under byDirectory, a sync covers neither its file's name nor any parent's.
 type directSyncs struct {
 	changes []*change // in order
 	pending []*change // the changes that no direct sync has covered yet
+}
+
+// A rule says which syncs count as direct.
+type rule int
+
+const (
+	byFile      rule = iota
+	byDirectory      // all that POSIX promises
+	rules
+)
+
+func ruleOf(m Model) rule {
+	if m == POSIX {
+		return byDirectory
+	}
+	return byFile
 }
 
 // A change is an op on directory entries.
@@ -46,7 +62,10 @@ func (d *directSyncs) add(step int, b binding) {
 }
 
 // sync is called after a sync that has committed the journal up to the position committed.
-func (d *directSyncs) sync(t *Timeline, s step, pos, committed int) {
+func (d *directSyncs) sync(t *Timeline, r rule, s step, pos, committed int) {
+	if r == byDirectory && s.inode != nil && s.inode.meta.last().Mode&record.TypeMask != record.TypeDir {
+		return // without a pass over all that is pending
+	}
 	slots, dirs := make(map[slot]bool), make(map[*inode]bool)
 	need := func(dir *inode) {
 		for ; dir != nil && !dirs[dir]; dir = dir.parent {
@@ -56,7 +75,7 @@ func (d *directSyncs) sync(t *Timeline, s step, pos, committed int) {
 	need(s.inode)
 	for _, c := range slices.Backward(d.pending) {
 		if c.step >= committed || s.Kind != record.SyncAll && !slices.ContainsFunc(c.bindings, func(b binding) bool {
-			return b.dir == s.inode || b.to == s.inode || slots[b.slot] || dirs[b.to] && t.steps[c.step].Kind == record.Create
+			return b.dir == s.inode || slots[b.slot] || r == byFile && (b.to == s.inode || dirs[b.to] && t.steps[c.step].Kind == record.Create)
 		}) {
 			continue
 		}
@@ -71,7 +90,7 @@ func (d *directSyncs) sync(t *Timeline, s step, pos, committed int) {
 			return false
 		}
 		for _, b := range c.bindings {
-			setEntry(&b.dir.direct, pos, b.name, b.to)
+			setEntry(&b.dir.direct[r], pos, b.name, b.to)
 		}
 		return true
 	})

@@ -13,7 +13,10 @@ import (
 
 // Load replays the record in a file, which it maps. The Timeline and its trees are valid until
 // release is called.
-func Load(name string) (t *Timeline, release func(), err error) {
+func Load(name string) (t *Timeline, release func(), err error) { return LoadAfter(name, nil) }
+
+// LoadAfter is like Load, for a record that begins with the cache of an earlier state.
+func LoadAfter(name string, cache Cache) (t *Timeline, release func(), err error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, nil, err
@@ -30,7 +33,7 @@ func Load(name string) (t *Timeline, release func(), err error) {
 	release = func() { unix.Munmap(data) }
 	r, err := record.Parse(data)
 	if err == nil {
-		t, err = New(r)
+		t, err = New(r, cache)
 	}
 	if err != nil {
 		release()
@@ -45,7 +48,7 @@ func Read(dir string) (Tree, error) {
 	if err := record.Snapshot(dir, func(op record.Op) { ops = append(ops, op) }); err != nil {
 		return nil, err
 	}
-	t, err := replay(ops, nil)
+	t, err := replay(ops, nil, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -12,3 +12,6 @@ func Read(string) (Tree, error) { return nil, errors.ErrUnsupported }
 
 // Write fails: only Linux has disks.
 func (Tree) Write(string) error { return errors.ErrUnsupported }
+
+// LoadAfter is not supported either.
+func LoadAfter(name string, _ Cache) (*Timeline, func(), error) { return Load(name) }

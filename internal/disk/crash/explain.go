@@ -42,8 +42,8 @@ func (t *Timeline) Lost(s State) (lost volume.Lost) {
 	tree, journal := t.tree(s)
 	pos := t.points[s.Point-1].pos
 	var undone []int
-	if s.Model == Unrelated {
-		undone = t.direct.missing(pos, journal)
+	if s.Model == Unrelated || s.Model == POSIX {
+		undone = t.direct[ruleOf(s.Model)].missing(pos, journal)
 	}
 	for _, i := range append(undone, t.namesBetween(journal, pos)...) {
 		lost.Names = append(lost.Names, t.steps[i].text)
@@ -53,23 +53,41 @@ func (t *Timeline) Lost(s State) (lost volume.Lost) {
 		if !e.is(record.TypeRegular) || e.link != "" || e.content.equal(written) {
 			continue
 		}
-		var n int64
+		n := max(0, written.size-e.content.size)
 		for _, number := range diff(e.content, written) {
-			// If the block's old contents are a prefix of the new, only the appended bytes are lost.
-			has, want := e.content.block(number).bytes(), written.block(number).bytes()
-			start, end := number*blockSize, min((number+1)*blockSize, written.size)
-			if bytes.HasPrefix(want, has) && e.content.size < end {
-				start = max(start, e.content.size)
-			}
-			n += max(0, end-start)
+			from, to := differing(e.content.block(number).bytes(), written.block(number).bytes())
+			n += max(0, min(number*blockSize+to, e.content.size, written.size)-(number*blockSize+from))
 		}
-		if n > 0 {
+		if n > 0 && e.content.sum != written.sum {
 			lost.Files = append(lost.Files, volume.LostFile{Name: e.path, Bytes: n})
 		} else {
 			lost.Names = append(lost.Names, "size of "+e.path)
 		}
 	}
 	return lost
+}
+
+// differing returns the span in which two blocks differ. Both lack their trailing zeros.
+func differing(a, b []byte) (from, to int64) {
+	var x, y [blockSize]byte
+	copy(x[:], a)
+	copy(y[:], b)
+	for to = blockSize; to > 0 && x[to-1] == y[to-1]; {
+		to--
+	}
+	for from < to && x[from] == y[from] {
+		from++
+	}
+	return from, to
+}
+
+// Tear says where the write of a state was torn; "" if none was.
+func (t *Timeline) Tear(s State) string {
+	if s.Model != Torn && s.Model != Subsector {
+		return ""
+	}
+	start, at, end := t.steps[t.firstPiece(s.tear.step)].Off, t.steps[s.tear.step].Off+s.tear.keep, t.steps[t.points[s.Point-1].pos-1].end()
+	return fmt.Sprintf("the write is torn at offset %d, after %d of its %d bytes", at, at-start, end-start)
 }
 
 // Late reports whether stores to mapped pages may have come before a state's crash and reached the record after it. Lost cannot

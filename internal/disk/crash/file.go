@@ -13,12 +13,16 @@ type file struct {
 	versions history[version]
 	resizes  []resize // ascending
 	presized int      // the position from which the file has its first size, if that size is journaled like a change of names
+
+	offsets int64 // has each bit that is set in the start or the end of any write
 }
 
 // A version is a file after an op.
 type version struct {
 	current, durable content
 	synced           int // the index of the version that the last sync made
+	// dropped has what the disk holds of the blocks that a failed sync has marked clean. Versions share it.
+	dropped patch
 }
 
 // A resize is a Truncate or an Allocate. These ops are journaled, so they are never reordered.
@@ -60,11 +64,20 @@ func (f *file) apply(pos int, op *record.Op) {
 	switch op.Kind {
 	case record.Write:
 		v.current = v.current.write(op.Off, op.Data)
+		if end := op.Off + int64(len(op.Data)); pos > 0 {
+			f.offsets |= op.Off | end
+			v.dirty(op.Off, end)
+		}
 	case record.Truncate, record.Allocate:
 		if op.Kind == record.Truncate && op.Size == v.current.size {
 			return
 		}
 		r := resize{next, op}
+		if op.Kind == record.Truncate {
+			v.dirty(op.Size, v.current.size)
+		} else {
+			v.dirty(op.Off, op.Off+op.Len)
+		}
 		v.current = r.apply(v.current)
 		if durable = durable || op.Presized; !durable {
 			f.resizes = append(f.resizes, r)
@@ -80,10 +93,41 @@ func (f *file) apply(pos int, op *record.Op) {
 	if durable {
 		v.durable, v.synced = v.current, next
 	}
+	if op.Kind == record.Sync {
+		v.durable = v.durable.with(v.dropped).truncate(v.durable.size)
+	}
 	if pos == 0 {
 		v.synced = 0
 	}
 	f.versions.set(pos, v)
+}
+
+// failSync drops the unsynced blocks in the span of a sync, as Linux does: they can still be read, but no later sync writes them
+// (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020).
+func (f *file) failSync(pos int, op *record.Op) {
+	v := f.versions.last()
+	onDisk := v.durable
+	for _, r := range f.resizesAfter(v.synced) {
+		onDisk = r.apply(onDisk)
+	}
+	before := v.dropped
+	v.dropped = nil
+	for _, number := range diff(v.current, onDisk) {
+		already := slices.ContainsFunc(before, func(r replacement) bool { return r.number == number })
+		if already || op.Len == 0 || overlaps(number, op.Off, op.Off+op.Len) {
+			v.dropped = append(v.dropped, replacement{number, onDisk.block(number)})
+		}
+	}
+	f.versions.set(pos, v)
+}
+
+// dirty notes a change of some bytes, after which their blocks are written whole again.
+func (v *version) dirty(off, end int64) {
+	v.dropped = slices.DeleteFunc(slices.Clone(v.dropped), func(r replacement) bool { return overlaps(r.number, off, end) })
+}
+
+func overlaps(block, off, end int64) bool {
+	return max(off, block*blockSize) < min(end, (block+1)*blockSize)
 }
 
 // syncSpan returns what is durable after O_SYNC or msync: the blocks, the size that it takes to

@@ -20,11 +20,14 @@ const (
 	Torn                   // everything but the last sectors of the last write
 	Reorder                // a seeded random choice of what ext4 could have written meanwhile
 	Unrelated              // like Power, without the names that only an unrelated sync has made durable
+	POSIX                  // like Power, with only the names whose own directory was synced
+	Subsector              // like Torn, for an append that ends within a sector
+	Recovery               // any of these, and another crash while the store recovers
 	Models                 // how many there are
 )
 
 func (m Model) String() string {
-	return [...]string{"kill", "power", "names", "torn", "reorder", "unrelated"}[m]
+	return [...]string{"kill", "power", "names", "torn", "reorder", "unrelated", "posix", "subsector", "recovery"}[m]
 }
 
 // Explain describes the model's crash in words.
@@ -36,6 +39,9 @@ func (m Model) Explain() string {
 		"a power failure that tears the last write at a sector boundary",
 		"a power failure that keeps some of the unsynced directory changes and data",
 		"a power failure on a file system where a sync does not persist the directory entries of other files",
+		"a power failure on a file system where the sync of a file does not persist its name",
+		"a power failure that tears the last append, as it could if a sector boundary fell there",
+		"a crash during the recovery from another",
 	}[m]
 }
 
@@ -54,7 +60,7 @@ type State struct {
 
 	fresh bool // no crash left this directory before the last acknowledgement
 
-	tear tear   // for Torn
+	tear tear   // for Torn and Subsector
 	seed uint64 // for Reorder; 0: everything survives
 }
 
@@ -92,7 +98,7 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 	known := make(map[key]int)
 	// add reports whether the state is new.
 	add := func(s State) bool {
-		k := key{t.Tree(s).hash(), s.Acks}
+		k := key{t.Tree(s).Hash(), s.Acks}
 		i, ok := known[k]
 		if !ok {
 			before, seen := known[key{k.dir, k.acks - 1}]
@@ -149,11 +155,11 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		if len(t.direct.missing(p.pos, t.commits.at(p.pos))) == 0 {
+		if len(t.direct[byFile].missing(p.pos, t.commits.at(p.pos))) == 0 {
 			continue
 		}
 		s := State{Crash: Crash{i + 1, Unrelated}, Acks: p.acks}
-		k := key{t.Tree(s).hash(), s.Acks}
+		k := key{t.Tree(s).Hash(), s.Acks}
 		j, ok := known[k]
 		if !ok {
 			j, known[k], states = len(states), len(states), append(states, s)
@@ -162,7 +168,7 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 			states[j].Crashes = append(states[j].Crashes, s.Crash)
 		}
 	}
-	final := known[key{t.Tree(t.Final()).hash(), t.Acks}]
+	final := known[key{t.Tree(t.Final()).Hash(), t.Acks}]
 	states[0], states[final] = states[final], states[0]
 	for i := range states {
 		// Random reordering rediscovers, at other points, states that a simpler model has found.
@@ -177,8 +183,11 @@ func (t *Timeline) States(ctx context.Context, seed uint64) ([]State, error) {
 // TornAtCreation reports whether a state has only a part of the first writes to an empty directory,
 // before anything was synced or acknowledged.
 func (t *Timeline) TornAtCreation(s State) bool {
-	return (s.Model == Torn || s.Model == Reorder) && s.Acks == 0 && t.commits.index(t.points[s.Point-1].pos) == 0 && len(t.root.entries.at(0)) == 0
+	return (s.Model == Torn || s.Model == Reorder || s.Model == Subsector) && t.HasNoData(s) && t.commits.index(t.points[s.Point-1].pos) == 0
 }
+
+// HasNoData reports whether the directory was empty at first, and nothing has been acknowledged before a state.
+func (t *Timeline) HasNoData(s State) bool { return s.Acks == 0 && len(t.root.entries.at(0)) == 0 }
 
 // tears returns where to tear the write just before a position, if there is one: at its first sector boundary, at its last, and
 // at a random one.
@@ -186,25 +195,36 @@ func (t *Timeline) tears(pos int, r *rand.Rand) (all []tear) {
 	if pos == 0 || t.steps[pos-1].Kind != record.Write {
 		return nil
 	}
-	end := func(s step) int64 { return s.Off + int64(len(s.Data)) }
-	from := pos - 1 // the write's first piece
-	for ; from > 0 && t.steps[from].Joined; from-- {
-		if s, before := t.steps[from], t.steps[from-1]; before.Kind != record.Write || before.inode != s.inode || end(before) != s.Off {
-			break
-		}
-	}
-	first, n := boundaries(t.steps[from].Off, end(t.steps[pos-1]))
+	from := t.firstPiece(pos - 1)
+	first, n := boundaries(t.steps[from].Off, t.steps[pos-1].end())
 	if n == 0 {
 		return nil
 	}
 	for _, sector := range []int64{0, n - 1, r.Int64N(n)} {
-		off, i := first+sector*sectorSize, from
-		for end(t.steps[i]) < off {
-			i++
-		}
-		all = append(all, tear{i, off - t.steps[i].Off})
+		all = append(all, t.tearAt(from, first+sector*sectorSize))
 	}
 	return all
+}
+
+// end returns the offset after a write.
+func (s step) end() int64 { return s.Off + int64(len(s.Data)) }
+
+// firstPiece returns the step with which the write of a step begins.
+func (t *Timeline) firstPiece(i int) int {
+	for ; i > 0 && t.steps[i].Joined; i-- {
+		if s, before := t.steps[i], t.steps[i-1]; before.Kind != record.Write || before.inode != s.inode || before.end() != s.Off {
+			break
+		}
+	}
+	return i
+}
+
+// tearAt returns the tear at an offset of the file, for the write that begins with a step.
+func (t *Timeline) tearAt(i int, off int64) tear {
+	for t.steps[i].end() < off {
+		i++
+	}
+	return tear{i, off - t.steps[i].Off}
 }
 
 // namesBetween returns the indexes of the changes of names from one position up to another.
@@ -239,14 +259,14 @@ func (t *Timeline) tree(s State) (_ Tree, journal int) {
 	data := func(n *inode) content { return n.versions.at(pos).current }
 	durable := func(n *inode) content { return n.versions.at(pos).durable }
 	switch {
-	case s.Model == Unrelated:
+	case s.Model == Unrelated, s.Model == POSIX:
 		journal = t.commits.at(pos)
-		return t.buildFrom(journal, func(dir *inode) []*dirent { return dir.direct.at(pos) }, durable), journal
+		return t.buildFrom(journal, func(dir *inode) []*dirent { return dir.direct[ruleOf(s.Model)].at(pos) }, durable), journal
 	case s.Model == Power:
 		journal, data = t.commits.at(pos), durable
 	case s.Model == Names:
 		data = durable
-	case s.Model == Torn:
+	case s.Model == Torn, s.Model == Subsector:
 		w, others := t.steps[s.tear.step], data
 		data = func(n *inode) content {
 			if n != w.inode {

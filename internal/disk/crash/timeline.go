@@ -1,6 +1,7 @@
 package crash
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -39,10 +40,10 @@ func (h history[T]) last() T      { return h[len(h)-1].value }
 // An inode is a file of any type.
 type inode struct {
 	meta    history[record.Meta]
-	entries history[[]*dirent] // of a directory, sorted by name
-	direct  history[[]*dirent] // the entries that are durable without an unrelated sync; see directSyncs
-	file                       // of a regular file
-	target  string             // of a symbolic link
+	entries history[[]*dirent]        // of a directory, sorted by name
+	direct  [rules]history[[]*dirent] // the entries that are durable without an unrelated sync; see directSyncs
+	file                              // of a regular file
+	target  string                    // of a symbolic link
 
 	// The inode's latest name, while the record is replayed.
 	parent *inode
@@ -80,7 +81,9 @@ func (t *Timeline) bind(pos int, dir *inode, name string, to *inode) {
 	}
 	setEntry(&dir.entries, pos, name, to)
 	if pos > 0 {
-		t.direct.add(pos-1, binding{slot{dir, name}, to})
+		for r := range rules {
+			t.direct[r].add(pos-1, binding{slot{dir, name}, to})
+		}
 	}
 }
 
@@ -111,7 +114,7 @@ type Timeline struct {
 	steps   []step            // one for each op
 	names   []int             // the indexes of the ops that change names or metadata
 	commits history[int]      // the position up to which those changes are durable
-	direct  directSyncs
+	direct  [rules]directSyncs
 	points  []point
 }
 
@@ -138,13 +141,13 @@ var errOutside = errors.New("the directory was changed from outside the node dur
 const maxCopied = 50_000_000
 
 // New replays a record. It fails if the ops do not lead from the first snapshot to the second, or if there are too many ops for
-// the size of their files.
-func New(r record.Record) (*Timeline, error) {
-	t, err := replay(r.Before, r.Ops)
+// the size of their files. cache is that of [LoadAfter].
+func New(r record.Record, cache Cache) (*Timeline, error) {
+	t, err := replay(r.Before, r.Ops, cache)
 	if err != nil {
 		return nil, err
 	}
-	after, err := replay(r.After, nil)
+	after, err := replay(r.After, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +157,7 @@ func New(r record.Record) (*Timeline, error) {
 	return t, nil
 }
 
-func replay(snapshot, ops []record.Op) (*Timeline, error) {
+func replay(snapshot, ops []record.Op, cache Cache) (*Timeline, error) {
 	t := &Timeline{inodes: make(map[uint64]*inode)}
 	t.commits.set(0, 0)
 	for i := range snapshot {
@@ -166,8 +169,11 @@ func replay(snapshot, ops []record.Op) (*Timeline, error) {
 		return nil, errors.New("the record has no snapshot")
 	}
 	t.names = nil
+	t.inherit(cache)
 	for _, n := range t.inodes {
-		n.direct.set(0, n.entries.last())
+		for r := range rules {
+			n.direct[r].set(0, n.entries.last())
+		}
 	}
 	copied := 0
 	for i := range ops {
@@ -216,7 +222,9 @@ func (t *Timeline) commit() {
 		}
 	}
 	t.commits.set(pos, through)
-	t.direct.sync(t, last, pos, through)
+	for r := range rules {
+		t.direct[r].sync(t, r, last, pos, through)
+	}
 }
 
 // markLate finds the points at which a mapped page may have been dirty. Such a page is written back
@@ -239,7 +247,9 @@ func newInode(op *record.Op) *inode {
 	n := &inode{target: op.Target, name: "a file without a name"}
 	n.meta.set(0, op.Meta)
 	n.entries.set(0, nil)
-	n.direct.set(0, nil)
+	for r := range rules {
+		n.direct[r].set(0, nil)
+	}
 	n.versions.set(0, version{current: content{time: op.Time}, durable: content{time: op.Time}})
 	return n
 }
@@ -277,6 +287,8 @@ func (t *Timeline) apply(pos int, op *record.Op) (step, error) {
 		s.text = fmt.Sprintf("write %s to %s at %d", plural.Of(len(op.Data), "byte"), n.path(), op.Off)
 		if op.Mapped {
 			s.text += " (mmap)"
+		} else if op.Injected != "" {
+			s.text += "; " + op.Injected
 		}
 	case record.Truncate:
 		n.file.apply(pos, op)
@@ -297,7 +309,9 @@ func (t *Timeline) apply(pos int, op *record.Op) (step, error) {
 		}
 		s.text = "sync the disk"
 	case record.Other:
-		if s.text = "an operation that failed"; n != nil {
+		if s.text = cmp.Or(op.Injected, "an operation that failed"); n != nil && op.Injected != "" {
+			n.file.failSync(pos, op)
+		} else if n != nil {
 			s.text = "set the times of " + n.path()
 			v := n.versions.last()
 			v.current.time = op.Time

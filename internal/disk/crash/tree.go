@@ -62,11 +62,20 @@ func (e *entry) hash() uint64 {
 	return maphash.Comparable(hashSeed, id)
 }
 
-func (tree Tree) hash() (sum uint64) {
+// Hash is equal for trees that differ only in their times. It is valid within this process.
+func (tree Tree) Hash() (sum uint64) {
 	for i := range tree {
 		sum += tree[i].hash()
 	}
 	return sum
+}
+
+// Size returns about how many bytes of data the tree has, without holes.
+func (tree Tree) Size() (n int64) {
+	for _, e := range tree {
+		n += min(e.content.size, int64(len(e.content.chunks))*chunkBlocks*blockSize)
+	}
+	return n
 }
 
 // firstDifference returns a path that only one of two trees has, or that differs between them.

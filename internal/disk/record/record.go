@@ -75,6 +75,10 @@ type Op struct {
 	Mapped   bool // Write: the kernel wrote back a mapped page, some time after the store
 	Joined   bool // not a separate operation: Mapped, or a further part of one system call
 
+	Point    string // names the operation as package point does; "" if it cannot be made to fail
+	Room     bool   // it needs space
+	Injected string // says how a Failure has hit it; "" if none has. An Other with a File is then a failed sync.
+
 	Data []byte `cbor:"-"`
 }
 

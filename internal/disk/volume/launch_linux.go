@@ -130,7 +130,7 @@ func (v *Volume) Prepare(cmd *exec.Cmd) (*Started, error) {
 	}
 	l := launch{Path: cmd.Path, Dir: cmd.Dir}
 	if Fallback() == nil {
-		l.Mount = v.dir
+		l.Mount = v.at
 	}
 	s, err := prepare(cmd, l, wayHere().namespaces)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 func (v *Volume) Sync(thread, fd int) syscall.Errno {
 	root := v.layout().RealDisk()
 	if Fallback() == nil {
-		root, _ = filepath.EvalSymlinks(v.dir)
+		root, _ = filepath.EvalSymlinks(v.at)
 	}
 	onDisk := func(fd int) bool {
 		var path string

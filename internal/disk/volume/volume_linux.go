@@ -26,8 +26,9 @@ func Link(f func(requests int)) {
 // A Volume is the disk of one node.
 type Volume struct {
 	dir       string
-	viaHelper bool  // fusermount3 mounts it
-	unusable  error // why Dir does not lead to dir
+	at        string // where a process with a mount namespace sees the disk
+	viaHelper bool   // fusermount3 mounts it
+	unusable  error  // why Dir does not lead to dir
 
 	mounting   sync.Mutex // separate from mu: a request may be waiting for the unmount
 	mountedFor *Started   // the start for which fusermount3 has mounted; nil if nothing is mounted
@@ -43,8 +44,11 @@ type Volume struct {
 }
 
 // New returns the disk for a directory. No process is started until a node starts.
-func New(dir string) *Volume {
-	v := &Volume{dir: dir, viaHelper: Fallback() != nil}
+func New(dir string) *Volume { return NewAt(dir, dir) }
+
+// NewAt is like New, for a disk that is mounted over another directory. With a [Fallback], it ignores at.
+func NewAt(dir, at string) *Volume {
+	v := &Volume{dir: dir, at: at, viaHelper: Fallback() != nil}
 	if v.viaHelper {
 		v.unusable = v.layout().Create()
 	}

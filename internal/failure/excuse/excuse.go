@@ -160,14 +160,30 @@ var Table = []*Excuse{
 // Excuses for a crash state that explore.Crashes has found to fail. The failure is logged instead.
 var (
 	TornAtCreation = &Excuse{
-		Name: "torn at creation", Forgives: "A `torn` or `reorder` state that fails",
+		Name: "torn at creation", Forgives: "A `torn`, `subsector` or `reorder` state that fails",
 		Evidence: "The directory was empty at first, and the crash precedes the first sync and the first `Ack`.",
 	}
 	UnrelatedSync = &Excuse{
 		Name: "unrelated sync", Forgives: "An `unrelated` state that fails",
 		Evidence: "The state lacks only names that [the sync of another file](crashes.md#unrelated-syncs) has made durable, so ext4 cannot leave it.",
 	}
+	UnsyncedName = &Excuse{
+		Name: "unsynced name", Forgives: "A `posix` state that fails",
+		Evidence: "The state lacks only names whose directory was not synced, and which ext4 keeps.",
+	}
+	SubsectorTear = &Excuse{
+		Name: "subsector tear", Forgives: "A `subsector` state that fails; it is a gap",
+		Evidence: "No disk tears a write there.",
+	}
+	ErrorAtCreation = &Excuse{
+		Name: "error at creation", Forgives: "A state of `DiskErrors` that fails",
+		Evidence: "The directory was empty at first, and the crash precedes the first `Ack`.",
+	}
+	DroppedPages = &Excuse{
+		Name: "dropped pages", Forgives: "A state of `DiskErrors` that fails after a restart; it is a gap",
+		Evidence: "The process that saw the sync fail has lost nothing. The next one got no error, and has built on the pages of that sync.",
+	}
 )
 
 // CrashStates has the excuses of explore.Crashes.
-var CrashStates = []*Excuse{TornAtCreation, UnrelatedSync}
+var CrashStates = []*Excuse{TornAtCreation, UnrelatedSync, UnsyncedName, SubsectorTear, ErrorAtCreation, DroppedPages}

@@ -2,6 +2,7 @@ package crashes
 
 import (
 	"context"
+	"net/http/httptest"
 	"testing"
 
 	"github.com/distkit/dist"
@@ -26,4 +27,17 @@ func TestLiteral(t *testing.T) {
 //dist:nodes=2 ports=http
 func TestExchanges(t *testing.T) {
 	explore.Exchanges(t, dist.Require(t), func(context.Context, *dist.Node, string) error { return nil }, nil)
+	provider()
+	_ = onNode
+}
+
+func provider() { httptest.NewServer(nil) } // want `cannot break calls to an httptest.Server`
+
+func onNode() { httptest.NewServer(nil) }
+
+func TestWithoutSweep(t *testing.T) { httptest.NewServer(nil) }
+
+//dist:nodes=1
+func TestDiskErrors(t *testing.T) {
+	explore.DiskErrors(t, dist.Require(t).Node(0), fill, func(context.Context, []string) (struct{}, error) { return struct{}{}, nil }, "option") // want `function literal given to explore.DiskErrors`
 }

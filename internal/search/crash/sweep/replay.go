@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/disk/crash"
+	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/text/inert"
@@ -20,6 +21,9 @@ import (
 // envCrash names a kept state, which is then verified instead of the sweep that it came from. The directory is kept, rather than
 // its position in the record, because few stores write the same bytes twice.
 const envCrash = "DIST_CRASH"
+
+// everything is the value of envCrash with which a sweep leaves nothing out.
+const everything = "all"
 
 // A keptState holds what is needed, besides the directory, to verify a state again.
 type keptState struct {
@@ -44,19 +48,19 @@ func (s *sweep) keep(f failure, explanation string) (kept string, err error) {
 	if kept, err = filepath.Abs(kept); err != nil {
 		return "", err
 	}
-	about, err := wire.Marshal(keptState{s.t.Name(), s.call, s.node.Identity.Dir, s.keys[:f.state.Acks]})
+	about, err := wire.Marshal(keptState{s.t.Name(), s.call, s.node.Identity.Dir, f.acked()})
 	text := strings.Join([]string{f.Symptom, f.Detail, explanation, "output:", f.Output}, "\n")
 	return kept, cmp.Or(err,
-		s.timeline.Tree(f.state).Write(stateIn(kept)),
+		f.tree().Write(stateIn(kept)),
 		os.WriteFile(aboutIn(kept), about, 0o600),
 		os.WriteFile(filepath.Join(kept, "failure.txt"), []byte(text), 0o600))
 }
 
-// replay verifies the state that envCrash names, if that state came from this call of Crashes.
+// replay verifies the state that envCrash names, if that state came from this sweep.
 func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 	s.t.Helper()
 	kept := os.Getenv(envCrash)
-	if kept == "" {
+	if kept == "" || kept == everything {
 		return false, nil
 	}
 	if stateIn(filepath.Dir(kept)) == kept { // the user has passed the other path that the failure prints
@@ -68,10 +72,10 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 		k, err = wire.Unmarshal[keptState](about)
 	}
 	if err != nil {
-		return false, fmt.Errorf("%s does not name a kept crash state: %w: copy the command from a failure, or unset it", envCrash, err)
+		return false, fmt.Errorf("%s does not name a kept crash state: %w: copy the command from a failure, set it to all, or unset it", envCrash, err)
 	}
 	if k.Test != s.t.Name() || k.Call != s.call {
-		s.t.Logf("explore: %s is for call %d of Crashes in %s, so this call verifies all states", envCrash, k.Call, k.Test)
+		s.t.Logf("explore: %s is for sweep %d of %s, so this one verifies all states", envCrash, k.Call, k.Test)
 		return false, nil
 	}
 	tree, err := crash.Read(stateIn(kept))
@@ -81,8 +85,7 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 	if tree.Mentions(k.Dir) {
 		s.t.Logf("explore: the state contains its original path, %s, but is now at %s: the store may behave differently", k.Dir, s.node.Identity.Dir)
 	}
-	s.timeout = firstTimeout
-	r, err := s.verifyTree(ctx, tree, k.Acked)
+	r, err := s.verifyTree(ctx, tree, k.Acked, nil)
 	if err != nil {
 		return true, cmp.Or(context.Cause(ctx), err)
 	}
@@ -92,10 +95,10 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 	if r.Symptom != "" {
 		s.fail(r, fmt.Sprintf("explore: %s fails on the kept state, with %s: %s", s.name(), plural.Of(len(k.Acked), "Ack"), strings.TrimSpace(r.Symptom+"\n"+r.Detail)))
 	} else {
-		s.t.Logf("explore: %s passes on the kept state; unset %s to verify the others", s.name(), envCrash)
+		account.Show(s.t, fmt.Sprintf("explore: %s passes on the kept state; unset %s to verify the others", s.name(), envCrash))
 	}
 	return true, nil
 }
 
-// sweeps numbers the calls of Crashes in a test.
+// sweeps numbers the calls of Crashes and DiskErrors in a test.
 var sweeps scope.Counter

@@ -11,7 +11,9 @@ import (
 	"unicode"
 
 	"github.com/distkit/dist/internal/disk/crash"
+	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/crash/verifier"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/scope"
@@ -23,16 +25,21 @@ import (
 
 // A failure is a state on which verify has failed.
 type failure struct {
-	index int // among the states: 0 is the intact directory, and simple models come first
-	state crash.State
+	*probe
 	verifier.Result
 }
 
 // A group collects the failures with one symptom.
 type group struct {
-	example failure // the failure with the lowest index
+	example failure // the failure with the lowest rank
 	states  int
-	crashes map[crash.Crash]bool
+	crashes map[place]bool
+}
+
+// A place is a crash of one run of fill.
+type place struct {
+	take *take
+	crash.Crash
 }
 
 type groups struct {
@@ -43,19 +50,34 @@ type groups struct {
 func (all *groups) add(symptom string, f failure) {
 	g := all.bySymptom[symptom]
 	if g == nil {
-		if g = (&group{example: f, crashes: make(map[crash.Crash]bool)}); all.bySymptom == nil {
+		if g = (&group{example: f, crashes: make(map[place]bool)}); all.bySymptom == nil {
 			all.bySymptom = make(map[string]*group)
 		}
 		all.bySymptom[symptom] = g
 	}
-	if f.index < g.example.index {
+	if f.rank < g.example.rank {
 		g.example = f
 	}
 	all.states++
 	g.states++
-	for _, c := range f.state.Crashes {
-		g.crashes[c] = true
+	for _, c := range f.crashes() {
+		g.crashes[place{f.first().take, c}] = true
 	}
+}
+
+func (all *groups) sorted() []*group {
+	return slices.SortedFunc(maps.Values(all.bySymptom), func(a, b *group) int { return cmp.Compare(a.example.rank, b.example.rank) })
+}
+
+// groupsOf returns the failures that have an excuse, or with nil those that have none.
+func (s *sweep) groupsOf(because *excuse.Excuse) *groups {
+	if because == nil {
+		return &s.groups
+	}
+	if s.excused[because] == nil {
+		s.excused[because] = new(groups)
+	}
+	return s.excused[because]
 }
 
 var (
@@ -65,11 +87,11 @@ var (
 )
 
 // normalize removes from a symptom what differs between states with the same bug: paths, numbers, keys, quotations and lists.
-// Only the first of several joined errors counts.
-func (s *sweep) normalize(symptom string) string {
+// Only the first of several joined errors counts. more has keys that fill may not have acknowledged.
+func (s *sweep) normalize(symptom string, more ...string) string {
 	if s.isKey == nil {
 		s.isKey = make(map[string]bool)
-		for _, key := range s.keys {
+		for _, key := range s.filled.keys {
 			for _, w := range word().FindAllString(key, -1) {
 				s.isKey[w] = true
 			}
@@ -77,7 +99,7 @@ func (s *sweep) normalize(symptom string) string {
 	}
 	line, _, _ := strings.Cut(strings.ReplaceAll(symptom, s.node.Identity.Dir, "/"), "\n")
 	line = word().ReplaceAllStringFunc(quoted().ReplaceAllString(line, "_"), func(w string) string {
-		if s.isKey[w] || strings.ContainsFunc(w, func(r rune) bool { return r == '/' || unicode.IsDigit(r) }) {
+		if s.isKey[w] || slices.Contains(more, w) || strings.ContainsFunc(w, func(r rune) bool { return r == '/' || unicode.IsDigit(r) }) {
 			return "_"
 		}
 		return w
@@ -91,20 +113,55 @@ const (
 	maxOperations = 8
 )
 
-// report fails the test for each symptom, and returns the number of failed states.
-func (s *sweep) report() int {
+// reportExcused logs the failures that have an excuse.
+func (s *sweep) reportExcused() {
 	s.t.Helper()
-	// No data is at stake in a state torn at creation, and bbolt documents that it cannot open one. Otherwise every store built
-	// on bbolt would fail the test.
-	for _, g := range s.creation.bySymptom {
-		capture.Notef(s.t, "%s\nThis does not fail the test: the write was torn while the store was being created, before its first sync and Ack.", s.headline(g))
+	// No data is at stake at creation, and bbolt documents that it cannot open such a state. Otherwise every store built on bbolt
+	// would fail the test.
+	if all := s.groupsOf(excuse.TornAtCreation).sorted(); all != nil {
+		capture.Notef(s.t, "%s\nThis does not fail the test: the write was torn while the store was being created, before its first sync and Ack.", s.headline(all[0]))
+	}
+	if all := s.groupsOf(excuse.ErrorAtCreation).sorted(); all != nil {
+		capture.Notef(s.t, "%s\nThis does not fail the test: the error hit a new store, and nothing had been acknowledged yet.", s.headline(all[0]))
 	}
 	// ext4 cannot leave these states, and if there is a real failure they would only repeat it.
-	if g := s.unrelated.bySymptom[""]; g != nil && s.groups.states == 0 {
-		capture.Notef(s.t, "explore: the store relies on an unrelated sync: it survives only because the journal of ext4 persists directory changes in order, which POSIX does not guarantee. "+
-			"Sync the directory after each change listed as undone below. This does not fail the test.\n%s\n%s", strings.TrimPrefix(s.headline(g), "explore: "), strings.TrimSpace(s.describe(g.example)))
+	for _, reliance := range []struct {
+		because *excuse.Excuse
+		on      string
+	}{
+		{excuse.UnrelatedSync, "an unrelated sync: it survives only because the journal of ext4 persists directory changes in order"},
+		{excuse.UnsyncedName, "ext4 to persist the name of a file when the file is synced"},
+	} {
+		if all := s.groupsOf(reliance.because).sorted(); all != nil && s.groups.states == 0 {
+			capture.Notef(s.t, "explore: the store relies on %s, which POSIX does not guarantee. Sync the directory after each change listed as undone below. This does not fail the test.\n%s\n%s",
+				reliance.on, strings.TrimPrefix(s.headline(all[0]), "explore: "), strings.TrimSpace(s.describe(all[0].example)))
+			break
+		}
 	}
-	all := slices.SortedFunc(maps.Values(s.groups.bySymptom), func(a, b *group) int { return cmp.Compare(a.example.index, b.example.index) })
+	s.reportAsGap(excuse.SubsectorTear, owed.Subsector, "an append is torn where no sector ends with these values")
+	s.reportAsGap(excuse.DroppedPages, owed.Restart, "the store is restarted after a failed sync, and the power fails later")
+}
+
+// reportAsGap logs the symptoms that occur only with an excuse, and makes a gap of the first.
+func (s *sweep) reportAsGap(because *excuse.Excuse, kind *owed.Kind, condition string) {
+	s.t.Helper()
+	excused := s.groupsOf(because)
+	maps.DeleteFunc(excused.bySymptom, func(symptom string, _ *group) bool { return s.groups.bySymptom[symptom] != nil })
+	for i, g := range excused.sorted() {
+		if i == 0 {
+			s.owed = append(s.owed, kind.Unmet("", fmt.Sprintf("%s fails if %s (%s)", s.name(), condition, s.gist(g.example))))
+		}
+		if i < maxGroups {
+			capture.Notef(s.t, "%s\n%s", s.headline(g), strings.TrimSpace(s.describe(g.example)))
+		}
+	}
+}
+
+// report fails the test for each symptom.
+func (s *sweep) report() {
+	s.t.Helper()
+	s.reportExcused()
+	all := s.groups.sorted()
 	for i, g := range all {
 		if i == maxGroups {
 			var rest []string
@@ -116,7 +173,6 @@ func (s *sweep) report() int {
 		}
 		s.fail(g.example.Result, s.headline(g)+"\n"+s.explain(g.example))
 	}
-	return s.groups.states
 }
 
 // fail fails the test for a result of verify.
@@ -132,10 +188,10 @@ func (s *sweep) fail(r verifier.Result, text string) {
 
 // headline has a fixed form, which docs/reference/crashes.md gives.
 func (s *sweep) headline(g *group) string {
-	points := make(map[int]bool)
+	points := make(map[place]bool)
 	var byModel [crash.Models]int
 	for c := range g.crashes {
-		points[c.Point] = true
+		points[place{c.take, crash.Crash{Point: c.Point}}] = true
 		byModel[c.Model]++
 	}
 	var models []string
@@ -145,22 +201,48 @@ func (s *sweep) headline(g *group) string {
 		}
 	}
 	where := ""
-	if g.example.index == 0 {
+	if g.example.rank == 0 {
 		where = "even without a crash, and "
 	}
-	symptom, _, _ := strings.Cut(g.example.Symptom, "\n")
 	return fmt.Sprintf("explore: %s fails %son %s at %d of %d crash points (%s): %s", s.name(), where,
-		plural.Of(g.states, "state"), len(points), s.timeline.Points(), strings.Join(models, ", "), excerpt.Lines(symptom, ""))
+		plural.Of(g.states, "state"), len(points), s.points, strings.Join(models, ", "), s.gist(g.example))
+}
+
+// gist returns the first line of a failure. A long one loses the node's directory, which would crowd out the cause.
+func (s *sweep) gist(f failure) string {
+	line, _, _ := strings.Cut(f.Symptom, "\n")
+	if len(line) > excerpt.MaxWidth {
+		line = strings.ReplaceAll(line, s.node.Identity.Dir+"/", "")
+	}
+	return excerpt.FirstLine(line)
 }
 
 // describe says where a crash was, and what it has lost.
 func (s *sweep) describe(f failure) string {
 	var b strings.Builder
-	if f.index == 0 {
+	if f.rank == 0 {
 		b.WriteString("It fails on the directory as fill left it, with nothing lost. Either verify is wrong, or acknowledged writes never left the process.\n")
 	}
-	fmt.Fprintf(&b, "for example at point %d, after %s, in model %v: %s\n", f.state.Point, plural.Of(f.state.Acks, "Ack"), f.state.Model, f.state.Model.Explain())
-	before, next := s.timeline.Around(f.state, maxOperations, s.keys)
+	first := f.first()
+	fmt.Fprintf(&b, "for example at point %d, after %s, %s", first.state.Point, plural.Of(first.state.Acks, "Ack"), first.story())
+	if first != f.probe {
+		fmt.Fprintf(&b, "%s passes on that state, but not after a second crash while it runs, %s", s.name(), f.story())
+		b.WriteString("if these are writes of verify itself, and no part of the recovery, it has to accept any prefix of them\n")
+	}
+	if text := details(f.Result); text != "" {
+		fmt.Fprintln(&b, text)
+	}
+	return b.String()
+}
+
+// story has the probe's model, the operations around its crash, and its losses.
+func (p *probe) story() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "in model %v: %s\n", p.state.Model, p.state.Model.Explain())
+	if injected, _ := p.take.Failure(); injected != "" {
+		fmt.Fprintf(&b, "the error was at %s\n", injected)
+	}
+	before, next := p.take.Around(p.state, maxOperations, p.take.keys)
 	for _, line := range before {
 		fmt.Fprintf(&b, "  %s\n", line)
 	}
@@ -168,14 +250,14 @@ func (s *sweep) describe(f failure) string {
 	if next != "" {
 		fmt.Fprintf(&b, "  %s\n", next)
 	}
-	if fmt.Fprint(&b, s.timeline.Lost(f.state)); s.timeline.Late(f.state) {
+	fmt.Fprint(&b, p.take.Lost(p.state))
+	if tear := p.take.Tear(p.state); tear != "" {
+		b.WriteString(": " + tear)
+	}
+	if p.take.Late(p.state) {
 		b.WriteString("; stores to mapped pages that were not yet written back are missing")
 	}
-	b.WriteString("\n")
-	if text := details(f.Result); text != "" {
-		fmt.Fprintln(&b, text)
-	}
-	return b.String()
+	return b.String() + "\n"
 }
 
 // explain describes a failure, and keeps its directory.

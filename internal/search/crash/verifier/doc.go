@@ -6,6 +6,8 @@
 // each state. Where fusermount3 has mounted the node's disk there are no namespaces, and the link
 // of package fusermount directs each process to its state.
 //
+// A process that is to be recorded gets its state as a simulated disk, which is mounted in the same places.
+//
 // The kernel kills the verifier's process group when the test process exits. A process that leaves
 // the group still has the node's environment, so it is killed with the node.
 package verifier

@@ -17,6 +17,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/record"
+	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/forkexec"
 	"github.com/distkit/dist/internal/sys/fusermount"
@@ -35,6 +37,7 @@ type process struct {
 	lifeline *os.File
 	exited   chan struct{} // closed once the process is a zombie, so its PID has not been reused
 	output   output
+	mount    *volume.Started // nil without a disk
 
 	mu       sync.Mutex
 	failures []string // reported through dist.T
@@ -43,17 +46,23 @@ type process struct {
 // Run executes a job. An error is not a verdict on the state: the function could not be called, or ctx has ended.
 func Run(ctx context.Context, j Job) (r Result, err error) {
 	begin := time.Now()
-	var p *process
-	if layout, ok := fusermount.LayoutOf(j.Node.Identity.Dir); ok {
+	layout, routed := fusermount.LayoutOf(j.Node.Identity.Dir)
+	if routed {
 		var end func() error
 		if end, err = layout.Redirect(); err != nil {
 			return r, err
 		}
 		defer func() { err = cmp.Or(end(), err) }()
-		p, err = startRouted(j, layout)
-	} else {
-		p, err = startInNamespace(j)
+		if j.State, err = nest(j.State, filepath.Base(layout.Plain)); err != nil {
+			return r, err
+		}
 	}
+	var disk *volume.Volume
+	if j.Record != "" {
+		disk = volume.NewAt(j.State, j.Node.Identity.Dir)
+		defer func() { err = cmp.Or(err, keepRecord(disk, j)) }()
+	}
+	p, err := startJob(j, disk, routed)
 	if err != nil {
 		return r, err
 	}
@@ -70,6 +79,10 @@ func Run(ctx context.Context, j Job) (r Result, err error) {
 		return r, fmt.Errorf("a new process of the test binary did not get to TestMain (%v): %s", exit, strings.TrimSpace(r.Output))
 	}
 
+	if j.Inspect != nil {
+		j.Inspect(j.State)
+	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	panicked, isPanic := errors.AsType[*wire.PanicError](failure)
@@ -79,7 +92,7 @@ func Run(ctx context.Context, j Job) (r Result, err error) {
 	case isPanic:
 		r.Symptom, r.Detail = "panic: "+panicked.Value, panicked.Stack
 	case failure != nil && !errors.Is(failure, wire.ErrClosed):
-		r.Symptom = cmp.Or(strings.TrimSpace(failure.Error()), "an error without text")
+		r.Symptom, r.Returned = cmp.Or(strings.TrimSpace(failure.Error()), "an error without text"), true
 	case r.Hung:
 		r.Symptom, r.Detail = fmt.Sprintf("hang: it did not finish in %v", j.Timeout.Round(100*time.Millisecond)), verifyTrace(r.Output)
 	case failure != nil || !exit.Success():
@@ -90,7 +103,7 @@ func Run(ctx context.Context, j Job) (r Result, err error) {
 
 func startInNamespace(j Job) (p *process, err error) {
 	for _, namespaces := range launcher.Candidates(unix.CLONE_NEWNS, unix.CAP_SYS_ADMIN) {
-		if p, err = start(j.Node.Env, bind{From: j.State, To: j.Node.Identity.Dir, WorkDir: j.Node.WorkDir}, namespaces); !errors.Is(err, unix.EPERM) {
+		if p, err = start(j.Node.Env, bind{From: j.State, To: j.Node.Identity.Dir, WorkDir: j.Node.WorkDir}, namespaces, nil); !errors.Is(err, unix.EPERM) {
 			break
 		}
 	}
@@ -100,27 +113,47 @@ func startInNamespace(j Job) (p *process, err error) {
 	return p, nil
 }
 
-// startRouted starts a verifier for a node whose disk fusermount3 has mounted.
-func startRouted(j Job, layout fusermount.Layout) (*process, error) {
-	// The link can only change the parent of the node's directory, so the state moves one level down.
-	parent, err := filepath.EvalSymlinks(j.State)
-	if err != nil {
-		return nil, err
+// startJob starts a process that sees the job's state, through disk unless that is nil. routed says that fusermount3 has mounted
+// the node's disk.
+func startJob(j Job, disk *volume.Volume, routed bool) (*process, error) {
+	env := slices.Clip(j.Node.Env)
+	switch {
+	case routed && disk != nil:
+		env = append(env, fusermount.EnvState+"="+fusermount.Layout{Plain: j.State}.Disk())
+	case routed:
+		env = append(env, fusermount.EnvState+"="+j.State)
+	case disk == nil:
+		return startInNamespace(j)
 	}
-	state, aside := filepath.Join(parent, filepath.Base(layout.Plain)), parent+".aside"
-	if err := os.Rename(parent, aside); err != nil {
-		return nil, err
-	}
-	if err := os.Mkdir(parent, 0o700); err != nil {
-		return nil, err
-	}
-	if err := os.Rename(aside, state); err != nil {
-		return nil, err
-	}
-	return start(append(slices.Clip(j.Node.Env), fusermount.EnvState+"="+state), bind{WorkDir: j.Node.WorkDir}, launcher.Namespaces{})
+	return start(env, bind{WorkDir: j.Node.WorkDir}, launcher.Namespaces{}, disk)
 }
 
-func start(env []string, b bind, namespaces launcher.Namespaces) (*process, error) {
+// nest moves a state one level down, since the router's link can only change the parent of the node's directory.
+func nest(state, name string) (string, error) {
+	parent, err := filepath.EvalSymlinks(state)
+	if err != nil {
+		return "", err
+	}
+	state, aside := filepath.Join(parent, name), parent+".aside"
+	if err := os.Rename(parent, aside); err != nil {
+		return "", err
+	}
+	if err := os.Mkdir(parent, 0o700); err != nil {
+		return "", err
+	}
+	return state, os.Rename(aside, state)
+}
+
+// keepRecord closes the disk of a process that has exited, and moves its record. That is complete when the mount has ended, which
+// a busy machine delays. If a daemon keeps the mount, whoever reads the record finds it incomplete.
+func keepRecord(disk *volume.Volume, j Job) error {
+	for try := 0; try < 5 && errors.Is(disk.Await(), unix.ETIMEDOUT); {
+		try++
+	}
+	return errors.Join(disk.Close(), os.Rename(record.Path(j.State), j.Record))
+}
+
+func start(env []string, b bind, namespaces launcher.Namespaces, disk *volume.Volume) (*process, error) {
 	read, write, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -143,7 +176,7 @@ func start(env []string, b bind, namespaces launcher.Namespaces) (*process, erro
 	defer ours.Close()
 	stream, err := net.FileConn(ours)
 	if err == nil {
-		if err = forkexec.Start(p.cmd); err != nil {
+		if err = p.launch(disk); err != nil {
 			stream.Close()
 		}
 	}
@@ -162,9 +195,29 @@ func start(env []string, b bind, namespaces launcher.Namespaces) (*process, erro
 	return p, nil
 }
 
+// launch starts the command, on a disk unless that is nil.
+func (p *process) launch(disk *volume.Volume) (err error) {
+	if disk == nil {
+		return forkexec.Start(p.cmd)
+	}
+	if p.mount, err = disk.Prepare(p.cmd); err != nil {
+		return err
+	}
+	if err := forkexec.Start(p.cmd); err != nil {
+		p.mount.Cancel()
+		return err
+	}
+	if err = p.mount.Run(); err != nil {
+		p.signal(unix.SIGKILL)
+		p.cmd.Wait()
+		p.mount.Release()
+	}
+	return err
+}
+
 func (p *process) signal(sig unix.Signal) { unix.Kill(-p.cmd.Process.Pid, sig) }
 
-// call runs the function and its cleanups, after which the process exits. started is false if it
+// call runs the functions and their cleanups, after which the process exits. started is false if it
 // never answered.
 func (p *process) call(j Job) (started bool, failure error) {
 	ctx := context.Background() // watch terminates the process
@@ -178,7 +231,9 @@ func (p *process) call(j Job) (started bool, failure error) {
 	if err != nil {
 		return false, err
 	}
-	_, failure = wire.Ask[struct{}](ctx, p.conn, nodeproto.MethodFunc+j.Function, j.Acked)
+	for i := 0; i < len(j.Calls) && failure == nil; i++ {
+		_, failure = wire.Ask[struct{}](ctx, p.conn, nodeproto.MethodFunc+j.Calls[i].Function, j.Calls[i].Argument)
+	}
 	report, err := wire.Ask[nodeproto.EndReport](ctx, p.conn, nodeproto.MethodStop, struct{}{})
 	if len(report.Errors) > 0 {
 		err = errors.New(report.Errors[0])
@@ -189,7 +244,7 @@ func (p *process) call(j Job) (started bool, failure error) {
 // handle answers the requests that the function sends to the test.
 func (p *process) handle(_ context.Context, method string, body []byte) ([]byte, error) {
 	if method != nodeproto.MethodSay {
-		return nil, errors.New("verify runs outside the cluster, so it has no barriers and cannot emit: return an error, or use dist.T")
+		return nil, errors.New("this function runs outside the cluster, so it has no barriers and cannot emit: return an error, or use dist.T")
 	}
 	words, err := wire.Unmarshal[nodeproto.Words](body)
 	fmt.Fprintln(&p.output, words.Text)
@@ -204,6 +259,9 @@ func (p *process) handle(_ context.Context, method string, body []byte) ([]byte,
 // reap is called after the exit, and releases all resources.
 func (p *process) reap() *os.ProcessState {
 	p.cmd.Wait()
+	if p.mount != nil {
+		p.mount.Release()
+	}
 	p.conn.Close()
 	p.lifeline.Close()
 	return p.cmd.ProcessState

@@ -4,11 +4,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-
-	"github.com/distkit/dist/internal/sys/fusermount"
 )
 
-func TestStartRoutedStopsAtFirstError(t *testing.T) {
+func TestNestStopsAtFirstError(t *testing.T) {
 	state := filepath.Join(t.TempDir(), "state")
 	obstacle := filepath.Join(state+".aside", "other")
 	for _, dir := range []string{state, obstacle} {
@@ -16,7 +14,7 @@ func TestStartRoutedStopsAtFirstError(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, err := startRouted(Job{State: state}, fusermount.Layout{Plain: "/run/node-1"}); err == nil {
+	if _, err := nest(state, "node-1"); err == nil {
 		t.Fatal("the state was moved onto a directory that is not empty")
 	}
 	if _, err := os.Stat(obstacle); err != nil {

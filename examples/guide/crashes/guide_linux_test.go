@@ -1,0 +1,32 @@
+package crashes
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestGuide checks the output that the manual shows.
+func TestGuide(t *testing.T) {
+	guide, err := os.ReadFile("../../../docs/storage.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown := regexp.MustCompile("(?s)`(BUG=\\w+) go test -run (\\w+).*?```text\n(.*?)```").FindAllStringSubmatch(string(guide), -1)
+	if len(shown) != 2 {
+		t.Fatalf("the page shows %d failures, want 2", len(shown))
+	}
+	for _, m := range shown {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run="+m[2])
+		cmd.Env = append(os.Environ(), m[1], "DIST_SEED=", "DIST_ARTIFACTS_KEEP=never")
+		out, err := cmd.CombinedOutput()
+		for part := range strings.FieldsFuncSeq(m[3], func(r rune) bool { return r == '\n' || r == '…' }) {
+			if err == nil || !strings.Contains(string(out), part) {
+				t.Errorf("with %s: got %v, want a failure with %q:\n%s", m[1], err, part, out)
+				break
+			}
+		}
+	}
+}
