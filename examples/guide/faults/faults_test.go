@@ -45,6 +45,18 @@ func want(t *testing.T, n *dist.Node, value string) {
 	}
 }
 
+// awaitHit waits until the latest fault has hit something. put returns as soon as a majority has answered, which may be before
+// its request to a node that is cut off has even left. To heal then would test nothing.
+func awaitHit(t *testing.T, c *dist.Cluster) {
+	t.Helper()
+	dist.Eventually(t, time.Minute, func(t testing.TB) {
+		faults := c.Faults()
+		if latest := faults[len(faults)-1]; latest.Hits == 0 {
+			t.Errorf("the %s has hit nothing", latest.Kind)
+		}
+	})
+}
+
 var green, blue = quickstart.Entry{Key: "colour", Value: "green"}, quickstart.Entry{Key: "colour", Value: "blue"}
 
 //dist:nodes=3 ports=http
@@ -54,6 +66,7 @@ func TestFailover(t *testing.T) {
 
 	c.Partition(c.Nodes()[:1], c.Nodes()[1:])
 	dist.Do(ctx, c.Node(1), put, green)
+	awaitHit(t, c)
 	c.Heal()
 
 	c.Node(1).Kill()
@@ -84,6 +97,7 @@ func TestPartition(t *testing.T) {
 		t.Error("a minority took a write")
 	}
 	dist.Do(ctx, c.Node(1), put, blue)
+	awaitHit(t, c)
 
 	c.Heal()
 	want(t, c.Node(0), "blue")
@@ -100,7 +114,11 @@ func TestSchedule(t *testing.T) {
 		During: func(ctx context.Context) error {
 			key := fmt.Sprintf("key-%d", len(written))
 			written = append(written, key)
-			return anybody(ctx, c, quickstart.Entry{Key: key, Value: "of " + key})
+			if err := anybody(ctx, c, quickstart.Entry{Key: key, Value: "of " + key}); err != nil {
+				return err
+			}
+			awaitHit(t, c)
+			return nil
 		},
 	},
 		nemesis.Kill(nemesis.Minority),
