@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -88,10 +89,14 @@ func hang(t *testing.T, env string, args ...string) *e2e.Run {
 	return begin(t, env, append([]string{"-test.run=^TestHang$"}, args...)...)
 }
 
+// firstRun builds the engine, which takes minutes with an empty build cache. Later runs share the result.
+var firstRun sync.Once
+
 // begin starts a run and returns when a test says that it has its containers.
 func begin(t *testing.T, env string, args ...string) *e2e.Run {
 	t.Helper()
 	images.Need(t)
+	firstRun.Do(func() { nextRun(t) })
 	r := e2e.NewRun(t, tests, env, args...)
 	r.Start(t)
 	if !hasContainers(r) {
