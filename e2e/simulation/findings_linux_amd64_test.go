@@ -57,6 +57,10 @@ func TestAddressesDoNotOrderMaps(t *testing.T) {
 	newProject(t, searches).run("TestPointersAsKeys", "DIST_SIMULATE=twice", 0, `5 trials`)
 }
 
+func TestCollectorClearsNoWeakPointer(t *testing.T) {
+	newProject(t, searches).run("TestWeakPointers", "", 0, `5 trials`)
+}
+
 func TestDivergence(t *testing.T) {
 	newProject(t, searches).run("TestMisbehave", "WAY=diverge", 1, `may not repeat exactly: a second run had the fingerprint`, `first differ here:\s+at .*node-1`, `!repeats exactly`)
 }

@@ -31,17 +31,19 @@ func init() {
 			{Name: "TestOwnProcess", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}},
 			{Name: "TestVirtualDay", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestPointersAsKeys", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestWeakPointers", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestEscape", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestCommand", Requirement: requirement.Requirement{Nodes: 1, Program: "shell"}},
 			{Name: "TestPolling", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 		},
-		Digest: "e3f133161b13fe4a",
+		Digest: "4fedeafe3aca0872",
 	})
 	dist.RegisterFunc(escape)                                                        // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.increment", increment) // undefined? run: go generate
 	dist.RegisterFunc(keepLease)                                                     // undefined? run: go generate
+	dist.RegisterFunc(keepWeakPointer)                                               // undefined? run: go generate
 	dist.RegisterFuncArg(misbehave)                                                  // undefined? run: go generate
 	dist.RegisterFunc(orderOfPointers)                                               // undefined? run: go generate
 	dist.RegisterFuncArg(put)                                                        // undefined? run: go generate

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 	_ "unsafe" // for go:linkname
+	"weak"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
@@ -144,6 +145,28 @@ func orderOfPointers(context.Context) error {
 func TestPointersAsKeys(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		if err := dist.Require(t).Do(t.Context(), orderOfPointers); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// keepWeakPointer fills the heap several times over, which takes several collections.
+func keepWeakPointer(context.Context) error {
+	strong := &[8]int{42}
+	first, second := weak.Make(strong), weak.Make(strong)
+	for range 200 {
+		hoard = [][]byte{make([]byte, 1<<20)}
+	}
+	if got := first.Value(); got == nil || got[0] != 42 || first != second {
+		return fmt.Errorf("the weak pointers %v and %v lead to %v", first, second, got)
+	}
+	return nil
+}
+
+//dist:nodes=1 simulate
+func TestWeakPointers(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		if err := dist.Require(t).Do(t.Context(), keepWeakPointer); err != nil {
 			t.Error(err)
 		}
 	})

@@ -82,6 +82,9 @@ var edits = map[string][]edit{
 		after("if poolcleanup != nil", " && !simEnabled"),
 		onEntry("SetFinalizer(obj any, finalizer any)", "if simEnabled { return }"),
 		onEntry("AddCleanup[T, S any](ptr *T, cleanup func(S), arg S) Cleanup", "if simEnabled { return Cleanup{} }"),
+		// A weak pointer is a strong one. When it would be cleared depends on how the collector's threads were scheduled.
+		onEntry("internal_weak_runtime_registerWeakPointer(p unsafe.Pointer) unsafe.Pointer", "if simEnabled { return p }"),
+		onEntry("internal_weak_runtime_makeStrongFromWeak(u unsafe.Pointer) unsafe.Pointer", "if simEnabled { return u }"),
 
 		// Page faults would take a tenth of a trial.
 		after("\tsysMapOS(v, n, vmaName)", "; sysHugePageOS(v, n)"),
