@@ -55,12 +55,16 @@ func TestGuide(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { os.RemoveAll(home) })
+			search := "DIST_EXPLORE_SHRINK=10s "
+			if name == "simulation.md" { // it shows a line that is printed only if the bisection has time to end
+				search = "DIST_SEED=1 DIST_EXPLORE_SHRINK=5m "
+			}
 			s := &session{t: t, dir: filepath.Join(home, "src"), replace: strings.NewReplacer(
 				"/path/to/dist", root, "go mod tidy", tidy,
 				// Once more shows that a test can be repeated, and tables of
 				// dist test and of the builds of programs what becomes of -race.
 				"-count=20 ", "-count=2 ", " -race ", " ",
-				"DIST_EXPLORE=2m ", "DIST_EXPLORE=2m DIST_EXPLORE_SHRINK=10s ",
+				"DIST_EXPLORE=2m ", "DIST_EXPLORE=2m "+search,
 				// One trial of the tutorial's search stands for the shards.
 				"go tool distkit search -for=45m -o /tmp/shards/shard-${{ matrix.shard }} ./...", "DIST_SEED=1 go tool distkit search -for=1ms -o ~/shard ../kv",
 				"/tmp/pages /tmp/shards/shard-{1,2,3,4}", "~/pages ~/shard",
