@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
-	"slices"
 	"testing"
 	"time"
 
@@ -81,25 +79,13 @@ func DiskErrors(t testing.TB, n *dist.Node, fill func(context.Context, struct{})
 	t.Helper()
 	runSweep(t, "DiskErrors", func(ctx context.Context) error {
 		t.Helper()
-		ways, err := diskErrorsOf(opts)
-		if err != nil {
+		o := collect("DiskErrors", opts)
+		ways, err := selectWays(record.Ways, o.only, "disk error")
+		if err := cmp.Or(err, o.err); err != nil {
 			return err
 		}
 		return sweep.DiskErrors(ctx, t, sweep.Store{Node: n, Fill: fill, Verify: verify}, ways)
 	})
-}
-
-func diskErrorsOf(opts []Option) ([]record.Way, error) {
-	o := collect(opts)
-	for _, name := range o.only {
-		if !slices.Contains(record.Ways, record.Way(name)) {
-			return nil, fmt.Errorf("unknown disk error %q: use one of %v", name, record.Ways)
-		}
-	}
-	if !reflect.DeepEqual(o, options{only: o.only}) {
-		return nil, cmp.Or(o.err, errors.New("it takes no option but Only: remove the others"))
-	}
-	return slices.DeleteFunc(slices.Clone(record.Ways), func(w record.Way) bool { return o.only != nil && !slices.Contains(o.only, string(w)) }), nil
 }
 
 // runSweep fails the test for the error of a sweep of crash states.

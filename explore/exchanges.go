@@ -3,7 +3,6 @@ package explore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
 
@@ -97,23 +96,14 @@ func configure(s *sweep.Scenario, opts []Option) error {
 	if s.Group == nil || s.Request == nil || s.Check == nil {
 		return errors.New("the group, request or check is nil")
 	}
-	o := collect(opts)
-	if o.roles != nil || o.actions != nil || o.also != nil {
-		return errors.New("the options Role, Action and Also are for Faults: remove them")
-	}
-	for _, name := range o.only {
-		if !slices.Contains(exchange.Ways, exchange.Way(name)) {
-			return fmt.Errorf("unknown way to break an exchange %q: use one of %v", name, exchange.Ways)
-		}
+	o := collect("Exchanges", opts)
+	ways, err := selectWays(exchange.Ways, o.only, "way to break an exchange")
+	if err != nil {
+		return err
 	}
 	if o.lease > faultplan.MaxLease {
 		return leaseError(o.lease)
 	}
-	s.Started, s.Lease, s.AllowErrors, s.Before, s.Except = o.started, o.lease, o.allowErrors, o.before, o.except
-	for _, way := range exchange.Ways {
-		if o.only == nil || slices.Contains(o.only, string(way)) {
-			s.Ways = append(s.Ways, way)
-		}
-	}
+	s.Ways, s.Started, s.Lease, s.AllowErrors, s.Before, s.Except = ways, o.started, o.lease, o.allowErrors, o.before, o.except
 	return o.err
 }

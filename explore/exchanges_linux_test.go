@@ -181,7 +181,7 @@ func TestExchangesWithoutEvidence(t *testing.T) {
 	}
 	s := newShop(t, c, "blind")
 	s.sweep(explore.Only("cut")).want(`unknown way .* "cut": use one of \[lost-reply`)
-	s.sweep(explore.Also("pause")).want(`are for Faults`)
+	s.sweep(explore.Also("pause")).want(`the option Also is for Faults`)
 }
 
 //dist:nodes=1 group=db ports=http,https

@@ -15,33 +15,6 @@ import (
 	"github.com/distkit/dist/internal/search/harness"
 )
 
-// An Option changes what [T.Faults], [Exchanges] or [DiskErrors] does. An invalid option fails the test.
-type Option func(*options)
-
-type options struct {
-	started     func(context.Context, *dist.Node) error
-	roles       []*role
-	actions     map[string]action
-	only        []string
-	also        []string
-	lease       time.Duration
-	allowErrors bool
-	before      func(context.Context, *dist.Node, string) error
-	except      []string
-	err         error
-}
-
-// collect applies some options. The result's err says whether any is invalid.
-func collect(opts []Option) (o options) {
-	for _, opt := range opts {
-		if opt == nil {
-			return options{err: errors.New("an option is nil")}
-		}
-		opt(&o)
-	}
-	return o
-}
-
 // Started calls f after each restart of a node, to start the node's server again. Programs and functions
 // run by [dist.Cluster.Serve] do not need it. f should return once the node is serving. It may be called
 // for several nodes at once.
@@ -120,7 +93,7 @@ func leaseError(d time.Duration) error {
 // docs/reference/races.md. Kinds that the machine or the cluster does not support are left out, and
 // reported as not covered.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
-	o := collect(opts)
+	o := collect("Faults", opts)
 	if c == nil {
 		t.trial.Refuse("explore: Faults: the cluster is nil: pass the result of dist.Require")
 	}
@@ -135,9 +108,6 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 
 // check returns an error if the options are invalid regardless of the cluster.
 func (o *options) check() error {
-	if o.allowErrors || o.before != nil || o.except != nil {
-		return errors.New("AllowErrors, Before and Except are options of Exchanges: remove them")
-	}
 	known := append(faultplan.Kinds(), fault.DiskReorder)
 	for _, kind := range slices.Concat(o.only, o.also) {
 		if !slices.Contains(known, kind) && o.actions[kind] == nil && o.err == nil {

@@ -1,0 +1,70 @@
+package explore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist"
+)
+
+// An Option changes what [T.Faults], [Exchanges] or [DiskErrors] does. An invalid option fails the test.
+type Option func(*options)
+
+type options struct {
+	started     func(context.Context, *dist.Node) error
+	roles       []*role
+	actions     map[string]action
+	only        []string
+	also        []string
+	lease       time.Duration
+	allowErrors bool
+	before      func(context.Context, *dist.Node, string) error
+	except      []string
+	err         error
+}
+
+// collect applies the options that were passed to a function: "Faults", "Exchanges" or "DiskErrors". The result's err says
+// whether any is invalid, or is meant for another function.
+func collect(function string, opts []Option) (o options) {
+	for _, opt := range opts {
+		if opt == nil {
+			return options{err: errors.New("an option is nil")}
+		}
+		opt(&o)
+	}
+	// Only is for all three.
+	for _, option := range []struct {
+		name      string
+		given     bool
+		functions []string
+	}{
+		{"Started", o.started != nil, []string{"Faults", "Exchanges"}},
+		{"Lease", o.lease != 0, []string{"Faults", "Exchanges"}},
+		{"Role", o.roles != nil, []string{"Faults"}},
+		{"Action", o.actions != nil, []string{"Faults"}},
+		{"Also", o.also != nil, []string{"Faults"}},
+		{"AllowErrors", o.allowErrors, []string{"Exchanges"}},
+		{"Before", o.before != nil, []string{"Exchanges"}},
+		{"Except", o.except != nil, []string{"Exchanges"}},
+	} {
+		if option.given && !slices.Contains(option.functions, function) {
+			return options{err: fmt.Errorf("the option %s is for %s: remove it", option.name, strings.Join(option.functions, " and "))}
+		}
+	}
+	return o
+}
+
+// selectWays returns those of a sweep's ways that were passed to Only, or all of them without that option. noun names a way
+// in the error.
+func selectWays[W ~string](all []W, only []string, noun string) ([]W, error) {
+	for _, name := range only {
+		if !slices.Contains(all, W(name)) {
+			return nil, fmt.Errorf("unknown %s %q: use one of %v", noun, name, all)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(w W) bool { return only != nil && !slices.Contains(only, string(w)) }), nil
+}
