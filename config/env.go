@@ -50,7 +50,7 @@ func (l *loader) override(prefix string, fields []field, texts []string) {
 // alternatives are the keys of which only one can be set.
 var alternatives = [][]string{
 	runKeys,
-	{"ready.http", "ready.https", "ready.tcp", "ready.log", "ready.exec", "ready.grpc", "ready.mongodb"},
+	readyKeys(),
 }
 
 // replace forgets what the file says for the alternatives to a key that the

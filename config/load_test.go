@@ -447,9 +447,9 @@ func TestWrongFile(t *testing.T) {
 		{"no ports at all", "[program.x]\ncommand = ['x', '{{.Addr \"a\"}}']", nil, []string{
 			`distributed.toml:2:20: program.x.command names the port "a", which is not declared; add it to ports`}},
 		{"two kinds of readiness", program("ready = { http = 'a', tcp = 'b', exec = ['x'] }"), nil, []string{
-			`distributed.toml:4:29: program.x.ready.tcp is given besides http and exec; keep one of http, https, tcp, log, exec, grpc and mongodb`}},
+			`distributed.toml:4:29: program.x.ready.tcp is given besides http and exec; keep one of http, https, tcp, log, exec, grpc, mongodb`}},
 		{"two kinds of readiness in variables", program("ready = { log = 'x' }"), []string{"DIST_PROGRAM_X_READY_TCP=a", "DIST_PROGRAM_X_READY_GRPC=b"}, []string{
-			`DIST_PROGRAM_X_READY_GRPC is given besides tcp; keep one of http, https, tcp, log, exec, grpc and mongodb`}},
+			`DIST_PROGRAM_X_READY_GRPC is given besides tcp; keep one of http, https, tcp, log, exec, grpc, mongodb`}},
 		{"path without http", program("ready = { tcp = 'a', path = '/x' }"), nil, []string{
 			`distributed.toml:4:29: program.x.ready.path is given without http; add http = "PORT", or remove path`}},
 		{"paths", program("ready = { http = 'a', path = 'x' }\n[program.y]\ncommand=['y']\nready.path='/a b'"), nil, []string{

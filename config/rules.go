@@ -242,20 +242,16 @@ func (l *loader) checkAttach(a *Attach) {
 
 func (l *loader) checkReady(r *Ready, prefix string, section pos, ports []string, attached bool) {
 	l.checkTemplates(section, ports, attached, l.templates(prefix+"ready.exec", r.Exec))
-	var ways []string
-	for _, way := range []struct {
-		name string
-		set  bool
-	}{
-		{"http", r.HTTP != ""}, {"https", r.HTTPS != ""}, {"tcp", r.TCP != ""}, {"log", r.Log != ""}, {"exec", r.Exec != nil}, {"grpc", r.GRPC != ""}, {"mongodb", r.MongoDB != ""},
-	} {
+	var all, ways []string
+	for _, way := range r.ways() {
+		all = append(all, way.name)
 		if way.set {
 			ways = append(ways, way.name)
 		}
 	}
 	if len(ways) > 1 {
 		l.failKey(prefix+"ready."+ways[1], section, "is given besides "+strings.Join(slices.Delete(slices.Clone(ways), 1, 2), " and "),
-			"keep one of http, https, tcp, log, exec, grpc and mongodb")
+			"keep one of "+strings.Join(all, ", "))
 	}
 	if r.Path != "" && r.HTTP == "" && r.HTTPS == "" {
 		l.failKey(prefix+"ready.path", section, "is given without http", `add http = "PORT", or remove path`)
@@ -278,11 +274,36 @@ func (l *loader) checkReady(r *Ready, prefix string, section pos, ports []string
 	if (r.HTTP != "" || r.HTTPS != "") && r.Path == "" {
 		r.Path = "/"
 	}
-	for _, port := range []struct{ key, name string }{{"http", r.HTTP}, {"https", r.HTTPS}, {"tcp", r.TCP}, {"grpc", r.GRPC}, {"mongodb", r.MongoDB}} {
-		if port.name != "" {
-			l.checkPort(prefix+"ready."+port.key, section, port.name, ports)
+	for _, way := range r.ways() {
+		if way.port != "" {
+			l.checkPort(prefix+"ready."+way.name, section, way.port, ports)
 		}
 	}
+}
+
+// A readyWay is one way to tell that a node is ready.
+type readyWay struct {
+	name string // its key in the table ready
+	set  bool
+	port string // the name of the port that it asks, if any
+}
+
+// ways lists all ways, whether or not they are set.
+func (r *Ready) ways() []readyWay {
+	onPort := func(name, port string) readyWay { return readyWay{name, port != "", port} }
+	return []readyWay{
+		onPort("http", r.HTTP), onPort("https", r.HTTPS), onPort("tcp", r.TCP),
+		{name: "log", set: r.Log != ""}, {name: "exec", set: r.Exec != nil},
+		onPort("grpc", r.GRPC), onPort("mongodb", r.MongoDB),
+	}
+}
+
+// readyKeys returns the keys of all ways in a program's section.
+func readyKeys() (keys []string) {
+	for _, way := range new(Ready).ways() {
+		keys = append(keys, "ready."+way.name)
+	}
+	return keys
 }
 
 func (l *loader) checkPort(key string, section pos, name string, ports []string) {
