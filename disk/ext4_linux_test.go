@@ -103,7 +103,7 @@ func (b *bench) crash(text string, seed uint64, look func(dir string, live bool,
 	must(b.PowerOff(seed))
 	os.Remove(b.dir + "/last")
 	look(b.dir, true, crash.Power)
-	timeline, release, err := crash.Load(record.Path(must(filepath.EvalSymlinks(b.dir))))
+	timeline, release, err := crash.Load(record.Path(must(filepath.EvalSymlinks(b.dir))), nil)
 	check(err)
 	defer release()
 	states := []crash.State{{Crash: crash.Crash{Point: timeline.Points(), Model: crash.Power}}}

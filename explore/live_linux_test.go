@@ -96,7 +96,7 @@ func TestAgainstLive(t *testing.T) {
 			n, ctx := nodeWith(t, ""), t.Context()
 			check(os.Mkdir(filepath.Join(n.Dir(), "model"), 0o700))
 			must(dist.Call(ctx, n, runScript, script{seed, "model", true}))
-			timeline, release, err := crash.Load(record.Path(n.Dir()))
+			timeline, release, err := crash.Load(record.Path(n.Dir()), nil)
 			check(err)
 			defer release()
 			var operations []record.Op

@@ -45,7 +45,8 @@ func (e *exploration) skipKnown(t testing.TB, p *corpus.Entry, o search.Outcome)
 // noteStruck records which known failures occurred in a trial. Trials call it concurrently.
 func (e *exploration) noteStruck(r trial.Result) {
 	var excusing *corpus.Entry
-	causes, unmarked := r.Plan.Causes(), r.Plan.Causes()&finding.OptIn
+	causes := r.Plan.Causes()
+	unmarked := causes & finding.OptIn
 	for _, m := range e.marks {
 		if !r.Has(m.Identity) {
 			continue

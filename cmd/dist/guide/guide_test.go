@@ -17,15 +17,20 @@ import (
 )
 
 // pages have commands. Those of a page are run in a directory of examples/guide: a
-// copy, in a module without a workspace. The page of "" brings its own files and
+// copy, in a module without a workspace. The page without one brings its own files and
 // begins from nothing.
-var pages = map[string]string{
-	"programs.md":      "store",
-	"reference/ci.md":  "flake",
-	"simulation.md":    "kv",
-	"tutorial.md":      "",
-	"when-it-fails.md": "flake",
+var pages = map[string]struct {
+	dir    string
+	search string // variables for the page's long search
+}{
+	"programs.md":      {"store", briefShrink},
+	"reference/ci.md":  {"flake", briefShrink},
+	"simulation.md":    {"kv", "DIST_SEED=1 DIST_EXPLORE_SHRINK=5m"}, // it shows a line that is printed only if the bisection has time to end
+	"tutorial.md":      {"", briefShrink},
+	"when-it-fails.md": {"flake", briefShrink},
 }
+
+const briefShrink = "DIST_EXPLORE_SHRINK=10s"
 
 // TestGuide does what the pages say, to the letter: commands of a block "sh" have to
 // succeed; a block "console" has commands, after "$ ", and lines that each of them
@@ -39,7 +44,7 @@ func TestGuide(t *testing.T) {
 	caches, proxy := goenv[:2], goenv[2]
 	tidy := script.Tidy(t, root)
 	for name, text := range manual(t, root) {
-		dir, ok := pages[name]
+		page, ok := pages[name]
 		if !ok {
 			if slices.ContainsFunc(blocksOf(text), func(b block) bool { return b.runs() }) {
 				t.Errorf("%s has commands, and is not in the table of this test", name)
@@ -55,35 +60,31 @@ func TestGuide(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { os.RemoveAll(home) })
-			search := "DIST_EXPLORE_SHRINK=10s "
-			if name == "simulation.md" { // it shows a line that is printed only if the bisection has time to end
-				search = "DIST_SEED=1 DIST_EXPLORE_SHRINK=5m "
-			}
 			s := &session{t: t, dir: filepath.Join(home, "src"), replace: strings.NewReplacer(
 				"/path/to/dist", root, "go mod tidy", tidy,
 				// Once more shows that a test can be repeated, and tables of
 				// dist test and of the builds of programs what becomes of -race.
 				"-count=20 ", "-count=2 ", " -race ", " ",
-				"DIST_EXPLORE=2m ", "DIST_EXPLORE=2m "+search,
+				"DIST_EXPLORE=2m ", "DIST_EXPLORE=2m "+page.search+" ",
 				// One trial of the tutorial's search stands for the shards.
 				"go tool distkit search -for=45m -o /tmp/shards/shard-${{ matrix.shard }} ./...", "DIST_SEED=1 go tool distkit search -for=1ms -o ~/shard ../kv",
 				"/tmp/pages /tmp/shards/shard-{1,2,3,4}", "~/pages ~/shard",
 			)}
 			s.env = append(os.Environ(), "PATH="+bin+string(filepath.ListSeparator)+os.Getenv("PATH"), "HOME="+home, "XDG_CACHE_HOME=", "TMPDIR="+home, "CI=", "GITHUB_ACTIONS=")
 			s.env = append(append(s.env, script.Offline...), caches...)
-			if dir == "" { // it runs go mod tidy, which may look for tests of dependencies
+			if page.dir == "" { // it runs go mod tidy, which may look for tests of dependencies
 				s.env = append(s.env, "GOFLAGS=", proxy)
 				s.env = append(s.env, "DIST_STRICT=1", "DIST_ACCEPT_GAPS=fault") // its only gaps are those of the machine
 				err = os.Mkdir(s.dir, 0o777)
 			} else {
 				err = copyExamples(s.dir, root)
-				s.dir = filepath.Join(s.dir, "guide", dir)
+				s.dir = filepath.Join(s.dir, "guide", page.dir)
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { s.run("dist down -all -force") })
-			s.follow(text, dir == "")
+			s.follow(text, page.dir == "")
 		})
 	}
 }

@@ -12,11 +12,8 @@ import (
 )
 
 // Load replays the record in a file, which it maps. The Timeline and its trees are valid until
-// release is called.
-func Load(name string) (t *Timeline, release func(), err error) { return LoadAfter(name, nil) }
-
-// LoadAfter is like Load, for a record that begins with the cache of an earlier state.
-func LoadAfter(name string, cache Cache) (t *Timeline, release func(), err error) {
+// release is called. cache is nil, unless the record begins with the cache of an earlier state.
+func Load(name string, cache Cache) (t *Timeline, release func(), err error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return nil, nil, err

@@ -5,13 +5,10 @@ package crash
 import "errors"
 
 // Load fails: only Linux has disks.
-func Load(string) (*Timeline, func(), error) { return nil, nil, errors.ErrUnsupported }
+func Load(string, Cache) (*Timeline, func(), error) { return nil, nil, errors.ErrUnsupported }
 
 // Read fails: only Linux has disks.
 func Read(string) (Tree, error) { return nil, errors.ErrUnsupported }
 
 // Write fails: only Linux has disks.
 func (Tree) Write(string) error { return errors.ErrUnsupported }
-
-// LoadAfter is not supported either.
-func LoadAfter(name string, _ Cache) (*Timeline, func(), error) { return Load(name) }

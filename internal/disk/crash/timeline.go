@@ -141,7 +141,7 @@ var errOutside = errors.New("the directory was changed from outside the node dur
 const maxCopied = 50_000_000
 
 // New replays a record. It fails if the ops do not lead from the first snapshot to the second, or if there are too many ops for
-// the size of their files. cache is that of [LoadAfter].
+// the size of their files. cache is that of [Load].
 func New(r record.Record, cache Cache) (*Timeline, error) {
 	t, err := replay(r.Before, r.Ops, cache)
 	if err != nil {

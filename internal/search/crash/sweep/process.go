@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/search/crash/verifier"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // This file runs the test's functions on a state, each time in a new process.
@@ -68,9 +67,7 @@ func isTaken(symptom string) bool {
 	return taken().MatchString(symptom) && fullDisk(symptom) == "" && !strings.Contains(symptom, syscall.EIO.Error())
 }
 
-var taken = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?i)in use|temporarily unavailable|\block(ed|file)?\b|flock|already running|another (process|instance)`)
-})
+var taken = lazy.Regexp(`(?i)in use|temporarily unavailable|\block(ed|file)?\b|flock|already running|another (process|instance)`)
 
 func (s *sweep) runOn(ctx context.Context, tree crash.Tree, job verifier.Job) (verifier.Result, error) {
 	dir := s.newPath()

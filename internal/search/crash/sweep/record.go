@@ -133,11 +133,11 @@ type take struct {
 	release func()        // after which the timeline must not be used
 }
 
-// load reads a record, and the keys in another file. It removes both. cache is that of crash.LoadAfter.
+// load reads a record, and the keys in another file. It removes both. cache is that of crash.Load.
 func (s *sweep) load(file, keys string, cache crash.Cache) (*take, error) {
 	defer os.Remove(file)
 	defer os.Remove(keys)
-	timeline, release, err := crash.LoadAfter(file, cache)
+	timeline, release, err := crash.Load(file, cache)
 	if err != nil {
 		return nil, err
 	}
