@@ -97,9 +97,12 @@ func TestNoMessageIsLost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders"}, Replicas: 3}); err != nil {
-		t.Fatal(err)
-	}
+	// Servers report that they are healthy before all routes between them are up, and drop what they cannot route.
+	dist.Eventually(t, time.Minute, func(t testing.TB) {
+		if _, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders"}, Replicas: 3}); err != nil {
+			t.Fatal(err)
+		}
+	})
 	var acked, got [][]string
 	var published, consumed errgroup.Group
 	published.Go(func() (err error) { acked, err = dist.CallNodes(ctx, publishers, publish, servers); return })
@@ -117,9 +120,11 @@ func TestNoMessageIsLost(t *testing.T) {
 	if err := published.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := js.Publish(ctx, "orders", []byte("last"), jetstream.WithRetryAttempts(100)); err != nil {
-		t.Fatal(err)
-	}
+	dist.Eventually(t, time.Minute, func(t testing.TB) { // the stream may be electing a leader
+		if _, err := js.Publish(ctx, "orders", []byte("last")); err != nil {
+			t.Fatal(err)
+		}
+	})
 	if err := consumed.Wait(); err != nil {
 		t.Fatal(err)
 	}
