@@ -47,16 +47,10 @@ func (l *loader) override(prefix string, fields []field, texts []string) {
 	}
 }
 
-// alternatives are the keys of which only one can be set.
-var alternatives = [][]string{
-	runKeys,
-	readyKeys(),
-}
-
 // replace forgets what the file says for the alternatives to a key that the
 // environment sets: a variable with a command replaces the file's package.
 func (l *loader) replace(prefix, key string, fields []field) {
-	for _, group := range alternatives {
+	for _, group := range [][]string{runKeys, readyKeys()} { // only one key of each can be set
 		if !slices.Contains(group, key) {
 			continue
 		}
