@@ -79,7 +79,7 @@ func DiskErrors(t testing.TB, n *dist.Node, fill func(context.Context, struct{})
 	t.Helper()
 	runSweep(t, "DiskErrors", func(ctx context.Context) error {
 		t.Helper()
-		o := collect("DiskErrors", opts)
+		o := collect(forDiskErrors, opts)
 		ways, err := selectWays(record.Ways, o.only, "disk error")
 		if err := cmp.Or(err, o.err); err != nil {
 			return err

@@ -96,7 +96,7 @@ func configure(s *sweep.Scenario, opts []Option) error {
 	if s.Group == nil || s.Request == nil || s.Check == nil {
 		return errors.New("the group, request or check is nil")
 	}
-	o := collect("Exchanges", opts)
+	o := collect(forExchanges, opts)
 	ways, err := selectWays(exchange.Ways, o.only, "way to break an exchange")
 	if err != nil {
 		return err

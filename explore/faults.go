@@ -93,7 +93,7 @@ func leaseError(d time.Duration) error {
 // docs/reference/races.md. Kinds that the machine or the cluster does not support are left out, and
 // reported as not covered.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
-	o := collect("Faults", opts)
+	o := collect(forFaults, opts)
 	if c == nil {
 		t.trial.Refuse("explore: Faults: the cluster is nil: pass the result of dist.Require")
 	}

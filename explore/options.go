@@ -27,8 +27,15 @@ type options struct {
 	err         error
 }
 
-// collect applies the options that were passed to a function: "Faults", "Exchanges" or "DiskErrors". The result's err says
-// whether any is invalid, or is meant for another function.
+// The functions that take options, as errors name them.
+const (
+	forFaults     = "Faults"
+	forExchanges  = "Exchanges"
+	forDiskErrors = "DiskErrors"
+)
+
+// collect applies the options that were passed to one of those functions. The result's err says whether any is invalid, or
+// is meant for another function.
 func collect(function string, opts []Option) (o options) {
 	for _, opt := range opts {
 		if opt == nil {
@@ -42,14 +49,14 @@ func collect(function string, opts []Option) (o options) {
 		given     bool
 		functions []string
 	}{
-		{"Started", o.started != nil, []string{"Faults", "Exchanges"}},
-		{"Lease", o.lease != 0, []string{"Faults", "Exchanges"}},
-		{"Role", o.roles != nil, []string{"Faults"}},
-		{"Action", o.actions != nil, []string{"Faults"}},
-		{"Also", o.also != nil, []string{"Faults"}},
-		{"AllowErrors", o.allowErrors, []string{"Exchanges"}},
-		{"Before", o.before != nil, []string{"Exchanges"}},
-		{"Except", o.except != nil, []string{"Exchanges"}},
+		{"Started", o.started != nil, []string{forFaults, forExchanges}},
+		{"Lease", o.lease != 0, []string{forFaults, forExchanges}},
+		{"Role", o.roles != nil, []string{forFaults}},
+		{"Action", o.actions != nil, []string{forFaults}},
+		{"Also", o.also != nil, []string{forFaults}},
+		{"AllowErrors", o.allowErrors, []string{forExchanges}},
+		{"Before", o.before != nil, []string{forExchanges}},
+		{"Except", o.except != nil, []string{forExchanges}},
 	} {
 		if option.given && !slices.Contains(option.functions, function) {
 			return options{err: fmt.Errorf("the option %s is for %s: remove it", option.name, strings.Join(option.functions, " and "))}
