@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log"
 	"testing"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -47,7 +48,7 @@ func consumeRabbitMQ(ctx context.Context) error {
 }
 
 // openQueue declares the queue, and returns its length and a function that adds to it.
-func openQueue(t *testing.T, url string) (int, func(ctx context.Context, id string) error) {
+func openQueue(t testing.TB, url string) (int, func(ctx context.Context, id string) error) {
 	conn := must(amqp.Dial(url))
 	t.Cleanup(func() { conn.Close() })
 	ch := must(conn.Channel())
@@ -84,8 +85,13 @@ func TestRabbitMQIsDurable(t *testing.T) {
 	expect.Durable(t, c, (*dist.Node).PowerOff, func(ctx context.Context, url string) error {
 		_, enqueue := openQueue(t, url)
 		return enqueue(ctx, "a")
-	}, func(_ context.Context, url string) (int, error) {
-		n, _ := openQueue(t, url)
+	}, func(_ context.Context, url string) (n int, _ error) {
+		// The server can be ready before the queue has a leader, and until then its length is given as 0.
+		dist.Eventually(t, time.Minute, func(t testing.TB) {
+			if n, _ = openQueue(t, url); n == 0 {
+				t.Error("after the crash: the queue is empty")
+			}
+		})
 		return n, nil
 	})
 }
