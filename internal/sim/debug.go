@@ -46,7 +46,9 @@ func (s *Simulator) Debug(ctx context.Context, r trial.Result, tell func(string)
 	defer os.RemoveAll(dir)
 
 	// With files instead of pipes, Delve can restart the trial.
-	j, input, output := s.newJob(*r.Repeat), filepath.Join(dir, "job"), filepath.Join(dir, "report")
+	j := s.newJob(*r.Repeat)
+	input := filepath.Join(dir, "job")
+	output := filepath.Join(dir, "report")
 	j.Discard = true
 	if err := os.WriteFile(input, b.input(j), 0o600); err != nil {
 		return err
@@ -68,7 +70,9 @@ func (s *Simulator) Debug(ctx context.Context, r trial.Result, tell func(string)
 func serveDelve(cmd *exec.Cmd, listening func(addr string)) error {
 	r, w := io.Pipe()
 	defer r.Close()
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = w, w, time.Second
+	cmd.Stdout = w
+	cmd.Stderr = w
+	cmd.WaitDelay = time.Second
 	go func() { w.CloseWithError(runChild(cmd)) }()
 	var said strings.Builder
 	lines := bufio.NewScanner(r)

@@ -18,7 +18,8 @@ func ownFlags(defined *flag.FlagSet, args []string) (own []string) {
 		if f := defined.Lookup(name); f != nil && !hasValue && !isBool(f) {
 			words = min(2, len(args))
 		}
-		if name == "test.short" || !strings.HasPrefix(name, "test.") && !strings.HasPrefix(name, "ginkgo.") {
+		isFrameworkFlag := strings.HasPrefix(name, "test.") || strings.HasPrefix(name, "ginkgo.")
+		if name == "test.short" || !isFrameworkFlag {
 			own = append(own, args[:words]...)
 		}
 		args = args[words:]

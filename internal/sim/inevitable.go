@@ -59,7 +59,9 @@ func bisect(end time.Duration, batchFails func(at time.Duration) (bool, error)) 
 		at       time.Duration
 		failures int
 	}
-	refuted, trusted, candidates := time.Duration(0), batch, []candidate{{at: end}} // the earliest last
+	refuted := time.Duration(0)
+	trusted := batch
+	candidates := []candidate{{at: end}} // the earliest last
 	for len(candidates) > 0 {
 		c := &candidates[len(candidates)-1]
 		switch gap := c.at - refuted; {

@@ -25,7 +25,10 @@ const maxOrigin = faultplan.MaxSize / 2
 
 // encodeOrigin returns the origin of a plan that a spec has drawn, or "" if that is too large.
 func encodeOrigin(spec trial.Spec, drawn faultplan.Plan) string {
-	spec.Name, spec.Known, spec.Keep, spec.Discard = "", nil, false, false
+	spec.Name = ""
+	spec.Known = nil
+	spec.Keep = false
+	spec.Discard = false
 	text, _ := json.Marshal(spec) // plain data
 	if len(text) > maxOrigin {
 		return ""

@@ -32,7 +32,9 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 		Args: slices.Concat([]string{path.Join(job.BinDir, path.Base(s.test.Package)+".test"), "-test.run=" + rerun.Pattern(test)}, testFlags(), flags),
 		Env:  guestEnv(initialEnv()), Dir: workdir.Start(), Test: s.test.ID.Path, Discard: spec.Discard, Verbose: s.test.Twice,
 	}
-	spec.Name, spec.Discard, spec.Brief = "trial", false, false
+	spec.Name = "trial"
+	spec.Discard = false
+	spec.Brief = false
 	j.Spec, _ = json.Marshal(spec) // plain data
 	return j
 }
@@ -87,7 +89,9 @@ func (b *binary) input(j job.Job) []byte {
 func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err error) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, b.path)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(b.input(j)), &stdout, &stderr
+	cmd.Stdin = bytes.NewReader(b.input(j))
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	cmd.Env = runtimeEnv()
 	if err := runChild(cmd); err != nil && ctx.Err() != nil && cmd.ProcessState != nil {
 		return r, cutOff{ctx.Err(), cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}

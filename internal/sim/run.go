@@ -44,7 +44,9 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	}
 	r.Setup = s.setupSince(began)
 	r.Took = time.Since(began) - r.Setup
-	r.Fingerprint, r.Repeat, r.Length = fmt.Sprintf("%016x", report.Fingerprint), &spec, report.Length
+	r.Fingerprint = fmt.Sprintf("%016x", report.Fingerprint)
+	r.Repeat = &spec
+	r.Length = report.Length
 	verdict := judge.Trial(r, spec.Known).Verdict
 	if !spec.Replay && (verdict == judge.Failed || verdict == judge.Known) {
 		r.Plan.Origin = encodeOrigin(spec, r.Plan)

@@ -69,7 +69,8 @@ func (p *Process) close(fd int) {
 		return
 	}
 	p.descriptors[fd] = nil
-	if d.users--; d.file != nil && !d.isPath() {
+	d.users--
+	if d.file != nil && !d.isPath() {
 		d.file.CloseDescriptor()
 	}
 	switch {
@@ -232,7 +233,8 @@ func fcntl(t target, a Args) (int, syscall.Errno) {
 		if t.isPath() {
 			return 0, unix.EBADF
 		}
-		if t.flags = t.flags&^settable | value&settable; t.file != nil {
+		t.flags = t.flags&^settable | value&settable
+		if t.file != nil {
 			t.file.Flags = t.flags
 		}
 	case unix.F_GETLK, unix.F_SETLK, unix.F_SETLKW:

@@ -42,7 +42,9 @@ func inotifyInit(p *Process, a Args) (int, syscall.Errno) {
 }
 
 func inotifyAddWatch(t target, a Args) (int, syscall.Errno) {
-	p, in, mask := t.process, t.inotify, uint32(a[2].Word)
+	p := t.process
+	in := t.inotify
+	mask := uint32(a[2].Word)
 	n, errno := p.kernel.FS.Lookup(p.dir, a[1].string(), mask&unix.IN_DONT_FOLLOW == 0)
 	switch {
 	case in == nil:

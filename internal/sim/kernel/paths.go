@@ -47,7 +47,8 @@ func (p *Process) entry(dirfd, path Arg) (memfs.Entry, syscall.Errno) {
 func (p *Process) lookup(dirfd, path Arg, flags int) (*memfs.Inode, syscall.Errno) {
 	name := path.string()
 	dir, errno := p.base(dirfd, name)
-	if errno != 0 || path.isNil() || name == "" && flags&unix.AT_EMPTY_PATH != 0 {
+	refersToDirfd := path.isNil() || (name == "" && flags&unix.AT_EMPTY_PATH != 0)
+	if errno != 0 || refersToDirfd {
 		return dir, errno
 	}
 	return p.kernel.FS.Lookup(dir, name, flags&unix.AT_SYMLINK_NOFOLLOW == 0)

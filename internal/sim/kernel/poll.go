@@ -126,7 +126,8 @@ func (d *descriptor) ready(events int16) int16 {
 	switch {
 	case !d.isPipe:
 	case d.flags&unix.O_ACCMODE == unix.O_RDONLY:
-		if ready &= unix.POLLHUP; d.socket.Unread() > 0 {
+		ready &= unix.POLLHUP
+		if d.socket.Unread() > 0 {
 			ready |= unix.POLLIN
 		}
 	case ready&unix.POLLHUP != 0: // the reader is gone
@@ -137,13 +138,16 @@ func (d *descriptor) ready(events int16) int16 {
 
 // ppoll looks once a millisecond. Go programs rarely wait in it.
 func ppoll(p *Process, a Args) (count int, errno syscall.Errno) {
-	q, fds, deadline := p.kernel.Queue, array[unix.PollFd](a[0], a[1]), sched.Never
+	q := p.kernel.Queue
+	fds := array[unix.PollFd](a[0], a[1])
+	deadline := sched.Never
 	if timeout := at[unix.Timespec](a[2]); timeout != nil {
 		deadline = q.Now() + time.Duration(timeout.Nano())
 	}
 	for ; ; q.Sleep(time.Millisecond) {
 		for i := range fds {
-			if fds[i].Revents = 0; fds[i].Fd >= 0 {
+			fds[i].Revents = 0
+			if fds[i].Fd >= 0 {
 				fds[i].Revents = p.descriptor(int(fds[i].Fd)).ready(fds[i].Events)
 			}
 			if fds[i].Revents != 0 {

@@ -135,7 +135,9 @@ func (p *Process) exit(status int, killer syscall.Signal) {
 	if p.exited {
 		return
 	}
-	p.exited, p.Status, p.Killer = true, status, killer
+	p.exited = true
+	p.Status = status
+	p.Killer = killer
 	p.Body.Kill()
 	for _, m := range p.mappings {
 		m.Unmap()

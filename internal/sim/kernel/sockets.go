@@ -33,7 +33,10 @@ func (p *Process) installSocket(s *netstack.Socket, flags Arg) int {
 }
 
 func socket(p *Process, a Args) (int, syscall.Errno) {
-	switch family, kind, protocol := a[0].int(), a[1].int()&^socketFlags, a[2].int(); {
+	family := a[0].int()
+	kind := a[1].int() &^ socketFlags
+	protocol := a[2].int()
+	switch {
 	case family == unix.AF_INET6, family == unix.AF_NETLINK: // libraries probe these, and MPTCP
 		return 0, unix.EAFNOSUPPORT
 	case protocol == unix.IPPROTO_MPTCP:
@@ -196,9 +199,10 @@ func (t target) send(b, sockaddr []byte, flags int) (sent int, errno syscall.Err
 	var to *netstack.Addr
 	if len(sockaddr) > 0 {
 		addr, errno := t.decodeAddr(sockaddr, false)
-		if to = &addr; errno != 0 {
+		if errno != 0 {
 			return 0, errno
 		}
+		to = &addr
 	}
 	for {
 		n, errno := t.socket.Send(b[sent:], to)
@@ -258,7 +262,9 @@ func recvmsg(t target, a Args) (int, syscall.Errno) {
 	if errno != 0 {
 		return 0, errno
 	}
-	if m.Controllen, m.Flags = 0, 0; n > len(b) {
+	m.Controllen = 0
+	m.Flags = 0
+	if n > len(b) {
 		n, m.Flags = len(b), unix.MSG_TRUNC
 	}
 	scatter(vectors, b[:n])

@@ -31,7 +31,8 @@ func kill(p *Process, a Args) (int, syscall.Errno) {
 		return 0, unix.EINVAL
 	}
 	for _, other := range p.kernel.processes {
-		if other.PID() == pid || pid == 0 && other == p {
+		signalsItself := pid == 0 && other == p
+		if other.PID() == pid || signalsItself {
 			other.Signal(syscall.Signal(signal))
 			return 0, 0
 		}

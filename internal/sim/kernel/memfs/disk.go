@@ -62,7 +62,8 @@ func (d *Disk) Mount() {
 
 // Remount is Mount for a new process. Like a real disk, it forgets the past of the files that are entirely durable.
 func (d *Disk) Remount() {
-	if d.Mount(); d.root != nil {
+	d.Mount()
+	if d.root != nil {
 		d.forget(d.root)
 	}
 }
@@ -82,7 +83,9 @@ func (d *Disk) adopt(n *Inode) {
 		if n.disk != nil { // the test has moved it from another node
 			n.disk.changedOutside(n)
 		}
-		n.disk, n.changed, n.data = d, 0, durable.File{}
+		n.disk = d
+		n.changed = 0
+		n.data = durable.File{}
 	}
 	for _, l := range n.links {
 		if name := l.pathFrom(d.root); name != "" {
@@ -153,7 +156,8 @@ func (m medium) Save(b *[pageSize]byte) (durable.Slot, error) {
 }
 
 func (m medium) Load(s durable.Slot, b *[pageSize]byte) error {
-	if clear(b[:]); s != 0 {
+	clear(b[:])
+	if s != 0 {
 		*b = *m.disk.saved[s]
 	}
 	return nil

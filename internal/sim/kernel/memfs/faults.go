@@ -95,7 +95,8 @@ func (d *Disk) admit(c *Caller, r request) syscall.Errno {
 	if r.op != volume.Read {
 		d.fs.queue.Record(d.name, r.verb, strings.Join(r.names, " to "), nil)
 	}
-	if r.point = d.pass(c, r); d.trigger(c, r) {
+	r.point = d.pass(c, r)
+	if d.trigger(c, r) {
 		return errKilled
 	}
 	return errno

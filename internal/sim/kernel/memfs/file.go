@@ -79,7 +79,10 @@ func (f *File) Close() {
 
 // admit applies the faults to an operation on an inode.
 func (c *Caller) admit(n *Inode, r request) syscall.Errno {
-	if !c.owns(n) || r.op == volume.Read && c.Disk.faults == nil {
+	if !c.owns(n) {
+		return 0
+	}
+	if r.op == volume.Read && c.Disk.faults == nil {
 		return 0
 	}
 	r.names = []string{n.pathFrom(c.Disk.root)}
@@ -222,7 +225,9 @@ func (c *Caller) truncate(n *Inode, size int64, isOpen bool) syscall.Errno {
 
 // Allocate is fallocate(2).
 func (f *File) Allocate(mode uint32, off, length int64) syscall.Errno {
-	n, s, punches := f.Inode, durable.Span{Off: off, End: off + length}, mode&durable.PunchHole != 0
+	n := f.Inode
+	s := durable.Span{Off: off, End: off + length}
+	punches := mode&durable.PunchHole != 0
 	switch {
 	case off < 0, length <= 0:
 		return syscall.EINVAL
@@ -251,9 +256,9 @@ func (c *Caller) resize(n *Inode, isOpen bool, r request, apply func(tracked boo
 		return errno
 	}
 	n.writeBack(durable.WholeFile)
-	wasBlank := isOpen && n.data.Blank && n.size == 0 && !n.data.Gone
+	wasBlank := n.data.Blank && n.size == 0 && !n.data.Gone
 	apply(c.modify(n))
-	if !wasBlank || n.data.Blank {
+	if !isOpen || !wasBlank || n.data.Blank {
 		return 0
 	}
 	n.data.Clean(medium{n})

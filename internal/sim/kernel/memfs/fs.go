@@ -209,8 +209,10 @@ func (fs *FS) Resolve(dir *Inode, name string, follow bool) (Entry, syscall.Errn
 		if len(first) > maxName {
 			return Entry{}, syscall.ENAMETOOLONG
 		}
-		switch n := dir.Child(first); {
-		case n != nil && n.Is(syscall.S_IFLNK) && (follow || rest != ""):
+		n := dir.Child(first)
+		isSymlink := n != nil && n.Is(syscall.S_IFLNK)
+		switch {
+		case isSymlink && (follow || rest != ""):
 			if followed++; followed > maxSymlinks {
 				return Entry{}, syscall.ELOOP
 			}

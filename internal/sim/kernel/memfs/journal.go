@@ -130,7 +130,9 @@ func (d *Disk) powerOff(seed uint64) volume.Lost {
 	d.undoNames(order, &lost)
 	var resized, survived []string
 	for _, n := range d.unsynced {
-		name, size, torn := n.pathFrom(d.root), n.size, durable.Span{}
+		name := n.pathFrom(d.root)
+		size := n.size
+		var torn durable.Span
 		if name == "" {
 			continue
 		}

@@ -40,7 +40,9 @@ func (l Lock) overlaps(other Lock) bool {
 }
 
 func (f *File) own(l Lock) Lock {
-	if l.owner, l.PID = f, -1; l.Kind == ProcessLock {
+	l.owner = f
+	l.PID = -1
+	if l.Kind == ProcessLock {
 		l.owner, l.PID = f.caller, f.caller.PID
 	}
 	return l
@@ -50,7 +52,8 @@ func (f *File) own(l Lock) Lock {
 func (f *File) Conflict(l Lock) (Lock, bool) {
 	l = f.own(l)
 	for _, held := range f.Inode.locks.held {
-		if held.owner != l.owner && held.overlaps(l) && l.Type != syscall.F_UNLCK && (held.Type == syscall.F_WRLCK || l.Type == syscall.F_WRLCK) {
+		incompatible := l.Type != syscall.F_UNLCK && (held.Type == syscall.F_WRLCK || l.Type == syscall.F_WRLCK)
+		if held.owner != l.owner && held.overlaps(l) && incompatible {
 			return held, true
 		}
 	}
@@ -60,9 +63,12 @@ func (f *File) Conflict(l Lock) (Lock, bool) {
 // Lock takes, converts or releases a lock.
 func (f *File) Lock(l Lock, wait bool) syscall.Errno {
 	l, all := f.own(l), &f.Inode.locks
-	if l.Kind == Flock { // its conversion is not atomic
+	switch {
+	case l.Kind == Flock: // its conversion is not atomic
 		all.unlock(l)
-	} else if l.Type == syscall.F_RDLCK && !f.readable() || l.Type == syscall.F_WRLCK && !f.writable() {
+	case l.Type == syscall.F_RDLCK && !f.readable():
+		return syscall.EBADF
+	case l.Type == syscall.F_WRLCK && !f.writable():
 		return syscall.EBADF
 	}
 	for _, busy := f.Conflict(l); busy; _, busy = f.Conflict(l) {
@@ -74,7 +80,8 @@ func (f *File) Lock(l Lock, wait bool) syscall.Errno {
 	if f.closed { // during the wait, so nothing would release the lock
 		return syscall.EBADF
 	}
-	if all.unlock(l); l.Type != syscall.F_UNLCK {
+	all.unlock(l)
+	if l.Type != syscall.F_UNLCK {
 		all.held = append(all.held, l)
 	}
 	return 0

@@ -65,7 +65,8 @@ func (fs *FS) Map(f *File, length uintptr, prot, flags int, offset int64) (*Mapp
 	if f != nil {
 		m.stores = prot&syscall.PROT_WRITE != 0 && flags&syscall.MAP_SHARED != 0
 		m.syncs = flags&syscall.MAP_SHARED != 0 && f.writable()
-		if !f.readable() || m.stores && !f.writable() {
+		writeDenied := m.stores && !f.writable()
+		if !f.readable() || writeDenied {
 			return nil, syscall.EACCES
 		}
 		if !f.Inode.Is(syscall.S_IFREG) {

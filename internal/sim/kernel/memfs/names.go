@@ -28,7 +28,9 @@ func (c *Caller) owns(n *Inode) bool { return n.disk != nil && n.disk == c.Disk 
 // prepare runs the check of a change of names, applies the faults, and checks again, since time may have passed.
 // On a real disk, faults see only what Linux passes on to the file system, and that includes a directory that is not empty.
 func (c *Caller) prepare(verb string, check func() syscall.Errno, entries ...Entry) syscall.Errno {
-	if errno := check(); errno != 0 && errno != syscall.ENOTEMPTY || !c.owns(entries[0].dir) {
+	errno := check()
+	reachesFileSystem := errno == 0 || errno == syscall.ENOTEMPTY
+	if !reachesFileSystem || !c.owns(entries[0].dir) {
 		return errno
 	}
 	r := request{op: volume.Write, verb: verb, needsSpace: verb == "create" || verb == "link"}
@@ -194,7 +196,9 @@ func (c *Caller) checkRename(from, to Entry, flags int) syscall.Errno {
 		return syscall.EEXIST
 	case old == nil && exchange, to.dir.Links() == 0:
 		return syscall.ENOENT
-	case !n.IsDir() && (from.mustBeDir || to.mustBeDir && !exchange), exchange && to.mustBeDir && !old.IsDir():
+	case from.mustBeDir && !n.IsDir(),
+		to.mustBeDir && !exchange && !n.IsDir(),
+		to.mustBeDir && exchange && !old.IsDir():
 		return syscall.ENOTDIR
 	case to.dir.pathFrom(n) != "", exchange && from.dir.pathFrom(old) != "":
 		return syscall.EINVAL

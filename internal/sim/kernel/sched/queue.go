@@ -107,7 +107,10 @@ type events []*Event
 func (h events) Len() int { return len(h) }
 
 func (h events) Less(i, j int) bool {
-	return h[i].when < h[j].when || h[i].when == h[j].when && h[i].order < h[j].order
+	if h[i].when != h[j].when {
+		return h[i].when < h[j].when
+	}
+	return h[i].order < h[j].order
 }
 
 func (h events) Swap(i, j int) {
