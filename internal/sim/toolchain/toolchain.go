@@ -1,5 +1,5 @@
 // Package toolchain holds the source of the -toolexec program that turns Go's runtime into a simulator.
-// docs/reference/simulation.md says how to add a release of Go.
+// docs/reference/simulator.md explains its design, and how to add a release of Go.
 package toolchain
 
 import (
@@ -7,7 +7,7 @@ import (
 	"io/fs"
 )
 
-//go:embed toolexec/main.go toolexec/edit.go toolexec/edits.go toolexec/added
+//go:embed toolexec/main.go toolexec/edit.go toolexec/edits.go toolexec/edits_runtime.go toolexec/added
 var source embed.FS
 
 // Module returns the files of a module with the command "./toolexec", by their names.

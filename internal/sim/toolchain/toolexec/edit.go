@@ -92,7 +92,8 @@ func editPackage(pkg string, files []*file) ([]*file, error) {
 				f.text, f.changed = strings.ReplaceAll(f.text, e.anchor, e.replacement), true
 			}
 		}
-		if found == 0 || found > 1 && !e.repeated {
+		isAmbiguous := found > 1 && !e.repeated
+		if found == 0 || isAmbiguous {
 			return nil, fmt.Errorf("edit package %s: its source has %q %d times: use an unmodified release of Go, or upgrade github.com/distkit/dist", pkg, e.anchor, found)
 		}
 	}

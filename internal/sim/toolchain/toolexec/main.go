@@ -59,7 +59,9 @@ func prepare(args []string) ([]string, error) {
 	if err != nil || n < 0 || n > len(args)-3 {
 		return nil, usage
 	}
-	linker, wrapper, command := args[0], args[2:2+n], args[2+n:]
+	linker := args[0]
+	wrapper := args[2 : 2+n]
+	command := args[2+n:]
 	if i := slices.IndexFunc(command, func(arg string) bool { return strings.HasPrefix(arg, marker) }); i >= 0 {
 		isProgram := command[i] == marker+"main"
 		command, err = compile(slices.Delete(command, i, i+1), isProgram)

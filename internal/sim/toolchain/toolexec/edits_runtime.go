@@ -1,0 +1,144 @@
+//go:build linux
+
+package main
+
+// This file has the edits of package runtime. A comment gives the reason for the edits up to the next comment.
+
+// schedulerEdits let one goroutine run at a time, in an order that the seed decides.
+var schedulerEdits = []edit{
+	// Each process initializes its own packages, so the simulator takes over before runtime.main does that.
+	before("last := lastmoduledatap", "simBoot()"),
+	// Go's scheduler must see only the goroutine that has the turn.
+	onEntry("runqput(pp *p, gp *g, next bool)", "if simHold(gp) { return }"),
+	// A goroutine that blocks or exits passes the turn on.
+	replace("bubble.decActive()\n\t}\n\n\tschedule()", "bubble.decActive()\n\t}\n\n\tsimParked(gp); schedule()"),
+	replace("gdestroy(gp)\n\tschedule()", "gdestroy(gp)\n\tif gp == sim.turn.ptr() { simNext() }; schedule()"),
+	// Go would run the same goroutine again, since it sees no other.
+	onEntry("Gosched()", "if simSelf() != nil { simHooks.yield(); return }"),
+	// A loop around a select may never block, and would stop the clock.
+	onEntry("selectgo(cas0 *scase, order0 *uint16, pc0 *uintptr, nsends, nrecvs int, block bool) (int, bool)", "simPoll()"),
+	onEntry("selectnbrecv(elem unsafe.Pointer, c *hchan) (selected, received bool)", "simPoll()"),
+	onEntry("selectnbsend(c *hchan, elem unsafe.Pointer) (selected bool)", "simPoll()"),
+	// iter.Pull switches goroutines without the scheduler, so the turn has to follow.
+	after("setGNoWB(&mp.curg, gnext)", "; if bubble != nil { sim.turn.set(gnext) }"),
+	// Go's preemption is the only chance to notice a goroutine that spins.
+	onEntry("gopreempt_m(gp *g)", "if gp.bubble != nil { simHooks.watch(gp) }"),
+	// The wait for a descriptor's lock looks like one of the runtime's own waits, which keep the turn.
+	onEntry("poll_runtime_Semacquire(addr *uint32)", "if simSelf() != nil { semacquire1(addr, false, 0, 0, waitReasonSyncMutexLock); return }"),
+	// A mutex in a package variable has the same address in all processes.
+	onEntry("(t *semTable) rootFor(addr *uint32) *semaRoot", "if root := simSemaRoot(addr); root != nil { return root }"),
+	// A main goroutine starts in package runtime, which would hide it from dumps, and take it out of its bubble.
+	onEntry("isSystemGoroutine(gp *g, fixed bool) bool", "if gp.startpc == abi.FuncPCABIInternal(simMain) { return false }"),
+}
+
+// threadEdits hide the machine's threads and processors.
+var threadEdits = []edit{
+	// Programs size their pools by these, and the simulator needs exactly one real processor.
+	onEntry("GOMAXPROCS(n int) int", "if simSelf() != nil { return simCPUs }"),
+	onEntry("NumCPU() int", "if simSelf() != nil { return simCPUs }"),
+	onEntry("SetDefaultGOMAXPROCS()", "if simSelf() != nil { return }"),
+	// A locked thread would make each turn a switch of threads, and would outlive its process.
+	onEntry("LockOSThread()", "if simSelf() != nil { return }"),
+	// Both sample the real process in real time.
+	onEntry("SetCPUProfileRate(hz int)", `if simEnabled { throw("unsupported: a CPU profile of a simulated process") }`),
+	onEntry("StartTrace() error", `if simEnabled { throw("unsupported: an execution trace of a simulated process") }`),
+}
+
+// bubbleEdits switch most of testing/synctest off. A process is a bubble only so that goroutines and timers inherit it.
+var bubbleEdits = []edit{
+	// synctest's count of blocked goroutines would wake a root goroutine, which these bubbles lack.
+	onEntry("(bubble *synctestBubble) changegstatus(gp *g, oldval, newval uint32)", "if simEnabled { return }"),
+	// A WaitGroup or a channel would be tied to one bubble, but the kernel wakes goroutines of all.
+	onEntry("synctest_isInBubble() bool", "if simEnabled { return false }"),
+	after("if b := getg().bubble; b != nil", " && !simEnabled"),
+	// The channel of a timer does need its bubble, whose clock says whether the timer is due.
+	after("c.timer = &t.timer", "; c.bubble = getg().bubble"),
+	// Stack dumps have to read as those of a real process, because dist and libraries parse them.
+	before(`print(" [", status)`, "status = simStatus(status)"),
+	replace(`print(" (durable)")`, ""),
+	replace(`print(", synctest bubble ", bubble.id)`, ""),
+}
+
+// processEdits keep the simulated processes apart.
+var processEdits = []edit{
+	// Each process has its own environment and arguments.
+	onEntry("syscall_runtime_envs() []string", "if p := simSelf(); p != nil { return p.env }"),
+	onEntry("os_runtime_args() []string", "if p := simSelf(); p != nil { return p.args }"),
+	// A program skips the initialization of test files: see sim_init.go.
+	replace("(unsafe.Pointer(&p))\n\t\t\tf()", "(unsafe.Pointer(&p))\n\t\t\tif !simInit(f) { break }"),
+	// Checks for leaks must not count the goroutines of other processes.
+	onEntry("NumGoroutine() int", "if p := simSelf(); p != nil { return p.goroutines() }"),
+	// An exit, a panic or a fatal error ends one process, and not the simulation.
+	onEntry("syscall_Exit(code int)", "if simGuest() != nil { simExit(code) }"),
+	onEntry("fatalpanic(msgs *_panic)", "simMayCrash(msgs, \"\", sys.GetCallerPC(), sys.GetCallerSP())"),
+	onEntry("fatal(s string)", "simMayCrash(nil, s, sys.GetCallerPC(), sys.GetCallerSP())"),
+	// A throw is a failure of the runtime itself, whose message has to reach the real standard error.
+	onEntry("throw(s string)", "sim.ending = true"),
+	// A bad address and a stack overflow are throws too, but they are the program's fault.
+	replaceAll(`throw("fault")`, `fatal("fault")`),
+	before(`throw("stack overflow")`, "simHooks.overflow(gp)"),
+	// The runtime's output belongs in the log of the process.
+	replace("\t\twriteErr(b)", "\t\tsimPrint(b)"),
+	// A dump has the goroutines of one process.
+	replace("if !showf(gp) {", "if !showf(gp) || simHides(me, gp) {"),
+	// A dead process's goroutines stay blocked for ever, and must keep no memory alive.
+	onEntry("scanstack(gp *g, gcw *gcWork) int64", "if simIsDead(gp) { return 0 }"),
+}
+
+// signalEdits connect os/signal to the kernel. Real handlers would be shared by all processes, and get real signals.
+var signalEdits = []edit{
+	onEntry("signal_enable(s uint32)", "if simEnabled { simSetSignal(s, simNotified); return }"),
+	onEntry("signal_disable(s uint32)", "if simEnabled { simSetSignal(s, simDefault); return }"),
+	onEntry("signal_ignore(s uint32)", "if simEnabled { simSetSignal(s, simIgnored); return }"),
+	onEntry("signal_ignored(s uint32) bool", "if p := simSelf(); p != nil { return p.dispositions[s] == simIgnored }"),
+	onEntry("signal_recv() uint32", "if simEnabled { return simReceiveSignal() }"),
+	onEntry("signalWaitUntilIdle()", "if simEnabled { simAwaitSignals(); return }"),
+}
+
+// clockEdits close the ways to the machine's clock.
+var clockEdits = []edit{
+	// A bubble has no monotonic clock, no offset, and gives equal readings.
+	onEntry("time_runtimeNow() (sec int64, nsec int32, mono int64)", "if p := simSelf(); p != nil { simPoll(); return p.readClock() }"),
+	// Libraries reach nanotime by a linkname, and get simNanotime. The runtime keeps the real one.
+	replace("//go:linkname nanotime\n", "//go:linkname nanotime runtime.realNanotime\n"),
+	// A mutex hands itself to a waiter that has starved for a millisecond, which has to be a virtual one.
+	onEntry("internal_sync_nanotime() int64", "if simEnabled { return sim.now + 1 }"),
+}
+
+// randomEdits make the runtime's random choices follow the seed.
+var randomEdits = []edit{
+	// The keys of the hash functions are drawn at startup.
+	before("globalRand.state.Init(*seed)", "*seed = [32]byte{1}"),
+	// This seeds maps, the order of their iteration, hash/maphash and the names of temporary files.
+	onEntry("rand() uint64", "if p := simSelf(); p != nil { return p.maps.next() }"),
+	// The runtime draws when it fills its caches, and that moves the heap's addresses.
+	onEntry("cheaprand() uint32", "if simSelf() != nil { return uint32(sim.cheap.next()) }"),
+	// The choice among the ready cases of a select is part of the schedule.
+	replace("j := cheaprandn(uint32(norder", "j := simSelectOrder(uint32(norder"),
+	// Timers that are due together would fire in an order that depends on the thread.
+	replace("t.rand = cheaprand()", "sim.timers++; t.rand = sim.timers"),
+	// Addresses must not decide the order of a map: see sim_identity.go.
+	replace("func typehash(t *_type, p unsafe.Pointer, h uintptr) uintptr {\n\tif ",
+		"func typehash(t *_type, p unsafe.Pointer, h uintptr) uintptr { if simIsPointer(t) { return simHashPointer(p, h) }\n\tif !t.Pointers() && "),
+	onEntry("gcSweep(mode gcMode) bool", "simForgetGarbage()"),
+	// The vDSO would give crypto/rand real entropy, past the kernel.
+	onEntry("vgetrandom(p []byte, flags uint32) (ret int, supported bool)", "if simEnabled { return -1, false }"),
+}
+
+// memoryEdits run the collector at fixed sizes of the heap, and keep programs from observing it.
+var memoryEdits = []edit{
+	// A forced collection would cost as much as the heaps of all processes.
+	onEntry("GC()", "if simEnabled { return }"),
+	// Go's pacer decides by real time.
+	after("trigger, _ := gcController.trigger()", "; trigger = simHeapGoal()"),
+	// Pools would be emptied, and finalizers would run, at moments that depend on the other processes.
+	after("if poolcleanup != nil", " && !simEnabled"),
+	onEntry("SetFinalizer(obj any, finalizer any)", "if simEnabled { return }"),
+	onEntry("AddCleanup[T, S any](ptr *T, cleanup func(S), arg S) Cleanup", "if simEnabled { return Cleanup{} }"),
+	// A weak pointer is a strong one. When it would be cleared depends on how the collector's threads were scheduled.
+	onEntry("internal_weak_runtime_registerWeakPointer(p unsafe.Pointer) unsafe.Pointer", "if simEnabled { return p }"),
+	onEntry("internal_weak_runtime_makeStrongFromWeak(u unsafe.Pointer) unsafe.Pointer", "if simEnabled { return u }"),
+
+	// Page faults would take a tenth of a trial.
+	after("\tsysMapOS(v, n, vmaName)", "; sysHugePageOS(v, n)"),
+}
