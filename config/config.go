@@ -18,6 +18,7 @@ type Config struct {
 	Resources  Resources           `toml:"resources"`
 	Kubernetes Kubernetes          `toml:"kubernetes"`
 	Artifacts  Artifacts           `toml:"artifacts"`
+	Simulation Simulation          `toml:"simulation"`
 	Programs   map[string]*Program `toml:"program"`
 	Attach     map[string]*Attach  `toml:"attach"`
 
@@ -48,6 +49,11 @@ type Cluster struct {
 	Short        string        `toml:"short"` // run | skip
 	StartTimeout time.Duration `toml:"start_timeout"`
 	StopTimeout  time.Duration `toml:"stop_timeout"`
+}
+
+// Simulation is the [simulation] section.
+type Simulation struct {
+	Date time.Time `toml:"date"` // when each simulated trial starts, in UTC
 }
 
 // Fallback is the [fallback] section.
@@ -119,6 +125,7 @@ func Default() *Config {
 			StartTimeout: 30 * time.Second,
 			StopTimeout:  10 * time.Second,
 		},
+		Simulation: Simulation{Date: time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)},
 		Fallback: Fallback{
 			Retries:     3,
 			Backoff:     100 * time.Millisecond,

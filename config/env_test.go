@@ -74,6 +74,7 @@ func another(t *testing.T, f field) string {
 		"kubernetes.patch":          "{}",
 		"path":                      `["/opt/bin"]`,
 		"install":                   "make",
+		"simulation.date":           "2027-06-30T23:59:00Z",
 		"url":                       "kv://a",
 		"ready.mongodb":             "a",
 		"init":                      `[["other"]]`,

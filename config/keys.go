@@ -105,6 +105,9 @@ func (c *Config) fields() []field {
 			"Which tests keep their artifacts."},
 		{"artifacts.dirs", boolValue{&c.Artifacts.Dirs},
 			"Whether the artifacts include the nodes' directories: regular files only, up to 64 MiB per node."},
+
+		{"simulation.date", dateValue{&c.Simulation.Date},
+			"When the clock of a [simulated trial](simulation.md#the-model) starts. Certificates in files have to be valid then."},
 	}
 }
 

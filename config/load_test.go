@@ -297,7 +297,7 @@ func TestWrongFile(t *testing.T) {
 			`distributed.toml:2:1: key "whatever" outside of any section; each key belongs in a section, such as [cluster]`}},
 		{"unknown section", "[clusters]\n[ 'a\tb' ]", nil, []string{
 			`distributed.toml:1:2: unknown section [clusters]; did you mean [cluster]?`,
-			`distributed.toml:2:3: unknown section ["a\tb"]; known are cluster, fallback, ci, network, resources, kubernetes, artifacts, program, attach`}},
+			`distributed.toml:2:3: unknown section ["a\tb"]; known are cluster, fallback, ci, network, resources, kubernetes, artifacts, simulation, program, attach`}},
 		{"unknown table", "[cluster.x]\n[program.x.y]\n[program.x]\ncommand = ['x']", nil, []string{
 			`distributed.toml:1:10: unknown key "x" in [cluster]; known are mode, engine, default_nodes, max_nodes, reuse, short, start_timeout, stop_timeout, instrument`,
 			`distributed.toml:2:12: unknown key "y" in [program.x]; known are package, command, path, install, image, dockerfile, context, build_args, entrypoint, memory, cpus, failpoints, instrument, args, env, ports, url, derived_ports, ready, stop, reset, user, after, in_turn, files, copy, init, inputs`}},

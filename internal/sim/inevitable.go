@@ -10,7 +10,6 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
-	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 // This file finds out when a failure became inevitable. The idea is that of the causality analysis of Antithesis.
@@ -49,7 +48,7 @@ func (s *Simulator) Inevitable(ctx context.Context, failed trial.Result, as judg
 		wg.Wait()
 		return failures.Load() == batch, errors.Join(errs...)
 	})
-	return sched.Epoch.Add(at), err
+	return base.Epoch.Add(at), err
 }
 
 // bisect returns a time up to end at which enough batches fail, within the resolution after one at which a batch does not. It

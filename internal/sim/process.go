@@ -28,9 +28,10 @@ import (
 func (s *Simulator) newJob(spec trial.Spec) job.Job {
 	test, flags := s.test.ID.Selector()
 	j := job.Job{
-		Seed: spec.Plan.Seed + spec.Plan.Schedule*0x9e3779b97f4a7c15,
-		Args: slices.Concat([]string{path.Join(job.BinDir, path.Base(s.test.Package)+".test"), "-test.run=" + rerun.Pattern(test)}, testFlags(), flags),
-		Env:  guestEnv(initialEnv()), Dir: workdir.Start(), Test: s.test.ID.Path, Discard: spec.Discard, Verbose: s.test.Twice,
+		Seed:  spec.Plan.Seed + spec.Plan.Schedule*0x9e3779b97f4a7c15,
+		Epoch: s.test.Config.Simulation.Date,
+		Args:  slices.Concat([]string{path.Join(job.BinDir, path.Base(s.test.Package)+".test"), "-test.run=" + rerun.Pattern(test)}, testFlags(), flags),
+		Env:   guestEnv(initialEnv()), Dir: workdir.Start(), Test: s.test.ID.Path, Discard: spec.Discard, Verbose: s.test.Twice,
 	}
 	spec.Name = "trial"
 	spec.Discard = false
@@ -47,7 +48,7 @@ func guestEnv(env []string) []string {
 		own = append(own, name+"="+os.Getenv(name))
 	}
 	dropped := []string{
-		"TMPDIR=", "GOTMPDIR=", "GOCOVERDIR=", "DIST_ARTIFACTS_DIR=", "DIST_ARTIFACTS_KEEP=", "DIST_CLUSTER_ENGINE=",
+		"TZ=", "TMPDIR=", "GOTMPDIR=", "GOCOVERDIR=", "DIST_ARTIFACTS_DIR=", "DIST_ARTIFACTS_KEEP=", "DIST_CLUSTER_ENGINE=",
 		"DIST_EXPLORE", "DIST_SEED=", "DIST_SIMULATE=", "DIST_OWNER=", "DIST_REPORT=", "DIST_DEBUG=", "DIST_COVERDIR=",
 	}
 	return append(own, slices.DeleteFunc(env, func(v string) bool {

@@ -131,31 +131,3 @@ func (s *Simulator) store(files map[string][]byte, inside string) (dir string) {
 	}
 	return dir
 }
-
-// compare runs a job again. It returns "" if the second run is like the first, and otherwise how they differ.
-func (s *Simulator) compare(ctx context.Context, j job.Job, first job.Report) string {
-	j.Verbose, j.Discard = true, true
-	second, err := s.execute(ctx, j)
-	switch {
-	case ctx.Err() != nil:
-		return "there was no time for a second run"
-	case err != nil:
-		return "a second run did not finish: " + err.Error()
-	case second.Fingerprint == first.Fingerprint:
-		return ""
-	}
-	return fmt.Sprintf("a second run had the fingerprint %016x; %s", second.Fingerprint, firstDifference(first.Trace, second.Trace))
-}
-
-func firstDifference(a, b []string) string {
-	const end = "nothing more"
-	a, b = append(a, end), append(b, end)
-	i := 0
-	for a[i] == b[i] && a[i] != end {
-		i++
-	}
-	if a[i] == b[i] {
-		return fmt.Sprintf("the runs are alike in the %d effects that were kept", i)
-	}
-	return fmt.Sprintf("the runs first differ here:\n  %s\n  %s", a[i], b[i])
-}

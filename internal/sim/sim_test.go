@@ -3,12 +3,14 @@ package sim
 import (
 	"flag"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 func TestOwnFlags(t *testing.T) {
@@ -24,13 +26,23 @@ func TestOwnFlags(t *testing.T) {
 }
 
 func TestFirstDifference(t *testing.T) {
+	trace := func(messages string) []sched.Effect {
+		q := sched.NewStepped(1)
+		for message := range strings.FieldsSeq(messages) {
+			q.Record("node-1", "sends to", "node-2", []byte(message))
+		}
+		return q.Trace.Effects
+	}
+	padding := strings.Repeat("-", 1000)
 	for _, test := range []struct{ a, b, want string }{
-		{"a b c", "a x c", "b\n  x"},
-		{"a", "a b", "nothing more\n  b"},
-		{"a b", "a", "b\n  nothing more"},
+		{"a b c", "a x c", `(?s)from byte 0: "b"\n.*from byte 0: "x"$`},
+		{padding + "b" + padding, padding + "x", `(?s)from byte 960: "-{40}b-{39}"\n.*from byte 960: "-{40}x"$`},
+		{"a", "a b", `nothing more\n  at 0s, node-1 sends to node-2`},
+		{"a b", "a", `sends to .*\n  nothing more$`},
+		{"a b", "a b", `alike in the 2 effects`},
 	} {
-		if got := firstDifference(strings.Fields(test.a), strings.Fields(test.b)); !strings.HasSuffix(got, test.want) {
-			t.Errorf("%+v: got %q", test, got)
+		if got := firstDifference(trace(test.a), trace(test.b)); !regexp.MustCompile(test.want).MatchString(got) {
+			t.Errorf("got %q, want %s", got, test.want)
 		}
 	}
 }

@@ -5,13 +5,16 @@ package job
 import (
 	"encoding/json"
 	"time"
+
+	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 // A Job describes one trial.
 type Job struct {
 	Seed    uint64
-	Fork    *Fork // may be nil
-	Verbose bool  // fill in Report.Trace, even if the trial leaves no artifacts
+	Epoch   time.Time // the date at the start
+	Fork    *Fork     // may be nil
+	Verbose bool      // fill in Report.Trace, even if the trial leaves no artifacts
 
 	// How the test process starts.
 	Args, Env []string
@@ -41,7 +44,7 @@ type Report struct {
 	Files       map[string][]byte // the artifacts, by their paths below the Result's directory
 	Fingerprint uint64
 	Length      time.Duration // in virtual time
-	Trace       []string
+	Trace       []sched.Effect
 }
 
 // TestProgram is the name under which the test itself is linked.

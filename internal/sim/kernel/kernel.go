@@ -25,13 +25,18 @@ type Kernel struct {
 	uid, gid   int
 	processes  []*Process // those that live
 	pids       int
+	hosts      int
+	starts     map[int64]bool  // the microseconds in which processes have started
 	logs       map[string]*log // by path
 	lastLogged time.Duration
 }
 
 // New returns a kernel without processes. bypass calls a function whose system calls have to reach Linux.
 func New(q *sched.Queue, bypass func(func())) *Kernel {
-	k := &Kernel{Queue: q, FS: memfs.New(q, bypass), Net: netstack.New(q), uid: syscall.Getuid(), gid: syscall.Getgid(), pids: 100, logs: make(map[string]*log)}
+	k := &Kernel{
+		Queue: q, FS: memfs.New(q, bypass), Net: netstack.New(q),
+		uid: syscall.Getuid(), gid: syscall.Getgid(), pids: 100, starts: make(map[int64]bool), logs: make(map[string]*log),
+	}
 	// These would differ from run to run, or from machine to machine.
 	for _, dir := range []string{"/proc", "/sys", "/dev", "/dev/shm"} {
 		k.FS.Install(dir, syscall.S_IFDIR|0o755, nil)
@@ -42,6 +47,9 @@ func New(q *sched.Queue, bypass func(func())) *Kernel {
 	k.FS.Install("/etc/hosts", syscall.S_IFREG|0o644, []byte("127.0.0.1 localhost\n"))
 	k.FS.Install("/etc/nsswitch.conf", syscall.S_IFREG|0o644, []byte("hosts: files\n"))
 	k.FS.Install("/etc/resolv.conf", syscall.S_IFREG|0o644, nil)
+	k.FS.Install("/etc/hostname", syscall.S_IFREG|0o644, []byte("localhost\n"))
+	k.FS.Install("/etc/machine-id", syscall.S_IFREG|0o444, []byte("0123456789abcdef0123456789abcdef\n"))
+	k.FS.Install("/etc/localtime", syscall.S_IFREG|0o644, nil) // for which package time takes UTC
 	return k
 }
 
@@ -67,15 +75,15 @@ type Host struct {
 	disk   *memfs.Disk // may be nil
 	clock  Clock
 	step   time.Duration // of its wall clock
+	skew   time.Duration // see maxSkew
 	lives  int
 }
 
-// uptime is the monotonic clock at the start.
-const uptime = time.Hour
-
 // NewHost adds a host with a unique name. The test's host is the client.
 func (k *Kernel) NewHost(name string, isClient bool) *Host {
-	h := &Host{Net: k.Net.NewHost(name, isClient), kernel: k, clock: trueClock}
+	h := &Host{Net: k.Net.NewHost(name, isClient), kernel: k, clock: k.trueClock()}
+	h.skewBy(firstSkew(k.hosts))
+	k.hosts++
 	if !isClient {
 		h.Quantum = sched.Magnitude(k.Queue.Stream("speed of "+name), 10*time.Microsecond, 500*time.Microsecond)
 	}
@@ -87,39 +95,4 @@ func (h *Host) NewDisk(dir string) *memfs.Disk {
 	h.disk = h.kernel.FS.NewDisk(h.Net.Name, dir)
 	h.disk.LostPower = h.Net.PowerOff
 	return h.disk
-}
-
-// A Clock maps virtual time to the clocks of a host.
-type Clock struct {
-	Since, Base time.Duration // a virtual time, and the monotonic clock at that time
-	Rate        float64
-	Wall        time.Duration // the Unix time minus the monotonic clock
-}
-
-var trueClock = Clock{Base: uptime, Rate: 1, Wall: time.Duration(sched.Epoch.UnixNano()) - uptime}
-
-func (c Clock) monotonic(now time.Duration) time.Duration {
-	return c.Base + time.Duration(float64(now-c.Since)*c.Rate)
-}
-
-// virtual returns a time at which the monotonic clock has just passed a value.
-func (c Clock) virtual(monotonic time.Duration) time.Duration {
-	return c.Since + time.Duration(min(float64(monotonic-c.Base)/c.Rate, float64(sched.Never))) + time.Microsecond
-}
-
-// SetClock sets the sum of the steps of the host's wall clock, and the rate of all its clocks. The rate 0 is like 1, but
-// also discards the time that the wall clock has gained or lost by earlier rates.
-func (h *Host) SetClock(step time.Duration, rate float64) {
-	now := h.kernel.Queue.Now()
-	c := Clock{Since: now, Base: h.clock.monotonic(now), Rate: rate, Wall: h.clock.Wall + step - h.step}
-	if rate == 0 {
-		c.Rate, c.Wall = 1, trueClock.monotonic(now)+trueClock.Wall+step-c.Base
-	}
-	h.clock, h.step = c, step
-	for _, p := range h.kernel.processes {
-		if p.Host == h {
-			p.Body.SetClock(c)
-			p.wakePollers()
-		}
-	}
 }

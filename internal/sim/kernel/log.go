@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
-	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 // A log has the times of the writes to the standard output of processes.
@@ -48,7 +47,7 @@ func (l *log) before(offset int64) []logWrite {
 func (k *Kernel) LoggedAt(path string, offset int64) (time.Time, bool) {
 	if l := k.logs[path]; l != nil {
 		if writes := l.before(offset); len(writes) > 0 {
-			return sched.Epoch.Add(writes[len(writes)-1].at), true
+			return k.Queue.Epoch.Add(writes[len(writes)-1].at), true
 		}
 	}
 	return time.Time{}, false

@@ -14,7 +14,6 @@ import (
 
 	"github.com/distkit/dist/internal/disk/durable"
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
-	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 // This file has the calls that take a path.
@@ -226,7 +225,7 @@ func stat(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
 	} else if n.IsDir() {
 		size = durable.BlockSize
 	}
-	modified := unix.NsecToTimespec(sched.Epoch.Add(n.Modified).UnixNano())
+	modified := unix.NsecToTimespec(p.kernel.Queue.Epoch.Add(n.Modified).UnixNano())
 	*at[unix.Stat_t](result) = unix.Stat_t{
 		Dev: 1, Ino: n.Number, Nlink: uint64(n.Links()), Mode: n.Mode, Uid: uint32(p.kernel.uid), Gid: uint32(p.kernel.gid),
 		Size: size, Blksize: durable.BlockSize, Blocks: allocated / durable.SectorSize, Atim: modified, Mtim: modified, Ctim: modified,
@@ -264,7 +263,7 @@ func utimens(p *Process, n *memfs.Inode, times Arg) syscall.Errno {
 	case t == nil, t[1].Nsec == unix.UTIME_NOW:
 		n.Modified = p.kernel.Queue.Now()
 	case t[1].Nsec != unix.UTIME_OMIT:
-		n.Modified = time.Duration(t[1].Nano() - sched.Epoch.UnixNano())
+		n.Modified = time.Duration(t[1].Nano() - p.kernel.Queue.Epoch.UnixNano())
 	}
 	return errno
 }

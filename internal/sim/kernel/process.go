@@ -79,6 +79,7 @@ func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Proces
 	k.processes = append(slices.Clip(k.processes), p)
 	k.Queue.Record(h.Net.Name, "starts", "a process", nil)
 	p.Body = run(p, p.entropy.Uint64())
+	h.separateStart()
 	p.Body.SetClock(h.clock)
 	return p, nil
 }

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 func (s system) clock(id int) time.Duration {
@@ -51,7 +49,7 @@ func TestClockSteps(t *testing.T) {
 		p.a.process.Host.SetClock(c.step, c.rate)
 		p.Queue.Sleep(time.Second)
 		for _, n := range []node{p.a, start(p.a.process.Host)} {
-			expect(t, "wall clock", n.clock(unix.CLOCK_REALTIME)-p.b.clock(unix.CLOCK_REALTIME), c.wall)
+			expect(t, "wall clock", (n.clock(unix.CLOCK_REALTIME) - p.b.clock(unix.CLOCK_REALTIME)).Round(maxSkew), c.wall)
 			expect(t, "monotonic clock", n.clock(unix.CLOCK_MONOTONIC)-p.b.clock(unix.CLOCK_MONOTONIC), c.monotonic)
 			expect(t, "the runtime's clock", n.body.clock.monotonic(p.Queue.Now())+n.body.clock.Wall, n.clock(unix.CLOCK_REALTIME))
 		}
@@ -105,6 +103,6 @@ func TestLogsHaveOneOrder(t *testing.T) {
 	}
 	for i := range 4 {
 		at, _ := k.LoggedAt(logs[i%2], int64(i/2+1)*5)
-		expect(t, fmt.Sprint("line ", i), at.Sub(sched.Epoch), time.Second+time.Duration(i))
+		expect(t, fmt.Sprint("line ", i), at.Sub(k.Queue.Epoch), time.Second+time.Duration(i))
 	}
 }

@@ -98,7 +98,7 @@ func (p *Process) readEntropy(b []byte) {
 func clockGettime(p *Process, a Args) (int, syscall.Errno) {
 	clock := p.Host.clock
 	if a[2].Word == vdso.MachineMark { // dist's own deadlines
-		clock = trueClock
+		clock = p.kernel.trueClock()
 	}
 	now := clock.monotonic(p.kernel.Queue.Now())
 	switch a[0].int() {

@@ -53,7 +53,7 @@ func main() {
 }
 
 func run() (r job.Report) {
-	Kernel = kernel.New(sched.New(driver{}, Job.Seed), bypass)
+	Kernel = kernel.New(sched.New(driver{}, Job.Seed, Job.Epoch), bypass)
 	Kernel.FS.Install(job.TempDir, syscall.S_IFDIR|0o777, nil)
 	Kernel.FS.Install(Job.Args[0], syscall.S_IFREG|0o755, Job.Sites[job.TestProgram])
 	log := Kernel.FS.Install(testLog, syscall.S_IFREG|0o600, nil)
@@ -89,7 +89,7 @@ func run() (r job.Report) {
 func withTrace(r job.Report) job.Report {
 	r.Fingerprint, r.Length = Kernel.Queue.Trace.Sum, now()
 	if Job.Verbose || r.Files != nil {
-		r.Trace = Kernel.Queue.Trace.Lines()
+		r.Trace = Kernel.Queue.Trace.Effects
 	}
 	return r
 }

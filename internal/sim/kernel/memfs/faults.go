@@ -161,7 +161,7 @@ func (d *Disk) trigger(c *Caller, r request) (fired bool) {
 }
 
 func (d *Disk) fire(c *Caller, f volume.Fault, r request) {
-	crash := volume.Crash{Fault: f.ID, PID: c.PID, Time: sched.Epoch.Add(d.fs.queue.Now()), Before: r.String(), Point: r.point, PowerOff: f.PowerOff}
+	crash := volume.Crash{Fault: f.ID, PID: c.PID, Time: d.fs.queue.Epoch.Add(d.fs.queue.Now()), Before: r.String(), Point: r.point, PowerOff: f.PowerOff}
 	last := d.last
 	c.Kill()
 	if f.PowerOff {

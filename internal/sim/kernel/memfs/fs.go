@@ -24,14 +24,15 @@ import (
 type FS struct {
 	Root *Inode
 
-	queue  *sched.Queue
-	bypass func(func())
-	inodes uint64
+	queue       *sched.Queue
+	bypass      func(func())
+	inodes      uint64          // how many the simulation has created
+	realNumbers map[uint64]bool // see realNumber
 }
 
 // New returns a copy of the machine's tree. bypass calls a function whose system calls have to reach Linux.
 func New(q *sched.Queue, bypass func(func())) *FS {
-	fs := &FS{queue: q, bypass: bypass}
+	fs := &FS{queue: q, bypass: bypass, realNumbers: make(map[uint64]bool)}
 	fs.Root = fs.newInode(syscall.S_IFDIR | 0o755)
 	fs.Root.origin = "/"
 	return fs
@@ -66,7 +67,11 @@ type link struct {
 
 func (fs *FS) newInode(mode uint32) *Inode {
 	fs.inodes++
-	n := &Inode{Number: fs.inodes, Mode: mode, Modified: fs.queue.Now(), fs: fs}
+	return fs.numberedInode(fs.inodes, mode)
+}
+
+func (fs *FS) numberedInode(number uint64, mode uint32) *Inode {
+	n := &Inode{Number: number, Mode: mode, Modified: fs.queue.Now(), fs: fs}
 	if n.IsDir() {
 		n.entries = make(map[string]*Inode)
 	}

@@ -3,7 +3,9 @@
 package memfs
 
 import (
+	"hash/crc32"
 	"maps"
+	"path"
 	"slices"
 	"syscall"
 	"time"
@@ -21,7 +23,7 @@ func (fs *FS) copyReal(name string) (n *Inode) {
 		if syscall.Lstat(name, &st) != nil {
 			return
 		}
-		n = fs.newInode(st.Mode)
+		n = fs.numberedInode(fs.realNumber(name), st.Mode)
 		n.Modified = -realAge
 		switch {
 		case n.IsDir():
@@ -38,6 +40,17 @@ func (fs *FS) copyReal(name string) (n *Inode) {
 		}
 	})
 	return n
+}
+
+// realNumber returns an inode number for a real file. It follows from the last element of the path, so that no number depends on
+// where the checkout is.
+func (fs *FS) realNumber(name string) uint64 {
+	number := 1<<32 + uint64(crc32.ChecksumIEEE([]byte(path.Base(name))))
+	for fs.realNumbers[number] {
+		number++
+	}
+	fs.realNumbers[number] = true
+	return number
 }
 
 // load reads the contents or the entries of the inode's origin, if it still has one.

@@ -6,9 +6,6 @@ import (
 	"time"
 )
 
-// Epoch is the time at which every simulation starts.
-var Epoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
-
 // A Driver owns virtual time. It lets only one goroutine run at once, and switches only in Wait.
 type Driver interface {
 	// Now returns the time since the start.
@@ -23,6 +20,7 @@ type Driver interface {
 // A Queue has the future events of a simulation.
 type Queue struct {
 	Driver
+	Epoch time.Time // the date at the start
 	Trace Trace
 
 	seed    uint64
@@ -32,7 +30,9 @@ type Queue struct {
 }
 
 // New returns an empty Queue.
-func New(d Driver, seed uint64) *Queue { return &Queue{Driver: d, seed: seed, Trace: Trace{Sum: seed}} }
+func New(d Driver, seed uint64, epoch time.Time) *Queue {
+	return &Queue{Driver: d, Epoch: epoch, seed: seed, Trace: Trace{Sum: seed}}
+}
 
 // An Event is a function that is due at some time.
 type Event struct {

@@ -6,7 +6,7 @@ import "time"
 // if none is left.
 func NewStepped(seed uint64) *Queue {
 	s := new(stepper)
-	s.queue = New(s, seed)
+	s.queue = New(s, seed, time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))
 	return s.queue
 }
 

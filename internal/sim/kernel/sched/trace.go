@@ -9,19 +9,26 @@ import (
 // A Trace sums up what the processes of a simulation have done to each other and to their disks.
 type Trace struct {
 	Sum     uint64   // the fingerprint
-	effects []effect // the first; kept in every run, since a run that differs from the others may not recur
+	Effects []Effect // the first; kept in every run, since a run that differs from the others may not recur
+
+	kept int // the bytes of their Data
 }
 
-type effect struct {
-	at                time.Duration
-	who, verb, object string
-	size, checksum    uint32
+// An Effect is one entry of a Trace.
+type Effect struct {
+	At                time.Duration
+	Who, Verb, Object string
+	Size, Checksum    uint32 `json:",omitempty"`
+	Data              []byte `json:",omitempty"` // nil once the trace has maxData bytes
 }
 
-// maxEffects bounds the memory of a trace, to 32 MiB.
-const maxEffects = 1 << 19
+// These bound the memory of a trace, to 60 MiB.
+const (
+	maxEffects = 1 << 19
+	maxData    = 16 << 20
+)
 
-// Record adds an effect to the trace: "node-1", "sends to", "node-2". It does not keep data.
+// Record adds an effect to the trace: "node-1", "sends to", "node-2". It copies data.
 func (q *Queue) Record(who, verb, object string, data []byte) {
 	t, checksum := &q.Trace, crc32.ChecksumIEEE(data)
 	t.mix(uint64(q.Now()))
@@ -31,21 +38,24 @@ func (q *Queue) Record(who, verb, object string, data []byte) {
 			t.mix(uint64(word[i]))
 		}
 	}
-	if len(t.effects) < maxEffects {
-		t.effects = append(t.effects, effect{q.Now(), who, verb, object, uint32(len(data)), checksum})
+	if len(t.Effects) == maxEffects {
+		return
 	}
+	e := Effect{At: q.Now(), Who: who, Verb: verb, Object: object, Size: uint32(len(data)), Checksum: checksum}
+	if t.kept+len(data) <= maxData {
+		e.Data = make([]byte, len(data))
+		t.kept += copy(e.Data, data)
+	}
+	t.Effects = append(t.Effects, e)
 }
 
-// Lines describes the effects that the trace has kept.
-func (t *Trace) Lines() []string {
-	lines := make([]string, len(t.effects))
-	for i, e := range t.effects {
-		lines[i] = fmt.Sprintf("at %v, %s %s %s", e.at, e.who, e.verb, e.object)
-		if e.size > 0 {
-			lines[i] += fmt.Sprintf(" (%d bytes, checksum %08x)", e.size, e.checksum)
-		}
+// String describes the effect, without its data.
+func (e Effect) String() string {
+	text := fmt.Sprintf("at %v, %s %s %s", e.At, e.Who, e.Verb, e.Object)
+	if e.Size > 0 {
+		text += fmt.Sprintf(" (%d bytes, checksum %08x)", e.Size, e.Checksum)
 	}
-	return lines
+	return text
 }
 
 func (t *Trace) mix(word uint64) {

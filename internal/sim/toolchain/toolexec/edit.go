@@ -45,6 +45,14 @@ func since(release string, edits ...edit) []edit {
 	return edits
 }
 
+// until returns its edits before a release of Go.
+func until(release string, edits ...edit) []edit {
+	if since(release, edits...) != nil {
+		return nil
+	}
+	return edits
+}
+
 // A file is a source file of the package that is being compiled.
 type file struct {
 	path, text string

@@ -7,10 +7,12 @@ import "slices"
 // edits has the changes to each package. The functions that they call are in the directory added. A comment gives the
 // reason for the edits up to the next comment.
 var edits = map[string][]edit{
-	"runtime": slices.Concat(schedulerEdits, threadEdits, bubbleEdits, processEdits, signalEdits, clockEdits, randomEdits, memoryEdits),
+	"runtime": slices.Concat(schedulerEdits, threadEdits, bubbleEdits, processEdits, settingEdits, statisticEdits,
+		signalEdits, clockEdits, randomEdits, memoryEdits, until("go1.27", onEntry("alginit()", portableHash))),
 
 	// Addresses must not decide the order of a map. Go 1.27 hashes keys of one word without the Hasher.
 	"internal/runtime/maps": append(since("go1.27",
+		onEntry("AlgInit()", portableHash),
 		replaceAll("hash = memHash64AES(key,", "hash = simHash(typ, abi.NoEscape(unsafe.Pointer(&key)),"),
 		replaceAll("hash = memHash64Fallback(key,", "hash = simHash(typ, abi.NoEscape(unsafe.Pointer(&key)),"),
 		replace("hash = memHash64AES(uint64((uintptr)(key)),", "hash = simHash(typ, abi.NoEscape(unsafe.Pointer(&key)),"),
@@ -20,6 +22,18 @@ var edits = map[string][]edit{
 	// These get a stream of their own, so that creating a map does not change the numbers that a program draws.
 	"math/rand":    {replace("runtime_rand runtime.rand", "runtime_rand runtime.simRandom")},
 	"math/rand/v2": {replace("runtime_rand runtime.rand", "runtime_rand runtime.simRandom")},
+
+	// The order of cipher suites, and the last bit of Exp, would depend on the processor.
+	"crypto/tls": {after("hasAESGCMHardwareSupport = ", "true || ")},
+	"math":       {after("var useFMA = ", "false && ")},
+
+	// All processes share this package, and one of them may have changed its GODEBUG.
+	"internal/godebug": {onEntry("(s *Setting) Value() string", "simRefresh()")},
+
+	"sync": {
+		// The list of pools is never emptied, and would keep a dead server alive that has a Pool as a field.
+		replace("allPools = append(allPools, p)", ""),
+	},
 
 	// The kernel has no netlink.
 	"net": {
@@ -66,6 +80,9 @@ var edits = map[string][]edit{
 		replace(":= runtime_pollWait(", ":= simWait("),
 		replace("\truntime_pollSetDeadline(", "\tsimSetDeadline("),
 	},
+
+	// Libraries read the machine's clock past package time. Some of those functions are in assembly code, which has no edits.
+	"cmd/link/internal/loader": {after("osym := r.Sym(ndef + i)\n\t\tname := osym.Name(r.Reader)", "; name = simResolve(r.unit.Lib.Pkg, name)")},
 
 	"cmd/link/internal/ld": {
 		// The runtime needs a table of the programs and their variables, before dead code is removed.

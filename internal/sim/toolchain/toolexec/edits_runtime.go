@@ -54,7 +54,8 @@ var bubbleEdits = []edit{
 	// The channel of a timer does need its bubble, whose clock says whether the timer is due.
 	after("c.timer = &t.timer", "; c.bubble = getg().bubble"),
 	// Stack dumps have to read as those of a real process, because dist and libraries parse them.
-	before(`print(" [", status)`, "status = simStatus(status)"),
+	before(`print(" [", status)`, "status = simStatus(gp, status)"),
+	before("\tgcAssistBytes int64", "simState string"),
 	replace(`print(" (durable)")`, ""),
 	replace(`print(", synctest bubble ", bubble.id)`, ""),
 }
@@ -85,6 +86,32 @@ var processEdits = []edit{
 	onEntry("scanstack(gp *g, gcw *gcWork) int64", "if simIsDead(gp) { return 0 }"),
 }
 
+// settingEdits keep a process from changing the runtime for the others: see sim_settings.go.
+var settingEdits = []edit{
+	// These would steer the collector of all processes, or end the real one.
+	onEntry("setGCPercent(in int32) (out int32)", "if p := simSelf(); p != nil { return simSwap(&p.settings.gcPercent, max(in, -1)) }"),
+	onEntry("setMemoryLimit(in int64) (out int64)", "if p := simSelf(); p != nil { return simSwapOrRead(&p.settings.memoryLimit, in) }"),
+	onEntry("setMaxThreads(in int) (out int)", "if p := simSelf(); p != nil { return simSwap(&p.settings.maxThreads, in) }"),
+	// These profiles measure real time.
+	onEntry("SetMutexProfileFraction(rate int) int", "if p := simSelf(); p != nil { return simSwapOrRead(&p.settings.mutexFraction, rate) }"),
+	onEntry("SetBlockProfileRate(rate int)", "if simEnabled { return }"),
+	// The next caller would be given the descriptor of another process, and would close its own of that number.
+	onEntry("setCrashFD(fd uintptr) uintptr", "if simEnabled { return ^uintptr(0) }"),
+}
+
+// statisticEdits let a trial repeat although it reads metrics or profiles: see sim_stats.go.
+var statisticEdits = []edit{
+	// These describe the real process.
+	onEntry("ReadMemStats(m *MemStats)", "if p := simSelf(); p != nil { *m = p.memStats(); return }"),
+	after("data.compute(&agg, &sample.value)", "; simSelf().fixMetric(sample)"),
+	onEntry("readGCStats(pauses *[]uint64)", "if p := simSelf(); p != nil { *pauses = append((*pauses)[:0], 0, uint64(p.collections), 0); return }"),
+	after("copyFn func(profilerecord.MemProfileRecord)) (n int, ok bool) {", " if simEnabled { return 0, true };"),
+	onEntry("threadCreateProfileInternal(size int, copyFn func(profilerecord.StackRecord)) (n int, ok bool)", "if simEnabled { return 0, true }"),
+	// A profile has the goroutines of one process. Only the older implementation has a filter.
+	replace("return goroutineProfileWithLabelsConcurrent(", "return goroutineProfileWithLabelsSync("),
+	after("isOK := func(gp1 *g) bool {", " if simHides(gp, gp1) { return false };"),
+}
+
 // signalEdits connect os/signal to the kernel. Real handlers would be shared by all processes, and get real signals.
 var signalEdits = []edit{
 	onEntry("signal_enable(s uint32)", "if simEnabled { simSetSignal(s, simNotified); return }"),
@@ -98,9 +125,11 @@ var signalEdits = []edit{
 // clockEdits close the ways to the machine's clock.
 var clockEdits = []edit{
 	// A bubble has no monotonic clock, no offset, and gives equal readings.
-	onEntry("time_runtimeNow() (sec int64, nsec int32, mono int64)", "if p := simSelf(); p != nil { simPoll(); return p.readClock() }"),
-	// Libraries reach nanotime by a linkname, and get simNanotime. The runtime keeps the real one.
-	replace("//go:linkname nanotime\n", "//go:linkname nanotime runtime.realNanotime\n"),
+	onEntry("time_runtimeNow() (sec int64, nsec int32, mono int64)", "if simSelf() != nil { return simTimeNow() }"),
+	// A stack dump would say for how many real minutes a goroutine has waited.
+	replace("waitfor = (nanotime() - gp.waitsince) / 60e9", ""),
+	// Profiles state the measured frequency of the processor.
+	onEntry("ticksPerSecond() int64", "if simEnabled { return 1e9 }"),
 	// A mutex hands itself to a waiter that has starved for a millisecond, which has to be a virtual one.
 	onEntry("internal_sync_nanotime() int64", "if simEnabled { return sim.now + 1 }"),
 }
@@ -128,7 +157,7 @@ var randomEdits = []edit{
 // memoryEdits run the collector at fixed sizes of the heap, and keep programs from observing it.
 var memoryEdits = []edit{
 	// A forced collection would cost as much as the heaps of all processes.
-	onEntry("GC()", "if simEnabled { return }"),
+	onEntry("GC()", "if p := simSelf(); p != nil { p.collections++; return }"),
 	// Go's pacer decides by real time.
 	after("trigger, _ := gcController.trigger()", "; trigger = simHeapGoal()"),
 	// Pools would be emptied, and finalizers would run, at moments that depend on the other processes.
@@ -142,3 +171,6 @@ var memoryEdits = []edit{
 	// Page faults would take a tenth of a trial.
 	after("\tsysMapOS(v, n, vmaName)", "; sysHugePageOS(v, n)"),
 }
+
+// portableHash replaces the start of the function that chooses the hash of maps. That would depend on whether the processor has AES.
+const portableHash = "for i := range hashkey { hashkey[i] = uintptr(bootstrapRand()) }; if true { return }"
