@@ -187,7 +187,8 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	test := newTest(t, body)
 	id := scope.Identify(t)
 	test.Instrumented = s.instrumented
-	test.Simulable = scope.Planned(id.Top).Simulate || s.simulate != "" && s.simulate != "off"
+	simulationRequested := s.simulate != "" && s.simulate != "off"
+	test.Simulable = scope.Planned(id.Top).Simulate || simulationRequested
 	e := &exploration{
 		settings: s, test: t, harness: test, id: id, replays: make(map[string]*search.Tally),
 		corpus:   corpus.Corpus{Base: source.WorkDir, Dir: filepath.Join(packageHome().dir, corpus.Dir(name))},

@@ -20,7 +20,11 @@ import (
 // it has the same budget as shrinking.
 func (e *exploration) markInevitable(ctx context.Context, t testing.TB, f *discovery) {
 	failure, budget := f.failure, e.settings.shrinkBudget(f.failure.Result)
-	if failure.Repeat == nil || failure.Diverged != "" || failure.Artifacts == "" || budget == 0 || ctx.Err() != nil || interrupted.Load() {
+	repeatable := failure.Repeat != nil && failure.Diverged == ""
+	if !repeatable || failure.Artifacts == "" {
+		return
+	}
+	if budget == 0 || ctx.Err() != nil || interrupted.Load() {
 		return
 	}
 	ctx, stop := untilInterrupt(ctx)

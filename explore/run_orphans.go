@@ -60,7 +60,8 @@ func orphans(pkg fs.FS, wasReplayed func(dir string) bool) (all []orphan) {
 		dir := path.Dir(name)
 		test, _, _ := strings.Cut(strings.TrimPrefix(dir, root+"/"), "/")
 		known := func(o orphan) bool { return o.dir == dir }
-		if err == nil && path.Ext(name) == ".json" && strings.HasPrefix(test, "Test") && !wasReplayed(dir) && !slices.ContainsFunc(all, known) {
+		isPlan := err == nil && path.Ext(name) == ".json" && strings.HasPrefix(test, "Test")
+		if isPlan && !wasReplayed(dir) && !slices.ContainsFunc(all, known) {
 			all = append(all, orphan{dir, test, sources() != nil && !bytes.Contains(sources(), []byte("func "+test+"("))})
 		}
 		return nil

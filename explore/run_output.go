@@ -93,7 +93,9 @@ func (f discovery) String() string {
 		}
 		fmt.Fprintf(&b, "chosen: %s\n", excerpt.FirstLine(strings.Join(values, ", ")))
 	}
-	n, results, race := len(f.plan.Steps), f.failure.Steps, f.failure.Race()
+	n := len(f.plan.Steps)
+	results := f.failure.Steps
+	race := f.failure.Race()
 	if !reflect.DeepEqual(f.failure.Plan.Steps, f.plan.Steps) { // no run of the shrunk plan was recorded
 		results, race = nil, ""
 	}
@@ -185,7 +187,8 @@ func otherDiagnoses(all []trial.Diagnosis, shown string) (lines string) {
 func otherChecks(o search.Outcome) (lines string) {
 	shown := finding.Set{o.Failure.Broad()}
 	for _, f := range o.Failures {
-		if f.Kind == finding.Assertion && f.Message != o.Failure.Message && !shown.Has(f.Identity) && len(shown) <= maxDiagnoses {
+		isOtherCheck := f.Kind == finding.Assertion && f.Message != o.Failure.Message
+		if isOtherCheck && !shown.Has(f.Identity) && len(shown) <= maxDiagnoses {
 			shown = append(shown, f.Broad())
 			lines += "also:   " + f.Line() + "\n"
 		}

@@ -36,7 +36,9 @@ func (e *exploration) prebuild() error {
 	if c.File != "" {
 		r.Dir = filepath.Dir(c.File)
 	}
-	r.Package, r.Preemptible, r.Binary = packagePath(), true, &lease.Binary{Instrument: c.Instrument}
+	r.Package = packagePath()
+	r.Preemptible = true
+	r.Binary = &lease.Binary{Instrument: c.Instrument}
 	builder := placement.Builder{Root: func() (string, error) { return t.TempDir(), nil }}
 	// Ignore errors: module-wide instrument patterns may match nothing in a package whose nodes are all programs. A
 	// trial that does need the instrumented test binary reports that it is missing.

@@ -96,7 +96,8 @@ func (e *exploration) replay(ctx context.Context, t testing.TB, p *corpus.Entry)
 	}
 	r := e.replayWith(ctx, t, e.searcher, p)
 	// The bug may be one that the simulation cannot show, such as a data race.
-	if verdict, _ := r.Verdict(); e.isSimulated() && verdict == judge.Passed && p.Failure != "" && !p.IsSimulated() {
+	foundInRealRun := p.Failure != "" && !p.IsSimulated()
+	if verdict, _ := r.Verdict(); e.isSimulated() && verdict == judge.Passed && foundInRealRun {
 		r = e.replayWith(ctx, t, e.realSearcher(), p)
 	}
 	e.replays[p.Path] = r
@@ -106,7 +107,8 @@ func (e *exploration) replay(ctx context.Context, t testing.TB, p *corpus.Entry)
 func (e *exploration) replayWith(ctx context.Context, t testing.TB, s *search.Searcher, p *corpus.Entry) *search.Tally {
 	t.Helper()
 	simulated := e.isSimulated() && s == e.searcher
-	known, progress, began := s.Known, s.Progress, time.Now()
+	known, progress := s.Known, s.Progress
+	began := time.Now()
 	defer func() { s.Known, s.Progress = known, progress }()
 	goal := search.Goal{Tries: p.Tries, MayMiss: len(p.Steps) == 0, Expected: p.Known != ""}
 	if p.Known == "" { // one anomaly can have two causes, so another plan's mark must not excuse this plan's failure
@@ -180,7 +182,8 @@ func (e *exploration) refuse(t testing.TB, p *corpus.Entry, f trial.Failure) {
 
 // misfitText explains why a saved plan does not fit the test.
 func misfitText(path string, file faultplan.File, f trial.Failure) string {
-	line, lines, n := 1, file.StepLines, f.Misfit.Step
+	line := 1
+	lines, n := file.StepLines, f.Misfit.Step
 	if f.Misfit.Choice > 0 {
 		lines, n = file.ChoiceLines, f.Misfit.Choice
 	}

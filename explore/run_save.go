@@ -72,7 +72,14 @@ func (e *exploration) resume(ctx context.Context, t testing.TB, f *discovery) {
 		f.failure.Failure.Identity = f.failure.Failure.Broad()
 	}
 	f.unshrunk = p.Unshrunk || p.Repeats == "" // in version 2 files, a missing Repeats is the only sign
-	if s.shrink > 0 && (f.unshrunk || !shrink.IsMinimal(p.Plan)) || s.shrink < 0 && s.search > 0 && p.Unshrunk && !p.Edited() {
+	var shouldShrink bool
+	switch {
+	case s.shrink > 0:
+		shouldShrink = f.unshrunk || !shrink.IsMinimal(p.Plan)
+	case s.shrink < 0 && s.search > 0:
+		shouldShrink = p.Unshrunk && !p.Edited()
+	}
+	if shouldShrink {
 		e.improve(ctx, t, f)
 	}
 }
@@ -87,7 +94,10 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 	if f.failure.Fingerprint == "" {
 		searcher = e.realSearcher()
 	}
-	failure, say, began, before := f.failure, e.live(t), time.Now(), searcher.Started()
+	failure := f.failure
+	say := e.live(t)
+	began := time.Now()
+	before := searcher.Started()
 	progress := func(best shrink.Result) {
 		if best.Plan.Key() != f.plan.Key() {
 			e.save(f, best)
@@ -108,7 +118,9 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 		defer e.confirm(ctx, f, say)
 	}
 
-	f.shrunkFrom, f.other, f.unshrunk = len(failure.Plan.Steps), best.Other, !best.Finished
+	f.shrunkFrom = len(failure.Plan.Steps)
+	f.other = best.Other
+	f.unshrunk = !best.Finished
 	if best.Recorded != nil {
 		f.failure = *best.Recorded
 		if id := failure.Failure.Identity; f.failure.Failure.Reports(id) { // keep the identity, even if the shrunk run lists another anomaly first
@@ -145,7 +157,10 @@ func (f *discovery) fileOf(best shrink.Result) faultplan.File {
 // save writes a discovery's plan to its file, replacing the previous plan.
 func (e *exploration) save(f *discovery, best shrink.Result) {
 	file := f.fileOf(best)
-	f.plan, f.best, f.repeats, f.notSaved = best.Plan, new(file), "", ""
+	f.plan = best.Plan
+	f.best = new(file)
+	f.repeats = ""
+	f.notSaved = ""
 	e.shard.write()
 	if err := e.write(f, file); err != nil {
 		f.notSaved = fmt.Sprintf("cannot save the plan: %v; the file would contain:\n%s", err, bytes.TrimSpace(file.Format()))
@@ -171,7 +186,9 @@ func (e *exploration) write(f *discovery, file faultplan.File) error {
 	if err != nil {
 		return err
 	}
-	f.saved, f.command, e.added = p, e.command(p.Name()), append(e.added, p)
+	f.saved = p
+	f.command = e.command(p.Name())
+	e.added = append(e.added, p)
 	if warning := e.corpus.Ignored(p); warning != "" {
 		f.note("%s", warning)
 	}

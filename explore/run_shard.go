@@ -115,8 +115,9 @@ func (s *shardFile) replayed(t testing.TB, p *corpus.Entry) {
 	case verdict == judge.Unusable:
 		verdict = judge.Skipped
 	}
+	cutShort := r != nil && r.Untried > 0
 	s.result.Replays = append(s.result.Replays, shard.Replay{
-		Name: filepath.Base(p.Path), Known: p.Known, Verdict: verdict.String(), Unsure: p.IsRare() || r != nil && r.Untried > 0,
+		Name: filepath.Base(p.Path), Known: p.Known, Verdict: verdict.String(), Unsure: p.IsRare() || cutShort,
 	})
 	s.write()
 }
@@ -156,7 +157,10 @@ func (s *shardFile) update() {
 		if verdict == judge.Unusable {
 			reason += ": " + s.tally.End.Failure.Line()
 		}
-		r.Totals, r.Verdict, r.Reason, r.Hung = s.tally.Totals, verdict.String(), reason, s.tally.MayHang()
+		r.Totals = s.tally.Totals
+		r.Verdict = verdict.String()
+		r.Reason = reason
+		r.Hung = s.tally.MayHang()
 	}
 	r.Totals.Owed = r.Totals.Owed.With(s.e.owed.Optional()...)
 	for _, m := range s.e.marks {

@@ -50,7 +50,9 @@ func (c *coverage) cover(r trial.Result) {
 // faults may be a mere setting, such as a faster clock.
 func (c *coverage) missedAll() bool {
 	for kind, n := range c.Hits {
-		if (n > 0 || c.Uncounted[kind]) && (c.planned[kind] || len(c.planned) == 0) {
+		mayHaveHit := n > 0 || c.Uncounted[kind]
+		relevant := c.planned[kind] || len(c.planned) == 0
+		if mayHaveHit && relevant {
 			return false
 		}
 	}

@@ -33,7 +33,11 @@ const maxOwed = 2000
 // admit returns the items that there is room for. Half of it is reserved for items that are not met.
 func (t *Totals) admit(items owed.List) owed.List {
 	return slices.DeleteFunc(items, func(i owed.Item) bool {
-		full := len(t.Owed) >= maxOwed || len(t.Owed) >= maxOwed/2 && i.Met
+		capacity := maxOwed
+		if i.Met {
+			capacity = maxOwed / 2
+		}
+		full := len(t.Owed) >= capacity
 		return full && i.Kind == owed.Request.Name && !t.Owed.Has(i)
 	})
 }

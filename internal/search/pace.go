@@ -31,7 +31,9 @@ func (s *Searcher) learn(f *flight, o Outcome) {
 func (s *Searcher) spares(flights []*flight) bool {
 	const patience = 10 * time.Second
 	return slices.ContainsFunc(flights, func(f *flight) bool {
-		f.spared = f.spared || time.Since(f.began) > max(3*s.usual, patience) && s.Overloaded != nil && s.Overloaded()
+		if !f.spared && time.Since(f.began) > max(3*s.usual, patience) {
+			f.spared = s.Overloaded != nil && s.Overloaded()
+		}
 		return f.spared
 	})
 }

@@ -14,7 +14,8 @@ const faultlessTries = 2
 // requests even without faults. A saved plan keeps the meaning that it was saved with.
 func (r *series) blameRefusal(ctx context.Context) {
 	t, end := r.tally, r.tally.End
-	if end == nil || end.Verdict != judge.Failed || !end.Failure.Refused || t.goal.Tries > 0 {
+	refused := end != nil && end.Verdict == judge.Failed && end.Failure.Refused
+	if !refused || t.goal.Tries > 0 {
 		return
 	}
 	if end.Failure.Unserved && !r.searcher.served { // Verdict needs no more evidence

@@ -48,7 +48,9 @@ func (r *Replay) Next() (trial.Spec, bool) {
 		if !r.answered { // a neighbor must not get the credit for what the plan itself finds
 			return trial.Spec{}, false
 		}
-		s.Plan, s.Change, s.Try = r.neighbors[0].Plan, r.neighbors[0].Change, r.tries
+		s.Plan = r.neighbors[0].Plan
+		s.Change = r.neighbors[0].Change
+		s.Try = r.tries
 		r.neighbors = r.neighbors[1:]
 	} else {
 		r.exact++

@@ -65,8 +65,9 @@ func (s *Searcher) Each(ctx context.Context, alone bool, next func() (trial.Spec
 	if s.shown.IsZero() {
 		s.shown = time.Now()
 	}
+	hasFreeSlot := func() bool { return len(flights) < s.Parallel && (!alone || len(flights) == 0) }
 	for wanted := true; ; {
-		for len(flights) < s.Parallel && (!alone || len(flights) == 0) && ctx.Err() == nil && !s.spares(flights) {
+		for hasFreeSlot() && ctx.Err() == nil && !s.spares(flights) {
 			spec, ok := next()
 			if !ok {
 				break

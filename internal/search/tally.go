@@ -49,7 +49,8 @@ func (t *Tally) Tries() int { return t.goal.Tries }
 // count adds an outcome, and reports whether the series goes on.
 func (t *Tally) count(o Outcome) bool {
 	t.add(o)
-	if o.Verdict == judge.Failed || o.Verdict == judge.Unusable || o.Verdict == judge.Known && t.goal.Expected {
+	failedAsExpected := o.Verdict == judge.Known && t.goal.Expected
+	if o.Verdict == judge.Failed || o.Verdict == judge.Unusable || failedAsExpected {
 		t.End = &o
 	}
 	return t.End == nil

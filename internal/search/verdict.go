@@ -18,8 +18,9 @@ import (
 // a reason.
 func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 	unchecked := owed.Policy{}.Settle("", t.Due()).Unchecked
+	failed := t.End != nil && t.End.Verdict == judge.Failed
 	switch {
-	case t.End != nil && t.End.Verdict == judge.Failed && t.End.Failure.Unserved && !t.served:
+	case failed && t.End.Failure.Unserved && !t.served:
 		return judge.Unusable, "no trial got as far as a successful write, so no fault is to blame: check the test's setup"
 	case t.End != nil && t.End.Verdict != judge.Unusable:
 		return t.End.Verdict, ""
@@ -64,7 +65,10 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 
 // MayHang reports whether -timeout has cut off a trial that took suspiciously long, or the rerun of a trial that timed out.
 func (t *Tally) MayHang() bool {
-	return t.unresolved != nil || !t.interrupted && t.stuck != nil && t.stuck.Took > t.longest()
+	if t.unresolved != nil {
+		return true
+	}
+	return !t.interrupted && t.stuck != nil && t.stuck.Took > t.longest()
 }
 
 // longest returns how long a trial may take before it seems to hang.

@@ -47,7 +47,8 @@ func (d *Driver) Check() {
 	ctx := context.WithoutCancel(d.ctx)
 	var problems []error
 	up, err := d.heal()
-	if d.stop(); err == nil {
+	d.stop()
+	if err == nil {
 		err = d.recover(ctx, up)
 	}
 	if err == nil {
@@ -215,7 +216,9 @@ func (d *Driver) readFinally(ctx context.Context, up []*dist.Node) error {
 	var timeout *eventually.Timeout
 	var deadline time.Time
 	for moved := true; moved && state != Finished; {
-		limit, before, was := d.Liveness, count, state
+		limit := d.Liveness
+		before := count
+		was := state
 		if state == Lacking {
 			limit = d.Patience()
 		}

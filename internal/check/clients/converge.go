@@ -90,12 +90,15 @@ func (s *survey[At, State]) await(ctx context.Context) (_ check.Verdict, reason 
 	for began := time.Now(); ; {
 		fresh := s.poll(ctx, began)
 		verdict, reason := check.Converged(s.replicas)
-		if slices.ContainsFunc(s.errs, func(err error) bool { return err != nil }) || !fresh && verdict == check.Valid {
+		pollFailed := slices.ContainsFunc(s.errs, func(err error) bool { return err != nil })
+		staleAgreement := !fresh && verdict == check.Valid
+		if pollFailed || staleAgreement {
 			verdict, reason = check.Unknown, "nodes could not be compared"
 		}
 		// A node may have advanced between reading its position and reading its state, so a single poll does not prove a
 		// difference.
-		if verdict == check.Valid || verdict == check.Invalid && slices.Equal(s.replicas, suspect) || ctx.Err() != nil {
+		diverged := verdict == check.Invalid && slices.Equal(s.replicas, suspect)
+		if verdict == check.Valid || diverged || ctx.Err() != nil {
 			return verdict, reason
 		}
 		suspect = nil
@@ -129,7 +132,9 @@ func (s *survey[At, State]) poll(ctx context.Context, began time.Time) (all bool
 		all = all && err == nil
 		switch first := !s.answered[i] && s.errs[i] == nil; {
 		case err == nil:
-			s.replicas[i], s.answered[i], s.errs[i] = check.Replica[At, State]{At: at, State: state}, true, nil
+			s.replicas[i] = check.Replica[At, State]{At: at, State: state}
+			s.answered[i] = true
+			s.errs[i] = nil
 		case time.Now().Before(deadline):
 			s.errs[i] = err
 		case left > 0 && (first || left > deadline.Sub(began)/2):

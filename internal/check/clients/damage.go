@@ -87,7 +87,8 @@ func (d *Driver) tolerating(look stateFunc) stateFunc {
 		ctx, cancel := context.WithTimeout(ctx, grace/2)
 		defer cancel()
 		applied, hash, err = look(ctx, n)
-		if (err != nil || applied != intactApplied) && (time.Now().After(deadline) || !n.Running()) {
+		caughtUp := err == nil && applied == intactApplied
+		if !caughtUp && (time.Now().After(deadline) || !n.Running()) {
 			if !lagging[n] {
 				lagging[n] = true
 				d.scope.Tally.Excuse(excuse.DamagedNode.Once("", ""))

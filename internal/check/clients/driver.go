@@ -147,7 +147,12 @@ func (d *Driver) cleanup() {
 	if d.scope.Isolated && !d.settled {
 		d.settle(false)
 	}
-	if !d.report() && !checked && !d.t.Failed() && !d.t.Skipped() && !scope.Panics(d.t) {
+	reported := d.report()
+	if reported || checked {
+		return
+	}
+	endedEarly := d.t.Failed() || d.t.Skipped() || scope.Panics(d.t)
+	if !endedEarly {
 		d.errorf("not checked: the test ended without calling Check")
 	}
 }

@@ -45,7 +45,9 @@ func (d *Driver) conclude(problems []error) (passed bool) {
 		return true
 	}
 	// Data that a system refuses to serve does not count as lost.
-	if c.Verdict == check.Unknown && len(problems) == 0 && d.excused && d.rec.Answers > 0 && ctx.Err() == nil && d.NeedsFinalRead {
+	onlyInconclusive := c.Verdict == check.Unknown && len(problems) == 0
+	finalReadExcused := onlyInconclusive && d.excused && d.NeedsFinalRead
+	if finalReadExcused && d.rec.Answers > 0 && ctx.Err() == nil {
 		capture.Notef(d.t, "dist: workload: %s: no anomaly in %s, but %s", d.Name, c.Checked, c.Reason)
 		return true
 	}
@@ -91,7 +93,9 @@ func meaning(workload string, c check.Conclusion, problems []error) finding.Find
 	worst := finding.New(finding.Unknown, workload+": not checked")
 	for _, err := range problems {
 		f := finding.Classify(finding.Unknown, err)
-		if all = append(all, f); f.Kind > worst.Kind || f.Kind == worst.Kind && f.Load == load.Calm {
+		all = append(all, f)
+		winsTie := f.Kind == worst.Kind && f.Load == load.Calm
+		if f.Kind > worst.Kind || winsTie {
 			worst = f
 		}
 	}

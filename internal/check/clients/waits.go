@@ -143,7 +143,8 @@ func (d *Driver) refusals(missing string) (detail string, refused bool) {
 // allAnswers reports whether there are errors other than "", and none of them may mean that a node hangs or is down.
 func allAnswers(errs []string) bool {
 	return cmp.Or(errs...) != "" && !slices.ContainsFunc(errs, func(text string) bool {
-		return check.Doubtful(errors.New(text)) || finding.IsNetworkError(text) || strings.Contains(text, noResponse) || text == errDown.Error()
+		unresponsive := strings.Contains(text, noResponse) || text == errDown.Error()
+		return check.Doubtful(errors.New(text)) || finding.IsNetworkError(text) || unresponsive
 	})
 }
 

@@ -80,15 +80,19 @@ func (r Rules) Finished(f Facts) bool {
 
 // Expected reports whether the test has accepted the exit. It cannot have meant to crash a node that others use.
 func (r Rules) Expected(f Facts) bool {
-	return !f.Shared && (f.Awaited && r.WaitExcuses || f.Noticed && r.NoticeExcuses)
+	excusedByWait := f.Awaited && r.WaitExcuses
+	excusedByNotice := f.Noticed && r.NoticeExcuses
+	return !f.Shared && (excusedByWait || excusedByNotice)
 }
 
 // Deprived reports whether the loss of a dependency explains the exit. If the node gives up after the outage, or
 // may simply have finished, its last words have to blame a connection.
 func (r Rules) Deprived(f Facts) bool {
 	gaveUp := f.Cause == Crashed || f.Cause == NotReady
-	if !r.OutagesExcuse || !gaveUp || f.Defect || f.Outage == NoOutage {
+	outageApplies := r.OutagesExcuse && f.Outage != NoOutage
+	if !outageApplies || !gaveUp || f.Defect {
 		return false
 	}
-	return f.Disconnected || f.Outage == CurrentOutage && !r.Finished(f)
+	failedDuringOutage := f.Outage == CurrentOutage && !r.Finished(f)
+	return f.Disconnected || failedDuringOutage
 }

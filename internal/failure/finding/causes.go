@@ -34,7 +34,10 @@ func (id Identity) Needing(c Causes) Identity {
 
 // MayFollow reports whether faults of some classes can lead to the failure.
 func (id Identity) MayFollow(c Causes) bool {
-	return id.Needs&distinct&^c == 0 && (id.Needs == 0 || id.Needs&c != 0 || c&distinct == 0)
+	if missing := id.Needs & distinct &^ c; missing != 0 {
+		return false
+	}
+	return id.Needs == 0 || id.Needs&c != 0 || c&distinct == 0
 }
 
 // Given returns the identities that may follow from faults of some classes.

@@ -123,7 +123,9 @@ func (m Message) prose() (texts []string) {
 // quoted, or very short, is taken to be a key or a value.
 func (m Message) words() (all []string) {
 	for _, arg := range m.Args {
-		if word, _ := arg.(string); len(word) > 2 && Gist(word) != "" && !strings.Contains(word, " ") && !m.quotes(word) {
+		word, _ := arg.(string)
+		isWord := len(word) > 2 && Gist(word) != "" && !strings.Contains(word, " ")
+		if isWord && !m.quotes(word) {
 			all = append(all, word)
 		}
 	}

@@ -102,5 +102,6 @@ func LastWords(d *diagnostics.Diagnosis) (words string, defect bool) {
 	origin := blame.OriginOf(d)
 	words = strings.TrimSpace(origin.Message + "\n" + origin.LastLine)
 	p, _ := stack.ParsePanic(words)
-	return words, IsMisuse(d) || crashlog.IsRuntimeError(words) || blame.Of(d) == blame.Crash && p.Kind != stack.Unrecovered
+	crashedWithoutPanic := blame.Of(d) == blame.Crash && p.Kind != stack.Unrecovered
+	return words, IsMisuse(d) || crashlog.IsRuntimeError(words) || crashedWithoutPanic
 }

@@ -27,7 +27,8 @@ func ReleasedGist(message string) string {
 // releasedExit returns the old signature of an exit. It returns "" if that signature was only an exit status although the log
 // says more.
 func releasedExit(d *diagnostics.Diagnosis, o blame.Origin) string {
-	if d.Signature == "" || o.Message == "" && o.LastLine != "" {
+	logSaysMore := o.Message == "" && o.LastLine != ""
+	if d.Signature == "" || logSaysMore {
 		return ""
 	}
 	return "a node exited: " + d.Signature

@@ -75,7 +75,8 @@ func (p Policy) accepts(test string, item Item) bool {
 	for _, entry := range p.Accept {
 		for _, name := range []string{item.Kind, item.Name()} {
 			parent, limited := strings.CutPrefix(entry, name+"@")
-			if entry == name || limited && strings.HasPrefix(test+"/", parent+"/") {
+			coversTest := limited && strings.HasPrefix(test+"/", parent+"/")
+			if entry == name || coversTest {
 				return true
 			}
 		}

@@ -73,7 +73,8 @@ func Draw(seed uint64, space Space) []Step {
 			d.harmless = append(d.harmless, kind)
 		}
 	}
-	if space.Kinds[fault.Preempt] != nil && (d.harmless == nil && d.harmful == nil && d.Actions == nil || d.chance(raceShare)) {
+	noOtherSteps := d.harmless == nil && d.harmful == nil && d.Actions == nil
+	if space.Kinds[fault.Preempt] != nil && (noOtherSteps || d.chance(raceShare)) {
 		d.races()
 		return d.steps
 	}
@@ -98,7 +99,8 @@ func Draw(seed uint64, space Space) []Step {
 	if d.Virtual && d.Kinds[fault.ClockStep] != nil {
 		d.shapes = append(slices.Clip(d.shapes), shape{1, 1, (*drawer).timeWarp})
 	}
-	if intricate && d.Actions != nil && len(d.Nodes) > 1 && d.cutOff() != "" && d.chance(0.6) {
+	mayObstruct := intricate && d.Actions != nil && len(d.Nodes) > 1
+	if mayObstruct && d.cutOff() != "" && d.chance(0.6) {
 		for _, i := range d.Perm(len(d.Actions))[:min(len(d.Actions), maxObstructed)] {
 			d.episode(func(d *drawer) { d.obstruct(d.Actions[i]) })
 		}
@@ -163,7 +165,9 @@ func (d *drawer) kind(kinds ...string) string {
 
 // episode adds the steps of a shape, and makes the first of them wait for the earlier episodes.
 func (d *drawer) episode(shape func(*drawer)) {
-	d.first, d.role, d.center = len(d.steps), "", Target(oneOf(d, d.Nodes...))
+	d.first = len(d.steps)
+	d.role = ""
+	d.center = Target(oneOf(d, d.Nodes...))
 	if len(d.Roles) > 0 {
 		d.role = oneOf(d, d.Roles...)
 		d.center = Target(d.role)
@@ -173,17 +177,24 @@ func (d *drawer) episode(shape func(*drawer)) {
 		return
 	}
 	// An action may hit any node, so no action runs in a trial that destroys data.
-	if d.Actions != nil && d.expendable == nil && !slices.ContainsFunc(d.steps[d.first:], isAction) && !d.steps[d.first].Across && d.chance(0.6) {
+	actionsAllowed := d.Actions != nil && d.expendable == nil
+	acceptsAction := !slices.ContainsFunc(d.steps[d.first:], isAction) && !d.steps[d.first].Across
+	if actionsAllowed && acceptsAction && d.chance(0.6) {
 		d.meddle()
 	}
 	s := &d.steps[d.first]
-	s.With, s.Then, s.Healed, s.On, s.After = false, false, d.first > 0, Event{}, d.ms(0, 100)
+	s.With = false
+	s.Then = false
+	s.Healed = d.first > 0
+	s.On = Event{}
+	s.After = d.ms(0, 100)
 	if d.Clients && (d.first == 0 || d.chance(0.75)) { // otherwise the episode overlaps the recovery from the previous one
 		s.On, s.After = Event{Answers: 8 + d.IntN(24)}, 0
 	}
 	var longest time.Duration
 	for _, s := range d.steps[d.first:] {
-		if longest = max(longest, s.estimate()); s.Healed {
+		longest = max(longest, s.estimate())
+		if s.Healed {
 			d.took += s.estimate() / 2
 		}
 	}
@@ -233,7 +244,9 @@ func (d *drawer) add(s Step) {
 		s.Peers, s.Both = nil, false
 	}
 	if s.Kind == fault.Reset { // a single reset rarely hits a request
-		s.Rounds, s.Until, s.For = 4+d.IntN(13), Event{}, d.ms(3, 25)
+		s.Rounds = 4 + d.IntN(13)
+		s.Until = Event{}
+		s.For = d.ms(3, 25)
 	}
 	s.Reorder = fault.LifeOf(s.Kind).LosesPower && d.Kinds[fault.DiskReorder] != nil && d.chance(0.5)
 	if s.Args == (fault.Args{}) {

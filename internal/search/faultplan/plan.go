@@ -25,7 +25,10 @@ func (p Plan) Outlasts(limit time.Duration) bool {
 	for _, s := range p.Steps {
 		longest, sum = max(longest, s.At+s.After+s.For), sum+s.After+s.For
 	}
-	return longest > Duration(limit) || p.IsSimulated() && sum > Duration(limit-checks) // others have run, so their steps overlap
+	if longest > Duration(limit) {
+		return true
+	}
+	return p.IsSimulated() && sum > Duration(limit-checks) // others have run, so their steps overlap
 }
 
 // A Choice is the result of one call of explore.Choose.

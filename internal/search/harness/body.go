@@ -55,7 +55,8 @@ func (g *goroutines) nextCleanup(goroutine string) (c cleanup, ok bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	last := len(g.cleanups) - 1
-	if last < 0 || goroutine != g.latest && !g.closed {
+	superseded := goroutine != g.latest && !g.closed
+	if last < 0 || superseded {
 		return c, false
 	}
 	c, g.cleanups = g.cleanups[last], g.cleanups[:last]

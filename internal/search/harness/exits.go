@@ -103,7 +103,9 @@ func (x *exits) Restarting(ctx context.Context, node string, damaged bool) (done
 		}
 		p := x.process(node)
 		e := p.exit
-		if e == nil || e == earlier || p == before && !e.Start { // the op has not got as far as a start
+		hasNewExit := e != nil && e != earlier
+		reachedStart := hasNewExit && (p != before || e.Start)
+		if !reachedStart {
 			e = &record{Exit: trial.Exit{Facts: exit.Facts{Cause: exit.NotReady, Moment: x.moment}, Node: node, Down: finding.Span{From: finding.Now()}}}
 			x.all, p.unbegun = append(x.all, e), append(p.unbegun, e)
 		}
@@ -245,7 +247,9 @@ func (x *exits) Review() (problems []lease.Problem) {
 	}
 	x.moment = exit.InTeardown
 	for _, e := range x.all {
-		if e.reviewed || e.Reported || e.diagnosis == nil || e.Moment == exit.InSetup || e.Cause == exit.Unstartable {
+		handled := e.reviewed || e.Reported
+		reviewable := e.diagnosis != nil && e.Moment != exit.InSetup && e.Cause != exit.Unstartable
+		if handled || !reviewable {
 			continue
 		}
 		e.reviewed = true

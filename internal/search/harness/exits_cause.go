@@ -87,6 +87,6 @@ func (e *record) failedToStart(err error, damaged bool, gaveUp error) {
 
 // mayPass reports whether faults or the machine may explain a start that failed without an exit.
 func (e *record) mayPass() bool {
-	return e.Failure.Kind == finding.Timeout || e.Failure.Kind == finding.Accident ||
-		e.diagnosis != nil && e.diagnosis.Code == diagnostics.ProgramInit // which may need other nodes
+	initFailed := e.diagnosis != nil && e.diagnosis.Code == diagnostics.ProgramInit // it may need other nodes
+	return e.Failure.Kind == finding.Timeout || e.Failure.Kind == finding.Accident || initFailed
 }

@@ -49,6 +49,7 @@ func (x *exits) DownWithin(node string, d time.Duration) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return slices.ContainsFunc(x.all, func(e *record) bool {
-		return e.Node == node && e.Moment == exit.InFaults && !exit.Trial.Finished(e.Facts) && (e.Down.To == 0 || finding.Now()-e.Down.To < d)
+		wentDown := e.Node == node && e.Moment == exit.InFaults && !exit.Trial.Finished(e.Facts)
+		return wentDown && (e.Down.To == 0 || finding.Now()-e.Down.To < d)
 	})
 }

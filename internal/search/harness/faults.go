@@ -242,7 +242,10 @@ func (f *faults) report(r *trial.Result, replay bool) {
 		return
 	}
 	done := f.executor.Report()
-	r.Space, r.Exposed, r.Steps, r.Outage = f.space, f.exposed, done.Results, done.Outage
+	r.Space = f.space
+	r.Exposed = f.exposed
+	r.Steps = done.Results
+	r.Outage = done.Outage
 	r.Points, r.Adapted = done.Points, append(r.Adapted, f.adapted...)
 	r.Owed = done.Owed
 	r.Excuses = append(r.Excuses, done.Excuses...)
@@ -251,6 +254,8 @@ func (f *faults) report(r *trial.Result, replay bool) {
 	}
 	maps.Copy(r.Hits, done.Hits)
 	if !replay {
-		r.Plan.Nodes, r.Plan.Steps, r.Steps = f.space.Nodes, done.Steps[:done.Reached], done.Results[:done.Reached]
+		r.Plan.Nodes = f.space.Nodes
+		r.Plan.Steps = done.Steps[:done.Reached]
+		r.Steps = done.Results[:done.Reached]
 	}
 }

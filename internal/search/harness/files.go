@@ -83,7 +83,9 @@ func (t *Trial) ArtifactDir() string {
 // closeArtifacts ends the trial's recording, and returns its directory if that is worth keeping.
 func (t *Trial) closeArtifacts(r trial.Result) string {
 	j := judge.Trial(r, t.spec.Known)
-	keep := t.spec.Keep || j.Verdict == judge.Failed || j.Verdict == judge.Unusable && j.Failure.Misfit == nil || j.Excuse == excuse.Starved
+	testIsBroken := j.Verdict == judge.Unusable && j.Failure.Misfit == nil
+	needsDiagnosis := j.Verdict == judge.Failed || testIsBroken || j.Excuse == excuse.Starved
+	keep := t.spec.Keep || needsDiagnosis
 	dir := recording.EndOwn(t.scope, keep && !t.spec.Discard, t.files.artifacts())
 	if dir == "" {
 		return ""

@@ -26,7 +26,9 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 	defer hang.load.Stop()
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
-	done, cutOff, alive := t.start(body), ctx.Done(), time.Now()
+	done := t.start(body)
+	cutOff := ctx.Done()
+	alive := time.Now()
 	for answers := 0; ; {
 		select {
 		case <-done:
@@ -50,7 +52,8 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 		case t.aborted.Err() == nil:
 			before := answers
 			_, answers = t.scope.Tally.Progress()
-			stalled := t.scope.IsWaiting(scope.ForCondition) || t.scope.IsWaiting(scope.ForAnswers) && answers == before
+			noProgress := answers == before
+			stalled := t.scope.IsWaiting(scope.ForCondition) || (t.scope.IsWaiting(scope.ForAnswers) && noProgress)
 			behindKnown := t.exits.watch(stalled)
 			if behindKnown { // the trial goes on, because its checks may yet find another bug
 				t.scope.GiveUp()

@@ -95,8 +95,12 @@ func (s *transcript) fail(at, text string, f finding.Finding, misfit *trial.Misf
 		s.add(at, text, true)
 		// A flood of one failure, which may be known, must not push out another.
 		isRepeat := func(earlier finding.Finding) bool { return earlier.Covers(f.Identity) }
-		kept = len(s.failures) < maxMessages || f.Kind == finding.Violation ||
-			len(s.failures) < 2*maxMessages && !slices.ContainsFunc(s.findings, isRepeat)
+		switch {
+		case len(s.failures) < maxMessages, f.Kind == finding.Violation:
+			kept = true
+		case len(s.failures) < 2*maxMessages:
+			kept = !slices.ContainsFunc(s.findings, isRepeat)
+		}
 		if kept {
 			failure := trial.NewFailure(f, withPlace(at, text))
 			failure.Message, failure.Misfit = s.dropped+len(s.messages), misfit
@@ -183,7 +187,9 @@ func (s *transcript) report(r *trial.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.Log, r.Skipped = trial.Text(string(s.text)), trial.Text(s.skipped)
-	r.Failures, r.Aborted, r.DiskFull = slices.Clone(s.failures), s.aborted, s.diskFull
+	r.Failures = slices.Clone(s.failures)
+	r.Aborted = s.aborted
+	r.DiskFull = s.diskFull
 	for _, d := range s.diagnoses {
 		r.Diagnoses = append(r.Diagnoses, trial.Diagnosis{Code: string(d.Code), Problem: trial.Text(d.Problem), Cause: trial.Text(d.Cause)})
 	}

@@ -112,7 +112,10 @@ func (t *Trial) conclude(r *trial.Result) {
 	r.Exits = t.exits.list()
 
 	counts := t.scope.Tally.Counts()
-	r.Operations, r.Served, r.Hits, r.Limits = counts.Operations, counts.Answers > 0, counts.Hits, counts.Limits
+	r.Operations = counts.Operations
+	r.Served = counts.Answers > 0
+	r.Hits = counts.Hits
+	r.Limits = counts.Limits
 	r.Sometimes, r.Reached = counts.Sometimes, counts.Reached
 	r.Excuses = counts.Excuses
 

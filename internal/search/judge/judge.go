@@ -69,7 +69,9 @@ func Trial(r trial.Result, known finding.Set) Judgment {
 		if other := decide(r); other.Verdict == Failed || other.Verdict == Unusable {
 			j = other
 		} else {
-			j.Verdict, j.Excuse, j.TimedOut = Known, excuse.Known, false
+			j.Verdict = Known
+			j.Excuse = excuse.Known
+			j.TimedOut = false
 		}
 	}
 	j.Forgiven = forgiven
@@ -103,12 +105,13 @@ func decide(r trial.Result) Judgment {
 	}
 	accident, timeout := kind(finding.Accident), kind(finding.Timeout)
 	for i, f := range r.Failures {
+		beforeAnyTimeout := timeout < 0 || i < timeout
 		switch {
 		case i == accident:
 			return by(i, Unknown, excuse.Accident)
 		case f.Kind == finding.Assertion, f.Kind == finding.Timeout && f.Load == load.Calm && accident < 0:
 			return by(i, Failed, nil)
-		case f.Kind == finding.Unusable && accident < 0 && (timeout < 0 || i < timeout):
+		case f.Kind == finding.Unusable && accident < 0 && beforeAnyTimeout:
 			return by(i, Unusable, nil)
 		}
 	}

@@ -29,5 +29,6 @@ func KnownCrash(e trial.Exit, known finding.Set) bool {
 
 // during reports whether a node was down at some time during a wait.
 func during(wait, down finding.Span) bool {
-	return wait != finding.Span{} && down.From <= wait.To && (down.To == 0 || wait.From < down.To)
+	overlaps := down.From <= wait.To && (down.To == 0 || wait.From < down.To)
+	return wait != finding.Span{} && overlaps
 }

@@ -25,14 +25,16 @@ func Fingerprint(module string) string {
 	sum, files := sha256.New(), os.DirFS(module)
 	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
 		base := path.Base(name)
+		isSource := path.Ext(base) == ".go" || base == "go.mod" || base == "distributed.toml"
 		switch {
 		case name == ".":
 			return err
 		case d.IsDir():
-			if err != nil || strings.ContainsAny(base[:1], "._") || base == "vendor" || base == "node_modules" || isModule(filepath.Join(module, name)) {
+			ignored := strings.ContainsAny(base[:1], "._") || base == "vendor" || base == "node_modules"
+			if err != nil || ignored || isModule(filepath.Join(module, name)) {
 				return fs.SkipDir
 			}
-		case d.Type().IsRegular() && (path.Ext(base) == ".go" || base == "go.mod" || base == "distributed.toml"):
+		case d.Type().IsRegular() && isSource:
 			text, err := fs.ReadFile(files, name)
 			fmt.Fprintf(sum, "%q %x\n", name, sha256.Sum256(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))))
 			return err

@@ -188,7 +188,9 @@ func (f *Finding) IsLike(other faultplan.File) bool {
 
 func (s *Search) judge() {
 	for _, name := range slices.Sorted(maps.Keys(s.Replays)) {
-		if r := s.Replays[name]; r.isInconclusive() || r.Is(judge.Failed) && s.Findings == nil {
+		r := s.Replays[name]
+		failedWithoutFinding := r.Is(judge.Failed) && s.Findings == nil
+		if r.isInconclusive() || failedWithoutFinding {
 			s.Problems = append(s.Problems, fmt.Sprintf("the saved plan %s could not be replayed: the shards' output says why", name))
 		} else if r.Is(judge.Skipped) {
 			s.owe(owed.Plan.Unmet((&corpus.Entry{Path: name}).Name(), "every shard skipped this saved plan"))

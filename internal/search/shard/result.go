@@ -89,8 +89,10 @@ func (f Failure) Text() string { return f.file.Failure }
 
 // FailsTest reports whether the result explains why its test has failed.
 func (r *Result) FailsTest() bool {
-	return len(r.Failures) > 0 || slices.ContainsFunc(r.Replays, Replay.isInconclusive) ||
-		r.Finished && r.Verdict != judge.Passed.String() && r.Verdict != judge.Skipped.String()
+	if len(r.Failures) > 0 || slices.ContainsFunc(r.Replays, Replay.isInconclusive) {
+		return true
+	}
+	return r.Finished && r.Verdict != judge.Passed.String() && r.Verdict != judge.Skipped.String()
 }
 
 // Write replaces the file in dir. A process that is killed meanwhile leaves the old contents or the new.
@@ -128,10 +130,11 @@ func readJSON(f io.Reader, v any, version *int) error {
 func Read(f io.Reader) (*Result, error) {
 	r := new(Result)
 	err := readJSON(f, r, &r.Version)
+	namesValidTest := r.Test != "" && len(r.Test+r.Suite) <= maxName && fs.ValidPath(r.Package)
 	switch {
 	case err != nil:
 		return nil, err
-	case r.Version < 1 || r.ID == "" || r.Test == "" || len(r.Test+r.Suite) > maxName || !fs.ValidPath(r.Package):
+	case r.Version < 1 || r.ID == "" || !namesValidTest:
 		return nil, errors.New("it lacks a valid version, id, package or test")
 	case len(r.Failures) > MaxFailures:
 		return nil, fmt.Errorf("it has more than %d failures", MaxFailures)
@@ -141,7 +144,8 @@ func Read(f io.Reader) (*Result, error) {
 		if f.file, err = faultplan.Parse(fmt.Sprint("failure ", i+1), f.Plan); err != nil {
 			return nil, err
 		}
-		if len(f.file.Format()) > faultplan.MaxSize/2 || f.Artifacts != "" && (!filepath.IsLocal(f.Artifacts) || filepath.Base(f.Artifacts) != f.Artifacts) {
+		artifactsElsewhere := f.Artifacts != "" && (!filepath.IsLocal(f.Artifacts) || filepath.Base(f.Artifacts) != f.Artifacts)
+		if len(f.file.Format()) > faultplan.MaxSize/2 || artifactsElsewhere {
 			return nil, fmt.Errorf("failure %d is too large, or has its artifacts elsewhere", i+1)
 		}
 		f.Plan, f.file.Known = nil, "" // only the user may mark a failure as known

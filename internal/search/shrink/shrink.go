@@ -59,7 +59,8 @@ func Run(ctx context.Context, s *search.Searcher, failure search.Outcome, budget
 
 // recordWitness repeats a simulated failure for its artifacts, if the candidate has none. Other schedules may fail too rarely.
 func (k *shrinker) recordWitness(ctx context.Context, c *candidate) {
-	if c == k.original || c.recorded != nil || c.witness == nil || c.witness.Fingerprint == "" {
+	failedInSimulation := c.witness != nil && c.witness.Fingerprint != ""
+	if c == k.original || c.recorded != nil || !failedInSimulation {
 		return
 	}
 	k.searcher.Each(ctx, true, func() (trial.Spec, bool) {
@@ -120,13 +121,16 @@ func newShrinker(s *search.Searcher, failure search.Outcome) *shrinker {
 // startFrom makes the plan of a failed trial the starting point.
 func (k *shrinker) startFrom(failure search.Outcome) {
 	k.start = k.candidate(failure.Plan)
-	k.start.failures, k.start.runs, k.start.witness = 1, 1, &failure
+	k.start.failures = 1
+	k.start.runs = 1
+	k.start.witness = &failure
 }
 
 // recognize reports whether a trial has failed as the original did, and remembers the first trial that failed differently.
 func (k *shrinker) recognize(o search.Outcome) (same bool) {
 	same = o.Verdict == judge.Failed && o.Resembles(k.failure.Judgment)
-	if !same && o.Verdict == judge.Failed && !o.TimedOut && k.other == nil {
+	failedDifferently := !same && o.Verdict == judge.Failed
+	if failedDifferently && !o.TimedOut && k.other == nil {
 		k.other = &o
 	}
 	return same
@@ -173,7 +177,9 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 	}
 	ctx, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
-	began, share, searched := time.Now(), budget, k.searcher.Started()
+	began := time.Now()
+	share := budget
+	searched := k.searcher.Started()
 	if k.failure.TimedOut {
 		share = budget * 2 / 3 // the rest is for failsAlone
 	}
@@ -321,11 +327,15 @@ func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until,
 func keepSteps(steps []faultplan.Step, keep func(i int) bool) (kept []faultplan.Step) {
 	var before faultplan.Step
 	for i, step := range steps {
-		if (step.Then || step.With) && i > 0 && !keep(i-1) {
+		waitsForPrevious := i > 0 && (step.Then || step.With)
+		if waitsForPrevious && !keep(i-1) {
 			if step.On == (faultplan.Event{}) {
 				step.On, step.After = before.On, before.After+step.After
 			}
-			step.At, step.With, step.Then, step.Healed = max(step.At, before.At), before.With, before.Then, step.Healed || before.Healed
+			step.At = max(step.At, before.At)
+			step.With = before.With
+			step.Then = before.Then
+			step.Healed = step.Healed || before.Healed
 		}
 		before = step
 		if keep(i) {
@@ -375,7 +385,9 @@ func (k *shrinker) measureLeader(try trier, until time.Time) {
 		c := k.leader()
 		expected := float64(c.running) * float64(c.failures) / float64(c.runs)
 		known := c.runs+c.running > minRuns && float64(c.failures)+expected >= minRuns
-		if known && (c.recorded != nil || expected >= 1) || c.runs+c.running > maxTries && c.failures < minRuns {
+		done := known && (c.recorded != nil || expected >= 1)
+		tooRare := c.runs+c.running > maxTries && c.failures < minRuns
+		if done || tooRare {
 			return nil
 		}
 		return c

@@ -57,7 +57,8 @@ func Show(t testing.TB, line string) {
 	t.Helper()
 	capture.Notef(t, "%s", line)
 	// Ginkgo hides the log of a spec that passes, even with -v.
-	if shown := t.Failed() || testing.Verbose() && scope.IsStandard(t); !shown {
+	shown := t.Failed() || (testing.Verbose() && scope.IsStandard(t))
+	if !shown {
 		fmt.Fprintln(os.Stderr, line)
 	}
 }

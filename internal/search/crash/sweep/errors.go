@@ -191,7 +191,8 @@ func (s *sweep) fillWith(ctx context.Context, f record.Failure, timeout time.Dur
 // fillAgain makes sure that fill works away from its node. Later, any failure would pass for its answer to an error.
 func (s *sweep) fillAgain(ctx context.Context) error {
 	t, r, err := s.fillWith(ctx, record.Failure{}, max(firstTimeout, slowdown*s.fillTook))
-	if r.Symptom != "" || err == nil && t.Acks == 0 {
+	ackedNothing := err == nil && t.Acks == 0
+	if r.Symptom != "" || ackedNothing {
 		return fmt.Errorf("fill fails or acknowledges nothing in a new process, without any error: it must not depend on the node's variables or on an earlier run: %s", cmp.Or(excerpt.FirstLine(r.Symptom), "it did not call Ack"))
 	}
 	s.fillTook = max(s.fillTook, r.Took)

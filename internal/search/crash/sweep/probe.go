@@ -126,7 +126,8 @@ func (s *sweep) check(ctx context.Context, p *probe) error {
 	case p.rank == 0:
 		s.usual, s.timeout = r.Took, max(minTimeout, slowdown*r.Took)
 	}
-	if s.verified++; p.take.after != nil {
+	s.verified++
+	if p.take.after != nil {
 		s.byModel[crash.Recovery]++
 	} else {
 		s.byModel[p.state.Model]++

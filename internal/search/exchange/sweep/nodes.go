@@ -165,8 +165,10 @@ func (r *run) judgeExit(ctx context.Context, n *dist.Node) {
 // outageOf returns when the sweep last broke a connection that a node may have needed. To hold a request beyond the lease
 // counts as that, since it fences the node.
 func (r *run) outageOf(n *dist.Node) exit.Outage {
+	hitNode := r.caught != nil && !r.caught.OfClient()
+	breaksConnection := r.way != exchange.Held || r.s.Lease > 0
 	switch {
-	case r.caught != nil && (r.way != exchange.Held || r.s.Lease > 0) && !r.caught.OfClient() && r.s.memberAt(r.caught).Name() == n.Name():
+	case hitNode && breaksConnection && r.s.memberAt(r.caught).Name() == n.Name():
 		return exit.CurrentOutage
 	case r.caught != nil || r.s.hit != nil:
 		return exit.EarlierOutage

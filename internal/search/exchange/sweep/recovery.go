@@ -34,7 +34,9 @@ func (s *sweep) conclude(ctx context.Context, r *run) error {
 	case r.failure == nil:
 		err = r.awaitVictim(ctx, next)
 	}
-	if r.failure != nil && r.failure != s.misuse && (err == nil || !r.starved) {
+	failed := r.failure != nil && r.failure != s.misuse
+	inconclusive := err != nil && r.starved
+	if failed && !inconclusive {
 		s.failures = append(s.failures, r)
 	}
 	return err
@@ -86,7 +88,8 @@ func (r *run) recheck(ctx context.Context, next *run) error {
 	}
 	r.failure, r.starved = nil, false
 	var err error
-	if r.finish(ctx); r.failure == nil {
+	r.finish(ctx)
+	if r.failure == nil {
 		err = r.check(ctx)
 	}
 	if err == nil && r.starved && !next.isPrompt() {

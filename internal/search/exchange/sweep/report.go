@@ -249,7 +249,9 @@ func (s *sweep) owed() owed.List {
 		owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"),
 	}
 	for _, t := range s.script.Turns {
-		if t.IsUnnamed() && t.Regular && !t.Pushed && !t.OfClient() && !s.leavesOut(t) && slices.Contains(s.Ways, exchange.ErrorReply) {
+		isNodeRequest := !t.Pushed && !t.OfClient()
+		hasUnknownCommand := t.IsUnnamed() && t.Regular && isNodeRequest
+		if hasUnknownCommand && !s.leavesOut(t) && slices.Contains(s.Ways, exchange.ErrorReply) {
 			list = append(list, owed.Unnamed.Unmet("", fmt.Sprintf("the command of exchange %d (%s) is unknown, so no error was tried for it", s.numberOf(t), t.Label())))
 		}
 	}

@@ -142,10 +142,12 @@ func (r *run) awaitAftermath(ctx context.Context, trap *exchange.Trap) {
 		sleep.For(ctx, minLinger)
 	}
 	// A worker's acknowledgment races with the response, so the recordings may or may not show that it trails.
-	if r.turn.Trails > 0 || unnoticed && r.way != exchange.Held && !trap.Repeated() {
+	mayRetryInBackground := unnoticed && r.way != exchange.Held
+	if r.turn.Trails > 0 || (mayRetryInBackground && !trap.Repeated()) {
 		sleep.For(ctx, s.limits.hold)
 	}
-	if r.way == exchange.LostRequest && r.turn.Settles() && s.Lease == 0 && !trap.Repeated() {
+	lostAck := r.way == exchange.LostRequest && r.turn.Settles()
+	if lostAck && s.Lease == 0 && !trap.Repeated() {
 		s.unsettled = r.turn
 	}
 }
@@ -267,7 +269,10 @@ func (r *run) perform(ctx context.Context, n *dist.Node, trap *exchange.Trap, ca
 	r.recording.Returned = r.last().ended
 	r.revive(ctx)
 	if err == nil && r.failure == nil && ctx.Err() == nil {
-		if err = r.check(ctx); err == nil && r.failure != nil && r.mayBeFinal() && !r.succeeded() && !s.AllowErrors {
+		err = r.check(ctx)
+		checkFailed := err == nil && r.failure != nil
+		rejected := r.mayBeFinal() && !r.succeeded()
+		if checkFailed && rejected && !s.AllowErrors {
 			err = r.doubtCheck(ctx)
 		}
 	}
@@ -289,7 +294,9 @@ func (r *run) doubtCheck(ctx context.Context) error {
 		err = blank.check(ctx)
 	}
 	if blank.failure != nil && blank.complaint() == r.complaint() {
-		r.failure, r.starved, r.s.unjudged = nil, false, r.turn
+		r.failure = nil
+		r.starved = false
+		r.s.unjudged = r.turn
 	}
 	return err
 }
@@ -317,7 +324,8 @@ func (r *run) check(ctx context.Context) error {
 		if c.misuse != nil || c.err == nil {
 			return c.misuse
 		}
-		disconnected := cmp.Or(r.after, r).restarted || r.restarted || r.caught != nil && r.caught.OfClient()
+		hitClient := r.caught != nil && r.caught.OfClient()
+		disconnected := cmp.Or(r.after, r).restarted || r.restarted || hitClient
 		unanswered := finding.SaysUnanswered(r.ownWords(c.err))
 		starved := c.timedOut && s.isStarved()
 		switch {

@@ -173,7 +173,8 @@ func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection
 		if s.stopped == "" && !chosen.all && s.hasEnough() {
 			s.stopped = fmt.Sprintf("%s=%s goes on after a failure", envExchange, everything)
 		}
-		if s.stopped != "" || chosen.isReplay() && s.failures != nil {
+		reproduced := chosen.isReplay() && s.failures != nil
+		if s.stopped != "" || reproduced {
 			return nil
 		}
 		s.progress.Store(new(fmt.Sprintf("%d of %d runs, %d failed", i, len(targets), len(s.failures))))
