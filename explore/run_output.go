@@ -12,12 +12,14 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/replay"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
@@ -31,11 +33,12 @@ type discovery struct {
 	headline   string
 	failure    search.Outcome
 	plan       faultplan.Plan
-	shrunkFrom int      // the number of steps before shrinking
-	repeats    string   // how often the plan fails, as text; "" if not known
-	onReal     string   // the same for a simulated failure on real processes
-	inevitable string   // when a simulated failure became certain; "" if not known
-	adapted    []string // how the plan differs from the saved one
+	shrunkFrom int         // the number of steps before shrinking
+	repeats    string      // how often the plan fails, as text; "" if not known
+	onReal     string      // the same for a simulated failure on real processes
+	inevitable string      // when a simulated failure became certain; "" if not known
+	needs      []vary.Kind // the variations that shrinking has shown to matter
+	adapted    []string    // how the plan differs from the saved one
 	notes      []string
 	saved      *corpus.Entry   // nil if the failure has no file
 	best       *faultplan.File // the last plan passed to save; nil if there was none
@@ -116,6 +119,7 @@ func (f discovery) String() string {
 	if race != "" {
 		b.WriteString("\n" + race)
 	}
+	b.WriteString(f.variations())
 	for _, change := range f.adapted {
 		b.WriteString("\nadapted: " + change)
 	}
@@ -157,6 +161,30 @@ func (f discovery) String() string {
 		b.WriteString(reportLine("first failure", f.first))
 	}
 	return b.String()
+}
+
+// maxYields is the maximum number of lines that are shown for yields. More would not point to the cause.
+const maxYields = 6
+
+// variations says what the plan of a simulated failure varies. Each line begins with a newline.
+func (f discovery) variations() (lines string) {
+	var unproven []string
+	for _, row := range f.plan.Vary.Rows() {
+		if slices.Contains(f.needs, row.Kind) {
+			lines += "\nit needs " + row.Need
+		} else {
+			unproven = append(unproven, row.Need)
+		}
+	}
+	if unproven != nil {
+		lines += "\nit may need " + strings.Join(unproven, ", or ")
+	}
+	if isRunOfPlan := f.failure.Fingerprint == f.plan.Fingerprint; isRunOfPlan && len(f.failure.Yielded) <= maxYields {
+		for _, y := range f.failure.Yielded {
+			lines += fmt.Sprintf("\na goroutine yielded at %s, in %s", y.Place, preempt.Brief(y.Site))
+		}
+	}
+	return lines
 }
 
 // maxDiagnoses is the maximum number of diagnoses, and of failed checks, shown in addition to the failure.

@@ -83,6 +83,9 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	default:
 		e.blocked = e.blocked || verdict == judge.Unusable
 		e.owed = e.owed.With(r.Due()...)
+		if isFragile := p.Fingerprint != "" && p.IsRare(); isFragile && verdict == judge.Passed {
+			e.owed = e.owed.With(owed.Schedule.Unmet(p.Name(), "its pass proves little, because only "+p.Repeats+" other schedules failed when it was saved"))
+		}
 		conclude(t, r, verdict, reason, logf(t), "replayed "+p.Path+": "+r.Counts()+r.IdleSteps(p.Steps))
 	}
 }
@@ -125,6 +128,9 @@ func (e *exploration) replayWith(ctx context.Context, t testing.TB, s *search.Se
 		e.live(t)("replaying %s: elapsed: %v, %d of %s%s", p.Path, time.Since(began).Round(time.Second), r.Trials(), plural.Either(r.Tries(), "try", "tries"), activities(stalled))
 	}
 	s.Run(ctx, tries, r)
+	if tries.Strayed {
+		logf(t)("the replay has taken another course than the saved run, whose fingerprint was %s: the code, its inputs, Go or dist have changed", inert.Line(p.Fingerprint))
+	}
 	if testing.Verbose() {
 		for _, fingerprint := range tries.Fingerprints() {
 			logf(t)("fingerprint %s", fingerprint)

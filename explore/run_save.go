@@ -159,6 +159,7 @@ func (e *exploration) save(f *discovery, best shrink.Result) {
 	file := f.fileOf(best)
 	f.plan = best.Plan
 	f.best = new(file)
+	f.needs = best.Needs
 	f.repeats = ""
 	f.notSaved = ""
 	e.shard.write()

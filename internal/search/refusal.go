@@ -14,14 +14,17 @@ const faultlessTries = 2
 // requests even without faults. A saved plan keeps the meaning that it was saved with.
 func (r *series) blameRefusal(ctx context.Context) {
 	t, end := r.tally, r.tally.End
-	refused := end != nil && end.Verdict == judge.Failed && end.Failure.Refused
-	if !refused || t.goal.Tries > 0 {
+	if end == nil || end.Verdict != judge.Failed || t.goal.Tries > 0 {
 		return
 	}
-	if end.Failure.Unserved && !r.searcher.served { // Verdict needs no more evidence
+	needsEvidence := end.Failure.Refused
+	if end.Failure.Unserved && !r.searcher.served { // Verdict blames the test's setup, unless a calm trial gets further
+		needsEvidence = end.Plan.Vary != nil
+	}
+	if !needsEvidence {
 		return
 	}
-	faultless := end.Plan
+	faultless := end.Plan.Calm()
 	faultless.Steps = nil
 	started, repeats := 0, 0
 	r.searcher.Each(ctx, false, func() (trial.Spec, bool) {

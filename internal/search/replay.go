@@ -16,6 +16,9 @@ type Replay struct {
 	// FirstAlone holds the other tries back until the first has ended, so that an exact repeat is the failure that is reported.
 	FirstAlone bool
 
+	// Strayed reports that the first try has had another fingerprint than the one that was saved with the plan.
+	Strayed bool
+
 	fingerprints map[try]string
 	plan         faultplan.Plan
 	neighbors    []faultplan.Neighbor // the neighbors that are yet to be tried
@@ -61,6 +64,9 @@ func (r *Replay) Next() (trial.Spec, bool) {
 
 // Observe implements [Strategy].
 func (r *Replay) Observe(s trial.Spec, o Outcome) {
+	if isComparable := o.Fingerprint != "" && r.plan.Fingerprint != ""; isComparable && !r.answered {
+		r.Strayed = o.Fingerprint != r.plan.Fingerprint
+	}
 	r.answered = true
 	if o.Fingerprint != "" && o.Verdict != judge.Failed {
 		r.fingerprints[try{s.Try, s.Change}] = o.Fingerprint

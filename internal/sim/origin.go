@@ -18,7 +18,10 @@ import (
 //
 // A trial that draws its steps aims them as it goes, by what the search has learned. A replay injects the same faults, but not at
 // the same microseconds, and so would lose a rare failure. The origin of a plan is the Spec that has drawn it. It means something
-// only to the same binary, so an origin that cannot be read is ignored.
+// only to the same binary, so an origin that cannot be read, or is of another release, is ignored.
+
+// originRelease begins an origin. Raise it in each release that draws or simulates trials differently.
+const originRelease = 2
 
 // maxOrigin limits a Spec as JSON, in bytes.
 const maxOrigin = faultplan.MaxSize / 2
@@ -53,5 +56,6 @@ func decodeOrigin(p faultplan.Plan) (spec trial.Spec, ok bool) {
 
 func checksum(p faultplan.Plan) string {
 	p.Origin = ""
-	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(p.Key())))
+	p.Fingerprint = ""
+	return fmt.Sprintf("%d.%08x", originRelease, crc32.ChecksumIEEE([]byte(p.Key())))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )
@@ -37,6 +38,10 @@ func (s *Simulator) Run(ctx context.Context, spec trial.Spec, enter func(trial.P
 func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	began := time.Now()
 	spec.Plan.Origin = ""
+	spec.Plan.Fingerprint = ""
+	if !spec.Replay {
+		spec.Plan.Vary = vary.Draw(spec.Plan.Seed)
+	}
 	j := s.newJob(spec)
 	r, report, err := s.result(ctx, j)
 	if err != nil {
@@ -45,6 +50,7 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	r.Setup = s.setupSince(began)
 	r.Took = time.Since(began) - r.Setup
 	r.Fingerprint = fmt.Sprintf("%016x", report.Fingerprint)
+	r.Plan.Fingerprint = r.Fingerprint
 	r.Repeat = &spec
 	r.Length = report.Length
 	verdict := judge.Trial(r, spec.Known).Verdict

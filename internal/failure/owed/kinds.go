@@ -10,6 +10,9 @@ type Kind struct {
 	Required bool
 	// SearchOnly says that only a search under DIST_EXPLORE owes the items, because a few trials may miss them by chance.
 	SearchOnly bool
+	// Advisory says that the gap is printed, but fails nothing under any policy. Set it for each new kind, which could otherwise
+	// fail a strict test that has not changed.
+	Advisory bool
 }
 
 // What searches owe.
@@ -33,6 +36,11 @@ var (
 		Name:   "plan",
 		Missed: "A saved plan is not replayed, or not with all new choices.",
 		Remedy: "run, move or delete the plan",
+	}
+	Schedule = &Kind{
+		Name: "schedule", Advisory: true,
+		Missed: "A simulated plan passes, but [it needed a rare schedule](simulation.md#replays), which any edit can shift. This gap fails no test, not even under `DIST_STRICT`.",
+		Remedy: "search again with DIST_EXPLORE=5m to see whether the bug is gone",
 	}
 	Simulation = &Kind{
 		Name:   "simulation",
@@ -202,7 +210,7 @@ var (
 // Table has all kinds, in the order of docs/reference/verdicts.md, whose table is generated from it.
 var Table = []*Kind{
 	Begun, Action, Method,
-	Search, Plan, Simulation, Outage, Fault, Hit, Disk, Link, Assertion, Cause,
+	Search, Plan, Schedule, Simulation, Outage, Fault, Hit, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
 	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID,
 	Tear, Subsector, Recovery, Verify, DiskError, Restart,

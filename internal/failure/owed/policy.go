@@ -26,7 +26,7 @@ type Account struct {
 	Unchecked []string // "not checked: …"; they fail the test
 	Gaps      []string // "not covered: …"; they fail it if GapsFail is set
 	Accepted  []string // "accepted gap: …"
-	GapsFail  bool     // there are Gaps, and the policy is strict
+	GapsFail  bool     // the policy is strict, and some of the Gaps are not advisory
 }
 
 // Settle accounts for the items of a test. test may be "" where the context names it.
@@ -49,7 +49,7 @@ func (p Policy) Settle(test string, l List) Account {
 		Unchecked: unchecked.lines("not checked: " + test),
 		Gaps:      gaps.lines("not covered: " + test),
 		Accepted:  accepted.lines("accepted gap: " + test),
-		GapsFail:  p.Strict && gaps != nil,
+		GapsFail:  p.Strict && slices.ContainsFunc(gaps, func(i Item) bool { return !kindOf(i).Advisory }),
 	}
 	if i := slices.IndexFunc(p.Accept, isMistyped); i >= 0 && gaps != nil {
 		a.Gaps[0] += inert.Line(fmt.Sprintf(` (%.80q in accept_gaps or DIST_ACCEPT_GAPS names no gap; write a list such as ["idle", "fault:cut"])`, p.Accept[i]))

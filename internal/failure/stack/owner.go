@@ -39,6 +39,21 @@ var (
 	assertions = lazy.Regexp(`^(?:gotest\.tools/|github\.com/(?:stretchr/testify|onsi/gomega|frankban/quicktest|go-quicktest/qt|matryer/is)[./])`)
 )
 
+// standardRoots has the first elements of the standard library's import paths.
+var standardRoots = []string{
+	"archive", "bufio", "bytes", "cmp", "compress", "container", "context", "crypto", "database", "debug", "embed", "encoding", "errors",
+	"expvar", "flag", "fmt", "go", "hash", "html", "image", "index", "internal", "io", "iter", "log", "maps", "math", "mime", "net", "os",
+	"path", "plugin", "reflect", "regexp", "runtime", "slices", "sort", "strconv", "strings", "structs", "sync", "syscall", "testing",
+	"text", "time", "unicode", "unique", "unsafe", "uuid", "vendor", "weak",
+}
+
+// IsStandard reports whether a Go frame belongs to the standard library. Unlike [IsLibrary], it is complete, and follows new
+// releases of Go.
+func (f Frame) IsStandard() bool {
+	root, _, _ := strings.Cut(f.Package(), "/")
+	return slices.Contains(standardRoots, root)
+}
+
 // IsLibrary reports whether a Go function belongs to the runtime, the standard library or a logger.
 func IsLibrary(function string) bool { return library().MatchString(function) }
 

@@ -97,11 +97,8 @@ func ReadSites(executable string) (sites []Site, err error) {
 	descriptions.Split(splitDescriptions)
 	for descriptions.Scan() {
 		// A test binary also contains the marker constant of this package, which describes no site.
-		if fields := strings.Split(descriptions.Text(), "\t"); len(fields) == 6 {
-			if id, err := strconv.ParseUint(fields[0], 16, 32); err == nil {
-				line, _ := strconv.Atoi(fields[4])
-				sites = append(sites, Site{ID: uint32(id), Package: fields[1], Name: fields[2], File: fields[3], Line: line, Source: fields[5]})
-			}
+		if site, ok := ParseSite(descriptions.Text()); ok {
+			sites = append(sites, site)
 		}
 	}
 	if err := descriptions.Err(); err != nil {
@@ -109,6 +106,17 @@ func ReadSites(executable string) (sites []Site, err error) {
 	}
 	slices.SortFunc(sites, func(a, b Site) int { return cmp.Compare(a.Name, b.Name) })
 	return slices.Compact(sites), nil
+}
+
+// ParseSite reads the description that instrumented code passes to the hook. It reports false for any other text.
+func ParseSite(description string) (Site, bool) {
+	fields := strings.Split(strings.TrimSuffix(strings.TrimPrefix(description, marker), "\n"), "\t")
+	id, err := strconv.ParseUint(fields[0], 16, 32)
+	if err != nil || len(fields) != 6 {
+		return Site{}, false
+	}
+	line, _ := strconv.Atoi(fields[4])
+	return Site{ID: uint32(id), Package: fields[1], Name: fields[2], File: fields[3], Line: line, Source: fields[5]}, true
 }
 
 // Describe returns the contents of a file in which [ReadSites] finds the sites.

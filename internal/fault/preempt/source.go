@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/sys/goflags"
 )
 
-//go:embed hook/hook.go hook/attach_unix.go toolexec/main.go toolexec/sites.go
+//go:embed hook/hook.go hook/attach_unix.go hook/offer_real.go hook/offer_simulated.go toolexec/main.go toolexec/sites.go
 var source embed.FS
 
 // Module returns the files of a module with the packages "./toolexec" and "./hook", by their names. A

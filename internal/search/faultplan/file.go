@@ -21,9 +21,20 @@ import (
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
-// Version is the newest version of the file format. The plan of a real failure is still written in the one before, which its checksum
-// covers and older releases read.
-const Version = 4
+// Version is the newest version of the file format.
+const Version = 5
+
+// version returns the oldest version that has all the plan's fields. It is written in that one, which its checksum covers and
+// older releases read.
+func (p Plan) version() int {
+	switch {
+	case len(p.Vary) > 0, len(p.Yields) > 0, p.Fingerprint != "":
+		return 5
+	case p.Schedule != 0, p.Origin != "":
+		return 4
+	}
+	return 3
+}
 
 // Limits of a file.
 const (
@@ -51,20 +62,22 @@ type File struct {
 // Format returns the contents of the file.
 func (f File) Format() []byte {
 	var b bytes.Buffer
-	version := Version
-	if !f.IsSimulated() {
-		version = 3
-	}
-	fmt.Fprintf(&b, "{\n  \"version\": %d,\n", version)
+	fmt.Fprintf(&b, "{\n  \"version\": %d,\n", f.version())
 	for _, field := range slices.Concat(
 		textField("known", f.Known), textField("failure", f.Failure), IdentityFields(f.Identity), textField("checksum", f.Checksum), textField("repeats", f.Repeats),
-		textField("origin", f.Origin),
+		textField("origin", f.Origin), textField("fingerprint", f.Fingerprint),
 	) {
 		fmt.Fprintf(&b, "  %s\n", field)
 	}
 	fmt.Fprintf(&b, "  \"tries\": %d,\n  \"seed\": %d,\n", max(f.Tries, 1), f.Seed)
 	if f.Schedule != 0 {
 		fmt.Fprintf(&b, "  \"schedule\": %d,\n", f.Schedule)
+	}
+	if len(f.Vary) > 0 {
+		fmt.Fprintf(&b, "  \"vary\": %s,\n", oneLine(f.Vary))
+	}
+	if len(f.Yields) > 0 {
+		fmt.Fprintf(&b, "  \"yields\": %s,\n", list(f.Yields))
 	}
 	if f.Unshrunk {
 		b.WriteString("  \"unshrunk\": true,\n")
@@ -100,7 +113,7 @@ func textField(key, text string) []string {
 func (f *File) text(key string) *string {
 	return map[string]*string{
 		"known": &f.Known, "failure": &f.Failure, "signature": &f.Identity.Signature, "detail": &f.Identity.Detail, "checksum": &f.Checksum, "repeats": &f.Repeats,
-		"origin": &f.Origin,
+		"origin": &f.Origin, "fingerprint": &f.Fingerprint,
 	}[key]
 }
 
@@ -180,7 +193,10 @@ const (
 	repair = "correct the file, restore it from version control, or delete it"
 )
 
-var fields = []string{"version", "known", "failure", "signature", "code", "detail", "checksum", "repeats", "origin", "tries", "seed", "schedule", "unshrunk", "nodes", "choices", "steps"}
+var fields = []string{
+	"version", "known", "failure", "signature", "code", "detail", "checksum", "repeats", "origin", "fingerprint",
+	"tries", "seed", "schedule", "vary", "yields", "unshrunk", "nodes", "choices", "steps",
+}
 
 // A parser walks through the tokens of a file, because package json does not report line numbers.
 type parser struct {
@@ -268,7 +284,7 @@ func (p *parser) field(f *File, key string) (err error) {
 		if p.dec.Decode(&p.version) != nil || p.version < 1 {
 			return fmt.Errorf(`"version" is not a version: write %d`, Version)
 		}
-	case "known", "failure", "signature", "detail", "checksum", "repeats", "origin":
+	case "known", "failure", "signature", "detail", "checksum", "repeats", "origin", "fingerprint":
 		if p.dec.Decode(f.text(key)) != nil {
 			return fmt.Errorf("%q is not a string: put it in quotes, or remove it", key)
 		}
@@ -286,6 +302,15 @@ func (p *parser) field(f *File, key string) (err error) {
 	case "schedule":
 		if p.dec.Decode(&f.Schedule) != nil {
 			return errors.New(`"schedule" is not a whole number: restore it from version control, or remove it`)
+		}
+	case "vary":
+		if p.dec.Decode(&f.Vary) != nil {
+			return errors.New(`"vary" is not an object of whole numbers: write one such as {"yield": 4}, or remove it`)
+		}
+		return f.Vary.Validate()
+	case "yields":
+		if p.dec.Decode(&f.Yields) != nil {
+			return errors.New(`"yields" is not a list of strings: restore it from version control, or remove it`)
 		}
 	case "code":
 		if p.dec.Decode(&f.Identity.Code) != nil {

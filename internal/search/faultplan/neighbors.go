@@ -60,7 +60,25 @@ func (p Plan) Neighbors(sites ...string) (all []Neighbor) {
 			add("preempted at "+preempt.Brief(site), func(s *Step) { s.move(site) })
 		}
 	}
-	return all
+	return append(all, p.widerYields()...)
+}
+
+// yieldTries is how many neighbors each wider set of yields has. Yields are random, so one try would show little.
+const yieldTries = 8
+
+// widerYields returns the neighbors that yield at more sites than the plan does. An edit may have moved or renamed its own.
+func (p Plan) widerYields() (all []Neighbor) {
+	if len(p.Yields) == 0 {
+		return nil
+	}
+	nearby := Neighbor{p, "yielded anywhere in the plan's functions"}
+	nearby.Yields = nil
+	for _, site := range p.Yields {
+		nearby.Yields = append(nearby.Yields, preempt.Function(site))
+	}
+	anywhere := Neighbor{p, "yielded anywhere"}
+	anywhere.Yields = nil
+	return slices.Repeat([]Neighbor{nearby, anywhere}, yieldTries)
 }
 
 // move replaces the step's sites in the function of another site with that one.

@@ -3,7 +3,11 @@
 // It starts no process and injects no fault.
 package faultplan
 
-import "time"
+import (
+	"time"
+
+	"github.com/distkit/dist/internal/search/vary"
+)
 
 // A Plan is everything about a trial that is not left to the scheduling of real processes.
 type Plan struct {
@@ -13,10 +17,31 @@ type Plan struct {
 	Choices  []Choice // one for each call of explore.Choose, in order
 	Nodes    []string // the nodes that the steps were drawn for; nil if unknown
 	Steps    []Step
+
+	// Real processes ignore these.
+	Vary        vary.Odds // nil for a calm trial
+	Yields      []string  // the sites or functions at which goroutines may yield; nil: all
+	Fingerprint string    // of the simulated run with this Schedule or Origin; "" if unknown
 }
 
 // IsSimulated reports whether the plan is that of a simulated failure.
-func (p Plan) IsSimulated() bool { return p.Schedule != 0 || p.Origin != "" }
+func (p Plan) IsSimulated() bool { return p.version() >= 4 }
+
+// Calm returns the plan without any variation.
+func (p Plan) Calm() Plan {
+	p.Vary = nil
+	p.Yields = nil
+	return p
+}
+
+// Without returns the plan without one kind of variation.
+func (p Plan) Without(kind vary.Kind) Plan {
+	p.Vary = p.Vary.With(kind, 0)
+	if kind == vary.Yield {
+		p.Yields = nil
+	}
+	return p
+}
 
 // Outlasts reports whether the steps take too long for a trial with a limit. That would look like a hang.
 func (p Plan) Outlasts(limit time.Duration) bool {

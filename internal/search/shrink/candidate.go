@@ -14,8 +14,8 @@ type candidate struct {
 	otherDetail      int // runs that failed in the same way, except for the Detail of the identity
 	running, started int
 	witness          *search.Outcome  // its first failure; may be nil
-	simplified       int              // how many times Step.Simpler was applied to get this plan
-	variants         []faultplan.Plan // plans with one step simplified, yet to be tried
+	simplified       int              // how many variants in a row have led to this plan
+	variants         []faultplan.Plan // plans with one step or variation changed, yet to be tried
 	recorded         *search.Outcome  // a failure that was run with artifacts
 }
 
@@ -38,7 +38,7 @@ func (c *candidate) worth(rate float64) float64 {
 	} else if sites > 1 {
 		w *= 0.6
 	}
-	return w
+	return w * calmness(c.plan)
 }
 
 // triesFor returns how many tries a replay needs to miss a failure at most 1 time in 100, given how often the failure has

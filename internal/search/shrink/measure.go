@@ -12,6 +12,8 @@ const (
 	fewRuns = 3
 	// measureTime is the budget of Measure. It covers three rounds of a liveness timeout.
 	measureTime = 2 * time.Minute
+	// variationTime is the part of it for the variations of a simulated trial.
+	variationTime = 20 * time.Second
 )
 
 // Measure replaces Run in a plain go test, which has time for only a few trials. It finds out whether the failure needs any
@@ -45,9 +47,23 @@ func Measure(ctx context.Context, s *search.Searcher, failure search.Outcome, pr
 		runUpTo(k.original, 1+fewRuns)
 	}
 
+	if k.leader().plan.Vary != nil {
+		k.measureVariations(ctx)
+	}
+
 	c = k.leader()
 	k.discardLosers(c)
+	k.recordWitness(ctx, c)
 	return k.result(c, len(c.plan.Steps) == 0 && c.failures > fewRuns)
+}
+
+// measureVariations finds out what the leader has to vary. Without that, the output could not explain a failure that has no steps.
+func (k *shrinker) measureVariations(ctx context.Context) {
+	percent := schedule(time.Now().Add(variationTime))
+	try := func(r round) { k.try(ctx, r) }
+	k.deleteVariations(try, k.leader(), percent(50))
+	k.deleteYields(try, percent(60), percent(80))
+	k.measureLeader(try, percent(100))
 }
 
 // settleDetail drops the Detail from the failure's identity if the reruns of a candidate show that the Detail varies by chance.

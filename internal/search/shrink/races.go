@@ -11,22 +11,23 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// attemptRace repeatedly tries to shrink a failure that may be a race, until the result pinpoints the race's line or time runs
-// short.
+// attemptRepeatedly shrinks a failure that may be a race, or may need one exact schedule, until the result is a good regression
+// test or time runs short.
 //
 // The trial that found a race may be a poor starting point. It may have needed an accident, such as an election that no step
 // caused. Or the race also occurs without preemption, so that the plan has no site, or an innocent site gets the blame. After a
-// weak result, another trial with the same failure therefore becomes the starting point.
+// weak result, another trial with the same failure therefore becomes the starting point. Likewise, a simulated plan
+// that fails with hardly any other schedule would guard nothing after the next edit.
 //
 // searched is the number of trials that it took to find the race.
-func (k *shrinker) attemptRace(ctx context.Context, until time.Time, searched int) {
+func (k *shrinker) attemptRepeatedly(ctx context.Context, until time.Time, searched int) {
 	lastStart := schedule(until)(70)
-	for {
+	for attempts := 1; ; attempts++ {
 		a := raceAttempt{shrinker: k, patience: max(minPatience, searched), lastStart: lastStart}
 		try := func(r round) { k.try(ctx, a.untilStalled(r)) }
 		k.attempt(try, until)
 		k.measureLeader(try, until)
-		if k.leader().namesRace() || time.Now().After(lastStart) || ctx.Err() != nil {
+		if k.isSatisfied(attempts) || time.Now().After(lastStart) || ctx.Err() != nil {
 			return
 		}
 		unfinished := a.stalled()
@@ -34,6 +35,24 @@ func (k *shrinker) attemptRace(ctx context.Context, until time.Time, searched in
 			return
 		}
 	}
+}
+
+// maxAttempts bounds the search for a sturdier simulated plan. Some failures are rare with any plan.
+const maxAttempts = 3
+
+// isSatisfied reports whether another starting point is unlikely to give a better plan than the leader.
+func (k *shrinker) isSatisfied(attempts int) bool {
+	c := k.leader()
+	if k.wantsPreemption() {
+		return c.namesRace()
+	}
+	isSturdy := c.failures >= minRuns && !manyYields(c.plan)
+	return isSturdy || attempts >= maxAttempts
+}
+
+// wantsPreemption reports whether the failure is to be explained by a preemption. A simulation has yields for that too.
+func (k *shrinker) wantsPreemption() bool {
+	return !k.isSimulated() || len(sitesOf(k.leader().plan.Steps)) > 0
 }
 
 // manySites reports whether a plan has too many sites to pinpoint a race.
@@ -77,13 +96,13 @@ func (a *raceAttempt) untilStalled(r round) round {
 	return limited
 }
 
-// findAgain runs new trials until one has preemptions and the same failure, and makes that trial the starting point.
+// findAgain runs new trials until one has the same failure, and preemptions if those are wanted. It makes that trial the starting point.
 func (k *shrinker) findAgain(ctx context.Context, until time.Time) (found bool) {
 	k.searcher.Each(ctx, false, func() (trial.Spec, bool) {
 		plan := faultplan.Plan{Seed: search.NewSeed(k.rand.Uint64())}
 		return trial.Spec{Plan: plan, Brief: !k.failure.Waited, Discard: true, Proven: k.failure.Space.Actions}, time.Now().Before(until)
 	}, func(_ trial.Spec, o search.Outcome) bool {
-		found = k.recognize(o) && len(sitesOf(o.Plan.Steps)) > 0
+		found = k.recognize(o) && (len(sitesOf(o.Plan.Steps)) > 0 || !k.wantsPreemption())
 		if found {
 			k.startFrom(o)
 		}
@@ -103,8 +122,8 @@ func (k *shrinker) deleteEpisodes(try trier, until, latest time.Time) {
 			episodes[i]++
 		}
 	}
-	k.reduce(try, k.start, episodeGrain, episodes[len(steps)-1]+1, until, latest, func(keep func(int) bool) []faultplan.Step {
-		return keepSteps(steps, func(i int) bool { return keep(episodes[i]) })
+	k.reduce(try, k.start, episodeGrain, episodes[len(steps)-1]+1, until, latest, func(keep func(int) bool) *candidate {
+		return k.withSteps(k.start, keepSteps(steps, func(i int) bool { return keep(episodes[i]) }))
 	})
 }
 
@@ -128,8 +147,8 @@ func (k *shrinker) deleteSites(try trier, until, latest time.Time) {
 			return
 		}
 		last = len(sites)
-		k.reduce(try, c, siteGrain, len(sites), until, latest, func(keep func(int) bool) []faultplan.Step {
-			return keepSites(c.plan.Steps, func(site string) bool { return keep(slices.Index(sites, site)) })
+		k.reduce(try, c, siteGrain, len(sites), until, latest, func(keep func(int) bool) *candidate {
+			return k.withSteps(c, keepSites(c.plan.Steps, func(site string) bool { return keep(slices.Index(sites, site)) }))
 		})
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/search/vary"
 )
 
 const (
@@ -32,6 +33,7 @@ type Result struct {
 	Finished       bool            // more shrinking is unlikely to help
 	Exact          bool            // a simulation has failed with the plan's schedule, so the first try of a replay fails
 	Broad          bool            // the reruns did not repeat the Detail of the failure's identity
+	Needs          []vary.Kind     // those of the plan's variations without which it has not failed
 	Recorded       *search.Outcome // a failure of the plan, with artifacts; may be nil
 	Other          *search.Outcome // the first failure of any candidate that differs from the original failure; may be nil
 }
@@ -46,7 +48,10 @@ func Budget(failure trial.Result) time.Duration {
 }
 
 // IsMinimal reports whether a plan is too short to be worth shrinking.
-func IsMinimal(p faultplan.Plan) bool { return len(p.Steps) <= 1 && !manySites(p) }
+func IsMinimal(p faultplan.Plan) bool {
+	isShort := len(p.Steps) <= 1 && len(p.Vary) <= 1
+	return isShort && !manySites(p) && !manyYields(p)
+}
 
 // Run shrinks a failure for at most the budget, or until ctx ends. Meanwhile progress replaces the Searcher's Progress function.
 func Run(ctx context.Context, s *search.Searcher, failure search.Outcome, budget time.Duration, progress func(best Result)) Result {
@@ -83,9 +88,10 @@ func (k *shrinker) showProgress(progress func(best Result)) (stop func()) {
 }
 
 func (k *shrinker) result(c *candidate, finished bool) Result {
-	r := Result{Plan: c.plan, Finished: finished, Broad: k.broad, Recorded: c.recorded, Other: k.other}
+	r := Result{Plan: c.plan, Finished: finished, Broad: k.broad, Needs: k.needs(c), Recorded: c.recorded, Other: k.other}
 	if failed := cmp.Or(c.recorded, c.witness); failed != nil {
 		r.Plan.Schedule, r.Plan.Origin = failed.Plan.Schedule, failed.Plan.Origin
+		r.Plan.Fingerprint = failed.Fingerprint
 		r.Exact = failed.Fingerprint != "" && failed.Diverged == ""
 	}
 	r.Failures, r.Runs = c.repeats()
@@ -102,7 +108,7 @@ type shrinker struct {
 	failure    search.Outcome
 	rand       *rand.Rand
 	original   *candidate
-	start      *candidate // the starting point, whose parts are being deleted: the original, unless attemptRace has replaced it
+	start      *candidate // the starting point, whose parts are being deleted: at first the original
 	candidates []*candidate
 	byKey      map[string]*candidate
 	other      *search.Outcome // the first failure that does not resemble the original
@@ -140,7 +146,7 @@ func (k *shrinker) candidate(p faultplan.Plan) *candidate {
 	key := p.Key()
 	c := k.byKey[key]
 	if c == nil {
-		c = &candidate{plan: p}
+		c = &candidate{plan: p, variants: varyVariants(p)}
 		for i, step := range p.Steps {
 			for _, simpler := range step.Simpler() {
 				v := p
@@ -168,6 +174,8 @@ func (k *shrinker) best(rate func(*candidate) float64) (best *candidate) {
 	return best
 }
 
+func (k *shrinker) isSimulated() bool { return k.failure.Fingerprint != "" }
+
 func (k *shrinker) leader() *candidate { return k.best((*candidate).rate) }
 
 // shrink returns the best candidate that it finds within the budget, or before ctx ends.
@@ -194,8 +202,8 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 		return nil
 	}})
 	k.settleDetail(k.original)
-	if k.failure.Space.Kinds[fault.Preempt] != nil {
-		k.attemptRace(ctx, percent(85), searched)
+	if k.failure.Space.Kinds[fault.Preempt] != nil || k.isSimulated() {
+		k.attemptRepeatedly(ctx, percent(85), searched)
 	} else {
 		k.attempt(try, percent(85))
 	}
@@ -219,6 +227,19 @@ func (k *shrinker) discardLosers(winner *candidate) {
 // attempt deletes parts of the starting point, and lets the resulting candidates compete.
 func (k *shrinker) attempt(try trier, until time.Time) {
 	percent := schedule(until)
+	k.start = k.deleteVariations(try, k.start, percent(25))
+	if k.start.plan.Vary[vary.Yield] > 0 {
+		k.deleteFaults(try, percent(55))
+		k.deleteYields(try, percent(80), until)
+	} else {
+		k.deleteFaults(try, until)
+	}
+	k.compete(try, until)
+}
+
+// deleteFaults finds candidates with fewer steps than the starting point, and fewer sites in them.
+func (k *shrinker) deleteFaults(try trier, until time.Time) {
+	percent := schedule(until)
 	if len(sitesOf(k.start.plan.Steps)) > 1 {
 		// Each deletion makes the next easier: trials get shorter, and fewer goroutines are in the way.
 		k.deleteEpisodes(try, percent(30), percent(60))
@@ -227,7 +248,6 @@ func (k *shrinker) attempt(try trier, until time.Time) {
 	} else {
 		k.deleteSteps(try, k.start, percent(75), until)
 	}
-	k.compete(try, until)
 }
 
 // schedule returns a function that gives the time at which a percentage of the period from now until end has passed.
@@ -291,7 +311,14 @@ func (k *shrinker) try(ctx context.Context, r round) {
 // deleteSteps finds candidates with fewer steps. It goes on until latest if they still have many.
 func (k *shrinker) deleteSteps(try trier, from *candidate, until, latest time.Time) {
 	steps := from.plan.Steps
-	k.reduce(try, from, stepGrain, len(steps), until, latest, func(keep func(int) bool) []faultplan.Step { return keepSteps(steps, keep) })
+	k.reduce(try, from, stepGrain, len(steps), until, latest, func(keep func(int) bool) *candidate { return k.withSteps(from, keepSteps(steps, keep)) })
+}
+
+// withSteps returns the candidate that differs from another in its steps.
+func (k *shrinker) withSteps(from *candidate, steps []faultplan.Step) *candidate {
+	p := from.plan
+	p.Steps = steps
+	return k.candidate(p)
 }
 
 // maxParts is the maximum number of parts that a reducer distinguishes. Beyond that, adjacent parts are kept or deleted together.
@@ -299,7 +326,7 @@ const maxParts = 64
 
 // reduce tries a candidate without some of its parts, which are numbered. It goes on until latest if more
 // than a few are left.
-func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until, latest time.Time, with func(keep func(part int) bool) []faultplan.Step) {
+func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until, latest time.Time, with func(keep func(part int) bool) *candidate) {
 	groups := min(parts, maxParts)
 	d := newReducer(k.rand, g, groups, from.failures, from.runs)
 	proposed := make(map[*candidate][]subset) // several if the plan has equal steps
@@ -311,9 +338,7 @@ func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until,
 		if !ok {
 			return nil
 		}
-		p := from.plan
-		p.Steps = with(func(i int) bool { return kept.has(i * groups / parts) })
-		c := k.candidate(p)
+		c := with(func(i int) bool { return kept.has(i * groups / parts) })
 		proposed[c] = append(proposed[c], kept)
 		return c
 	}, done: func(c *candidate, failed bool) {

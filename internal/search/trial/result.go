@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/testify"
@@ -59,7 +60,8 @@ type Result struct {
 	Fingerprint string        // equal for equal runs
 	Repeat      *Spec         // runs the same trial again
 	Length      time.Duration // in virtual time
-	Diverged    string        // why a failure is not known to repeat exactly; "" if it is
+	Yielded     []vary.Yielded
+	Diverged    string // why a failure is not known to repeat exactly; "" if it is
 
 	Log       string // indented as package testing does
 	Artifacts string // the trial's own directory; "" if nothing was kept

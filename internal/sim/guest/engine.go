@@ -93,11 +93,8 @@ func (s *simulator) Run(ctx context.Context, c engine.Command) (engine.Node, err
 	return n, nil
 }
 
-// execTime is how long it takes to start a process. It keeps a loop of restarts from stopping the clock.
-const execTime = 2 * time.Millisecond
-
 func (s *simulator) spawn(ctx context.Context, name string, c engine.Command) (_ *simulatedNode, err error) {
-	time.Sleep(execTime)
+	time.Sleep(machine.Kernel.ExecTime())
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}

@@ -56,7 +56,9 @@ func Run(test harness.Test) {
 	}
 	spec.Limit = maxTime
 	test.Simulation = simulation{}
+	machine.Vary(spec.Plan.Vary, spec.Plan.Yields)
 	result := test.Run(context.Background(), spec, func(trial.Phase) {})
+	result.Yielded = machine.Yielded()
 	switch report, err := pack(result); {
 	case err != nil:
 		machine.Refuse(err.Error())

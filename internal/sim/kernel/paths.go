@@ -261,7 +261,7 @@ func utimens(p *Process, n *memfs.Inode, times Arg) syscall.Errno {
 	switch t := at[[2]unix.Timespec](times); {
 	case errno != 0:
 	case t == nil, t[1].Nsec == unix.UTIME_NOW:
-		n.Modified = p.kernel.Queue.Now()
+		n.Modified = p.kernel.FS.Now()
 	case t[1].Nsec != unix.UTIME_OMIT:
 		n.Modified = time.Duration(t[1].Nano() - p.kernel.Queue.Epoch.UnixNano())
 	}

@@ -144,7 +144,7 @@ func ppoll(p *Process, a Args) (count int, errno syscall.Errno) {
 	if timeout := at[unix.Timespec](a[2]); timeout != nil {
 		deadline = q.Now() + time.Duration(timeout.Nano())
 	}
-	for ; ; q.Sleep(time.Millisecond) {
+	for began := q.Now(); ; q.Sleep(time.Millisecond) {
 		for i := range fds {
 			fds[i].Revents = 0
 			if fds[i].Fd >= 0 {
@@ -156,6 +156,9 @@ func ppoll(p *Process, a Args) (count int, errno syscall.Errno) {
 		}
 		if count > 0 || q.Now() >= deadline {
 			return count, 0
+		}
+		if q.Now() == began && p.kernel.isInterrupted() {
+			return 0, unix.EINTR
 		}
 	}
 }

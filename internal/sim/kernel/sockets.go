@@ -46,7 +46,9 @@ func socket(p *Process, a Args) (int, syscall.Errno) {
 		protocol != 0 && protocol != unix.IPPROTO_TCP && protocol != unix.IPPROTO_UDP:
 		return 0, Unsupported
 	default:
-		return p.installSocket(p.Host.Net.NewSocket(family, kind), a[1]), 0
+		s := p.Host.Net.NewSocket(family, kind)
+		p.kernel.sizeBuffers(s)
+		return p.installSocket(s, a[1]), 0
 	}
 }
 
@@ -55,6 +57,7 @@ func socketpair(p *Process, a Args) (int, syscall.Errno) {
 		return 0, Unsupported
 	}
 	first, second := netstack.Pair(p.Host.Net, p.Host.Net)
+	p.kernel.sizeBuffers(first, second)
 	*at[[2]int32](a[3]) = [2]int32{int32(p.installSocket(first, a[1])), int32(p.installSocket(second, a[1]))}
 	return 0, 0
 }
@@ -225,8 +228,10 @@ func (t target) receive(b []byte, flags int) (int, netstack.Addr, syscall.Errno)
 	if flags&^(unix.MSG_DONTWAIT|unix.MSG_PEEK|unix.MSG_CMSG_CLOEXEC) != 0 {
 		return 0, netstack.Addr{}, Unsupported
 	}
+	peek := flags&unix.MSG_PEEK != 0
+	t.readsAll = t.readsAll || peek
 	for {
-		n, from, errno := t.socket.Receive(b, flags&unix.MSG_PEEK != 0)
+		n, from, errno := t.socket.Receive(t.shortened(b), peek)
 		if !t.retries(errno, flags, &t.socket.Readable) {
 			return n, from, errno
 		}

@@ -118,6 +118,13 @@ func gettimeofday(p *Process, a Args) (int, syscall.Errno) {
 }
 
 func nanosleep(p *Process, a Args) (int, syscall.Errno) {
-	p.kernel.Queue.Sleep(time.Duration(at[unix.Timespec](a[0]).Nano()))
+	duration := *at[unix.Timespec](a[0])
+	if p.kernel.isInterrupted() {
+		if remaining := at[unix.Timespec](a[1]); remaining != nil {
+			*remaining = duration
+		}
+		return 0, unix.EINTR
+	}
+	p.kernel.Queue.Sleep(time.Duration(duration.Nano()))
 	return 0, 0
 }

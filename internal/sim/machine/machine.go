@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/kernel/yield"
 )
 
 // These are set before the test process runs.
@@ -135,7 +136,7 @@ func IsLinked(program string) bool { return findProgram(program) >= 0 }
 // Start starts a program that is linked in. It first runs when the caller blocks.
 func Start(h *kernel.Host, program string, c kernel.Command, args, env []string) (*kernel.Process, error) {
 	return h.Start(c, func(p *kernel.Process, seed uint64) kernel.Body {
-		b := &body{process: p}
+		b := &body{process: p, budget: yield.Budget{Quantum: h.Quantum}}
 		b.handle = spawn(h.Net.Name, findProgram(program), slices.Clone(args), slices.Clone(env), seed, h.Quantum, b)
 		return b
 	})

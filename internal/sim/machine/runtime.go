@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/distkit/dist/internal/sim/kernel"
+	"github.com/distkit/dist/internal/sim/kernel/yield"
 )
 
 // These functions exist only in the edited runtime, and are documented there: see internal/sim/toolchain/toolexec/added.
@@ -66,6 +67,15 @@ func setLimits(turn, cpu time.Duration, memory int64, patient []string)
 //go:linkname usage runtime.simUsage
 func usage() (cpu time.Duration, memory int64)
 
+//go:linkname setYields runtime.simSetYields
+func setYields(choose func(*body, *yield.Offer) (turns int, pause time.Duration))
+
+//go:linkname setPoolDrops runtime.simSetPoolDrops
+func setPoolDrops(drops func(*yield.Offer) bool)
+
+//go:linkname visitFrames runtime.simVisitFrames
+func visitFrames(pc uintptr, visit func(function, file string, line int))
+
 // driver implements sched.Driver.
 type driver struct{}
 
@@ -77,6 +87,7 @@ func (driver) Wait(done <-chan struct{})   { <-done }
 type body struct {
 	process *kernel.Process
 	handle  handle
+	budget  yield.Budget
 }
 
 func (b *body) SetPaused(paused bool)        { pause(b.handle, paused) }

@@ -63,11 +63,12 @@ var (
 	orphaned = func() bool { return false } // reports whether the test is gone
 )
 
-// Site parks the calling goroutine if the site is armed. The description is not read: as an argument it
+// Site parks the calling goroutine if the site is armed. As an argument, the description
 // stays in the executable, where the test finds it, for exactly as long as the linker keeps the code.
 //
 // The slot is read without synchronization, so an unarmed site costs two loads, and hides no data race.
 func Site(id uint32, description string) {
+	offer(description)
 	if *board.Slot(id) != 0 {
 		arrive(id, description)
 	}

@@ -177,7 +177,7 @@ func (f *File) needsSpace(s durable.Span) bool {
 
 // modify precedes a change of an inode's data, and reports whether that change can be lost.
 func (c *Caller) modify(n *Inode) (tracked bool) {
-	n.Modified = n.fs.queue.Now()
+	n.Modified = n.fs.Now()
 	n.notify(syscall.IN_MODIFY)
 	if n.disk != nil && !c.owns(n) {
 		n.disk.changedOutside(n)
@@ -336,7 +336,7 @@ func (f *File) ReadDir(accept func(name string, n *Inode, next int64) bool) sysc
 	case f.Inode.Links() == 0:
 		return syscall.ENOENT
 	case f.offset == 0:
-		f.listing = append([]string{".", ".."}, f.Inode.Names()...)
+		f.listing = f.Inode.listing()
 	}
 	for ; f.offset < int64(len(f.listing)); f.offset++ {
 		name := f.listing[f.offset]

@@ -71,7 +71,7 @@ func (fs *FS) newInode(mode uint32) *Inode {
 }
 
 func (fs *FS) numberedInode(number uint64, mode uint32) *Inode {
-	n := &Inode{Number: number, Mode: mode, Modified: fs.queue.Now(), fs: fs}
+	n := &Inode{Number: number, Mode: mode, Modified: fs.Now(), fs: fs}
 	if n.IsDir() {
 		n.entries = make(map[string]*Inode)
 	}

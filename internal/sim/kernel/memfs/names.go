@@ -56,7 +56,7 @@ func (c *Caller) rebind(verb string, bindings ...binding) {
 	for _, b := range bindings {
 		old := b.dir.Child(b.name)
 		before, involved = append(before, binding{b.link, old}), append(involved, b.dir, b.inode, old)
-		b.dir.Modified = b.dir.fs.queue.Now()
+		b.dir.Modified = b.dir.fs.Now()
 	}
 	apply := func(bindings []binding) {
 		for _, b := range bindings {

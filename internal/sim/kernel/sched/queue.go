@@ -4,6 +4,8 @@ package sched
 import (
 	"container/heap"
 	"time"
+
+	"github.com/distkit/dist/internal/search/vary"
 )
 
 // A Driver owns virtual time. It lets only one goroutine run at once, and switches only in Wait.
@@ -23,10 +25,11 @@ type Queue struct {
 	Epoch time.Time // the date at the start
 	Trace Trace
 
-	seed    uint64
-	streams []stream
-	events  events
-	added   uint64
+	seed       uint64
+	streams    []stream
+	variations map[vary.Kind]variation
+	events     events
+	added      uint64
 }
 
 // New returns an empty Queue.

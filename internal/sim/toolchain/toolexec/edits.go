@@ -8,16 +8,16 @@ import "slices"
 // reason for the edits up to the next comment.
 var edits = map[string][]edit{
 	"runtime": slices.Concat(schedulerEdits, threadEdits, bubbleEdits, processEdits, settingEdits, statisticEdits,
-		signalEdits, clockEdits, randomEdits, memoryEdits, until("go1.27", onEntry("alginit()", portableHash))),
+		signalEdits, clockEdits, randomEdits, memoryEdits, runtimeYields, until("go1.27", onEntry("alginit()", portableHash))),
 
 	// Addresses must not decide the order of a map. Go 1.27 hashes keys of one word without the Hasher.
-	"internal/runtime/maps": append(since("go1.27",
+	"internal/runtime/maps": slices.Concat(mapYields, since("go1.27",
 		onEntry("AlgInit()", portableHash),
 		replaceAll("hash = memHash64AES(key,", "hash = simHash(typ, abi.NoEscape(unsafe.Pointer(&key)),"),
 		replaceAll("hash = memHash64Fallback(key,", "hash = simHash(typ, abi.NoEscape(unsafe.Pointer(&key)),"),
 		replace("hash = memHash64AES(uint64((uintptr)(key)),", "hash = simHash(typ, abi.NoEscape(unsafe.Pointer(&key)),"),
 		replace("hash = memHash64Fallback(uint64((uintptr)(key)),", "hash = simHash(typ, abi.NoEscape(unsafe.Pointer(&key)),"),
-	), replaceAll("typ.Hasher(", "simHash(typ, ")),
+	), []edit{replaceAll("typ.Hasher(", "simHash(typ, ")}),
 
 	// These get a stream of their own, so that creating a map does not change the numbers that a program draws.
 	"math/rand":    {replace("runtime_rand runtime.rand", "runtime_rand runtime.simRandom")},
@@ -30,10 +30,14 @@ var edits = map[string][]edit{
 	// All processes share this package, and one of them may have changed its GODEBUG.
 	"internal/godebug": {onEntry("(s *Setting) Value() string", "simRefresh()")},
 
-	"sync": {
+	"sync": append(syncYields,
 		// The list of pools is never emptied, and would keep a dead server alive that has a Pool as a field.
 		replace("allPools = append(allPools, p)", ""),
-	},
+		// The collector empties no pool, so the trial does.
+		onEntry("(p *Pool) Put(x any)", "if simDropsItem() { return }"),
+	),
+	"time":    timeYields,
+	"context": contextYields,
 
 	// The kernel has no netlink.
 	"net": {
@@ -72,14 +76,14 @@ var edits = map[string][]edit{
 	},
 
 	// The runtime's poller waits for real descriptors, with deadlines in real time.
-	"internal/poll": {
+	"internal/poll": append(pollYields,
 		replace(":= runtime_pollOpen(", ":= simOpen("),
 		replace("\truntime_pollClose(pd.runtimeCtx)", ""),
 		replace("\truntime_pollUnblock(", "\tsimUnblock("),
 		replace(":= runtime_pollReset(", ":= simReset("),
 		replace(":= runtime_pollWait(", ":= simWait("),
 		replace("\truntime_pollSetDeadline(", "\tsimSetDeadline("),
-	},
+	),
 
 	// Libraries read the machine's clock past package time. Some of those functions are in assembly code, which has no edits.
 	"cmd/link/internal/loader": {after("osym := r.Sym(ndef + i)\n\t\tname := osym.Name(r.Reader)", "; name = simResolve(r.unit.Lib.Pkg, name)")},
@@ -87,8 +91,8 @@ var edits = map[string][]edit{
 	"cmd/link/internal/ld": {
 		// The runtime needs a table of the programs and their variables, before dead code is removed.
 		onEntry("(ctxt *Link) inittasks()", "simLink(ctxt)"),
-		// A program initializes only the packages that a real build would give it.
-		replace("if r.Type() != objabi.R_INITORDER {", "if r.Type() != objabi.R_INITORDER || !simImports(ldr, ldr.SymPkg(x), ldr.SymPkg(r.Sym())) {"),
+		// A program initializes only the packages that a real build would give it, in the same order.
+		replace("if r.Type() != objabi.R_INITORDER {", "if r.Type() != objabi.R_INITORDER || !simAwaitsInit(ldr, x, r.Sym()) {"),
 		// The marks between the segments have no type, which the pointer mask would ask for.
 		onEntry("(p *GCProg) AddSym(s loader.Sym)", "if simLayout.marks[s] != 0 { return }"),
 		// The variables of a program have to be adjacent, so that they can be swapped.

@@ -1,0 +1,5 @@
+//go:build !distsim
+
+package hook
+
+func offer(string) {}

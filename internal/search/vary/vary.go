@@ -1,0 +1,158 @@
+// Package vary lists the choices that Go and Linux may make either way, and draws those that a simulated trial varies.
+//
+// A model that always makes the kindest choice passes programs that fail in production. One that makes a choice that no
+// specification allows accuses correct programs. So each row of the table quotes the sentence that allows it.
+package vary
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+)
+
+// A Kind names a choice. Saved plans have these names, so they can never change.
+type Kind string
+
+// The kinds.
+const (
+	Yield          Kind = "yield"
+	EmptyPool      Kind = "empty-pool"
+	ShortRead      Kind = "short-read"
+	SmallBuffer    Kind = "small-buffer"
+	DirectoryOrder Kind = "directory-order"
+	CoarseTime     Kind = "coarse-file-time"
+	Interrupt      Kind = "interrupt"
+	SlowStart      Kind = "slow-start"
+)
+
+// A Row describes a Kind.
+type Row struct {
+	Kind   Kind
+	Need   string // completes "the failure needs"
+	Effect string // for the manual
+
+	Source, Quote string // what allows it
+
+	odds []int // a trial that is not calm draws one of these; see Odds
+}
+
+// Table has all kinds. The table in docs/reference/simulation.md is generated from it. Add rows at the end, so that seeds keep
+// their other draws.
+var Table = []Row{
+	{
+		Kind: Yield, Need: "a goroutine that yields", odds: []int{0, 2, 2, 4, 4, 16},
+		Effect: "A goroutine [lets others overtake it](#yields).",
+		Source: "The Go Memory Model",
+		Quote:  "outcomes explained by some sequentially consistent interleaving of the goroutine executions",
+	},
+	{
+		Kind: EmptyPool, Need: "a sync.Pool that drops an item", odds: []int{0, 0, 2, 8},
+		Effect: "A `sync.Pool` drops what it is given.",
+		Source: "package sync",
+		Quote:  "Any item stored in the Pool may be removed automatically at any time without notification.",
+	},
+	{
+		Kind: ShortRead, Need: "a short read", odds: []int{0, 0, 2, 8},
+		Effect: "A read of TCP ends at any byte, and one of a pipe or a Unix stream at any page.",
+		Source: "recv(2)",
+		Quote:  "The receive calls normally return any data available, up to the requested amount, rather than waiting for receipt of the full amount requested.",
+	},
+	{
+		Kind: SmallBuffer, Need: "a write that fills the buffer of a socket or a pipe", odds: []int{0, 1},
+		Effect: "A stream or a pipe holds 144 KiB, as a new TCP connection does, instead of 2 MiB. A longer write blocks, or is short.",
+		Source: "tcp(7)",
+		Quote:  "TCP dynamically adjusts the size of the send buffer … depending on memory available.",
+	},
+	{
+		Kind: DirectoryOrder, Need: "a directory that is not sorted", odds: []int{0, 1},
+		Effect: "A directory is read in the order of a hash.",
+		Source: "readdir(3)",
+		Quote:  "it is unlikely that the names will be sorted in any fashion",
+	},
+	{
+		Kind: CoarseTime, Need: "a coarse modification time of a file", odds: []int{0, 1},
+		Effect: "The modification times of files are multiples of 4 ms.",
+		Source: "Linux, Multigrain Timestamps",
+		Quote:  "any change that happens within that jiffy will end up with the same timestamp",
+	},
+	{
+		Kind: Interrupt, Need: "a system call that fails with EINTR", odds: []int{0, 2},
+		Effect: "`poll` and `nanosleep` end early, as when the runtime sends itself a signal.",
+		Source: "signal(7)",
+		Quote:  "they always fail with the error EINTR when interrupted by a signal handler",
+	},
+	{
+		Kind: SlowStart, Need: "a process that is slow to start", odds: []int{0, 0, 2},
+		Effect: "A process starts up to 50 ms late.",
+		Source: "sched(7)",
+		Quote:  "The thread to run is chosen … based on a dynamic priority",
+	},
+}
+
+// Odds say what a trial varies, and how much: n stands for one occasion in n. A trial without any is calm.
+type Odds map[Kind]int
+
+// calmOdds is how many trials there are for each calm one.
+const calmOdds = 4
+
+// salt makes the first trial of a plain go test calm, and lets the other four vary every kind.
+const salt = 16
+
+// Draw returns the odds that a seed selects; nil for a calm trial.
+func Draw(seed uint64) Odds {
+	r := rand.New(rand.NewPCG(seed, salt))
+	if r.IntN(calmOdds) == 0 {
+		return nil
+	}
+	var odds Odds
+	for _, row := range Table {
+		odds = odds.With(row.Kind, row.odds[r.IntN(len(row.odds))])
+	}
+	return odds
+}
+
+// With returns a copy in which a kind has the odds n. With 0 it does not vary. Calm odds are nil.
+func (o Odds) With(kind Kind, n int) Odds {
+	changed := Odds{}
+	maps.Copy(changed, o)
+	changed[kind] = n
+	if n == 0 {
+		delete(changed, kind)
+	}
+	if len(changed) == 0 {
+		return nil
+	}
+	return changed
+}
+
+// Rows returns the rows of the kinds that vary.
+func (o Odds) Rows() []Row {
+	return slices.DeleteFunc(slices.Clone(Table), func(row Row) bool { return o[row.Kind] == 0 })
+}
+
+// maxOdds keeps sums of odds from overflowing.
+const maxOdds = 1_000_000
+
+// Validate returns an error, with a remedy, for an unknown kind or for odds that are out of range.
+func (o Odds) Validate() error {
+	var kinds []Kind
+	for _, row := range Table {
+		kinds = append(kinds, row.Kind)
+	}
+	for _, kind := range slices.Sorted(maps.Keys(o)) {
+		if !slices.Contains(kinds, kind) {
+			return fmt.Errorf("unknown variation %q: use one of %v, or upgrade github.com/distkit/dist", kind, kinds)
+		}
+		if o[kind] < 1 || o[kind] > maxOdds {
+			return fmt.Errorf("the odds of %q are out of range: write a number from 1 to %d, or remove it", kind, maxOdds)
+		}
+	}
+	return nil
+}
+
+// A Yielded is a line at which a goroutine has yielded.
+type Yielded struct {
+	Site  string // the function and the operation, which survive edits: "main.(*Store).Put: after Unlock"
+	Place string // "store.go:42"
+}

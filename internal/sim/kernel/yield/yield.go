@@ -1,0 +1,115 @@
+// Package yield decides where goroutines let others overtake them, and for how long.
+//
+// The edited runtime offers a yield at each synchronization and system call. Only those of the user's code and its libraries are
+// taken: see roleOf. Random yields at synchronization points are the idea of ConTest (Edelstein et al., 2002).
+package yield
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim/kernel/sched"
+)
+
+// An Offer is a chance to yield. The runtime has a struct with the same layout.
+type Offer struct {
+	Operation string    // "before Lock", or the description of a site of package preempt
+	Callers   []uintptr // return addresses, the innermost first
+	IsIO      bool
+	IsAlone   bool // no other goroutine of the process is runnable
+}
+
+// A Chooser answers the offers of one trial.
+type Chooser struct {
+	// Yielded has the lines at which goroutines have yielded so far.
+	Yielded []vary.Yielded
+
+	queue     *sched.Queue
+	odds      int
+	only      []string
+	expand    func(pc uintptr) []stack.Frame
+	calls     map[uintptr]*call
+	namesakes map[string]int // how many sites have each name
+}
+
+// New returns a Chooser that takes one offer in odds. Unless only is empty, it has the sites and functions
+// that may yield. expand returns the frames at a return address, with those that were inlined, the innermost first.
+func New(q *sched.Queue, odds int, only []string, expand func(pc uintptr) []stack.Frame) *Chooser {
+	return &Chooser{queue: q, odds: odds, only: only, expand: expand, calls: make(map[uintptr]*call), namesakes: make(map[string]int)}
+}
+
+// A site is an operation below one call in the user's code.
+type site struct {
+	vary.Yielded
+	operation string
+	random    *rand.Rand // nil if the plan leaves the site out. Its own, so that leaving others out changes none of its draws.
+	yields    int
+}
+
+const (
+	// fatigue is the number of yields at a site that lengthen its odds by one. So n arrivals cost about √n yields, and a hot
+	// loop cannot take all the time.
+	fatigue = 16
+	// rareYields is the number of yields up to which a site counts as rare.
+	rareYields = 8
+	// turnScales is how many powers of two the number of turns is drawn from.
+	turnScales = 7
+
+	minPause, maxPause = 10 * time.Microsecond, 4 * time.Millisecond
+)
+
+// Choose answers an offer in a process with a budget. The goroutine is to give up its turn so many times, which takes no virtual
+// time, or to pause, which also lets messages and timers overtake it. Usually both results are 0.
+func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
+	caller := c.userCall(o)
+	if caller == nil {
+		return 0, 0
+	}
+	s := c.siteOf(caller, o.Operation)
+	if s.random == nil || s.random.IntN(c.odds+s.yields/fatigue) != 0 {
+		return 0, 0
+	}
+	turns = 1 << s.random.IntN(turnScales)
+	pause = sched.Magnitude(s.random, minPause, maxPause)
+	wantsPause := s.random.IntN(2) == 0
+	switch {
+	case wantsPause && b.spend(c.queue.Now(), pause, s.yields < rareYields):
+		turns = 0
+	case o.IsAlone:
+		return 0, 0
+	default:
+		pause = 0
+	}
+	if s.yields == 0 && !slices.Contains(c.Yielded, s.Yielded) {
+		c.Yielded = append(c.Yielded, s.Yielded)
+	}
+	s.yields++
+	return turns, pause
+}
+
+// IsOfUser reports whether an operation is one of the user's code.
+func (c *Chooser) IsOfUser(o *Offer) bool { return c.userCall(o) != nil }
+
+func (c *Chooser) siteOf(caller *call, operation string) *site {
+	for _, s := range caller.sites {
+		if s.operation == operation {
+			return s
+		}
+	}
+	s := &site{operation: operation, Yielded: vary.Yielded{Site: caller.frame.Function + ": " + operation, Place: caller.frame.Place()}}
+	if instrumented, ok := preempt.ParseSite(operation); ok {
+		s.Site = instrumented.Name
+	}
+	isSelected := len(c.only) == 0 || slices.Contains(c.only, s.Site) || slices.Contains(c.only, preempt.Function(s.Site))
+	if isSelected {
+		c.namesakes[s.Site]++
+		s.random = c.queue.Stream(fmt.Sprint(s.Site, c.namesakes[s.Site]))
+	}
+	caller.sites = append(caller.sites, s)
+	return s
+}

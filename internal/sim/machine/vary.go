@@ -1,0 +1,44 @@
+//go:build linux && amd64
+
+package machine
+
+import (
+	"time"
+
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim/kernel/yield"
+)
+
+// This file connects the runtime's choices to what the trial varies.
+
+var chooser *yield.Chooser
+
+// Vary ends the calm in which a simulation starts. sites restricts the yields, unless it is empty.
+func Vary(odds vary.Odds, sites []string) {
+	Kernel.Queue.Vary(odds)
+	chooser = yield.New(Kernel.Queue, odds[vary.Yield], sites, framesAt)
+	if odds[vary.Yield] > 0 {
+		setYields(func(b *body, o *yield.Offer) (int, time.Duration) { return chooser.Choose(o, &b.budget) })
+	}
+	if odds[vary.EmptyPool] > 0 {
+		setPoolDrops(dropsItem)
+	}
+}
+
+// Yielded returns the lines at which goroutines have yielded since Vary.
+func Yielded() []vary.Yielded { return chooser.Yielded }
+
+func dropsItem(o *yield.Offer) (drops bool) {
+	if chooser.IsOfUser(o) {
+		_, drops = Kernel.Queue.VariesNow(vary.EmptyPool)
+	}
+	return drops
+}
+
+func framesAt(pc uintptr) (frames []stack.Frame) {
+	visitFrames(pc, func(function, file string, line int) {
+		frames = append(frames, stack.Frame{Function: function, File: file, Line: line})
+	})
+	return frames
+}
