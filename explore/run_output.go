@@ -35,7 +35,8 @@ type discovery struct {
 	plan       faultplan.Plan
 	shrunkFrom int         // the number of steps before shrinking
 	repeats    string      // how often the plan fails, as text; "" if not known
-	onReal     string      // the same for a simulated failure on real processes
+	onReal     *comparison // nil unless a simulated failure was to be tried on real processes
+	suspect    bool        // the simulation itself may be to blame; see suspectModel
 	inevitable string      // when a simulated failure became certain; "" if not known
 	needs      []vary.Kind // the variations that shrinking has shown to matter
 	adapted    []string    // how the plan differs from the saved one
@@ -68,7 +69,9 @@ func (f *discovery) note(format string, args ...any) {
 func (e *exploration) report(ctx context.Context, t testing.TB, f discovery) {
 	t.Helper()
 	e.compareWithMarks(&f)
-	e.markInevitable(ctx, t, &f)
+	if !f.suspect {
+		e.markInevitable(ctx, t, &f)
+	}
 	command := f.command + "\n"
 	if f.saved != nil {
 		command += f.saved.Path + "\n"
@@ -86,6 +89,9 @@ func (f discovery) String() string {
 	shown := excerpt.Lines(f.failure.Failure.Text, "  ")
 	fmt.Fprintf(&b, "explore: %s:\n%s\n%s", f.headline, shown, otherDiagnoses(f.failure.Diagnoses, shown))
 	b.WriteString(otherChecks(f.failure))
+	if f.failure.Failure.Kind == finding.Timeout && f.failure.Waits != nil {
+		b.WriteString(excerpt.Lines(strings.Join(f.failure.Waits, "\n"), "") + "\n")
+	}
 	if f.failure.TimedOut {
 		b.WriteString("It also timed out with no other trial running.\n")
 	}
@@ -135,9 +141,7 @@ func (f discovery) String() string {
 	if f.inevitable != "" {
 		b.WriteString("\n" + f.inevitable)
 	}
-	if f.onReal != "" {
-		b.WriteString("\n" + f.onReal)
-	}
+	b.WriteString(f.blame())
 	if f.other != nil {
 		fmt.Fprintf(&b, "\nshrinking also found a different failure: %s", oneLine(f.other.Failure))
 	}
@@ -148,6 +152,8 @@ func (f discovery) String() string {
 		b.WriteString("\n" + f.notSaved)
 	} else if f.saved != nil {
 		b.WriteString("\nplan:   " + f.saved.Path)
+	} else if f.suspect && f.failure.Artifacts != "" {
+		fmt.Fprintf(&b, "\nplan:   %s (not saved in testdata, since any run repeats this failure)", filepath.Join(f.failure.Artifacts, replay.PlanFile))
 	}
 	fmt.Fprintf(&b, "\nreplay: %s", f.command)
 	if f.unshrunk && f.saved != nil && !shrink.IsMinimal(f.plan) {

@@ -115,7 +115,7 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 			say("saved %s; shrinking %s for at most %v, or until Ctrl-C", f.saved.Path, plural.Of(len(failure.Plan.Steps), "step"), budget)
 		}
 		best = shrink.Run(ctx, searcher, failure, budget, progress)
-		defer e.confirm(ctx, f, say)
+		defer e.confirm(ctx, t, f)
 	}
 
 	f.shrunkFrom = len(failure.Plan.Steps)

@@ -75,6 +75,9 @@ func (e *exploration) search(t testing.TB) {
 				e.owed = e.owed.With(shard.Skipped(reason))
 			}
 			conclude(t, r, verdict, reason, say, summary)
+			if verdict != judge.Passed {
+				e.blameInconclusive(ctx, t, r)
+			}
 			return
 		}
 
@@ -88,7 +91,9 @@ func (e *exploration) search(t testing.TB) {
 			command: fmt.Sprintf("DIST_SEED=%d %s", r.End.Plan.Seed, e.command("search")), // with this seed, the failing trial runs first
 		}
 		e.shard.add(f)
-		e.keep(ctx, t, f)
+		if !e.suspectModel(ctx, t, f) {
+			e.keep(ctx, t, f)
+		}
 		e.report(ctx, t, *f)
 		e.passOver(f, *r.End)
 		if last {

@@ -172,6 +172,11 @@ func (s *shardFile) update() {
 	}
 	r.Failures = nil
 	for _, f := range s.discoveries {
+		if f.suspect { // distkit merge would save its plan
+			r.Verdict = judge.Unusable.String()
+			r.Reason = "a failure may be a limit of the simulation: " + f.failure.Failure.Line()
+			continue
+		}
 		failure := shard.Failure{Plan: f.file().Format()}
 		if dir := f.failure.Artifacts; dir != "" {
 			failure.Artifacts = filepath.Base(dir)

@@ -153,7 +153,7 @@ func (s *Simulator) showProgress() (stop func()) {
 			case <-done:
 				return
 			case <-time.After(wait):
-				s.test.Progress("building the simulation: elapsed: %v; the first build compiles the standard library again", time.Since(began).Round(time.Second))
+				s.test.Progress("building the simulation: elapsed: %v; the first build compiles the standard library and all dependencies again", time.Since(began).Round(time.Second))
 			}
 		}
 	})

@@ -66,6 +66,9 @@ func (t *Trial) fail(at, text string, f finding.Finding, misfit *trial.Misfit) {
 	if t.transcript.fail(at, text, f, misfit) {
 		t.exits.reported(f.Diagnosis)
 	}
+	if f.Kind == finding.Timeout {
+		t.noteWaits()
+	}
 }
 
 // meaning returns the finding for a call of Error. Unless dist has stated a finding, it is a failed check of the test.

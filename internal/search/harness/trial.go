@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -32,6 +33,8 @@ type Simulation interface {
 	IsExhausted() bool
 	// HasForked reports whether no more steps may begin.
 	HasForked() bool
+	// NodeStacks returns the goroutine dumps of the running nodes, by their names.
+	NodeStacks() map[string]string
 }
 
 // A Trial is one run of a Test's body. It is safe for concurrent use.
@@ -54,6 +57,7 @@ type Trial struct {
 	faults     faults
 	exits      *exits
 	files      files
+	waits      atomic.Pointer[[]string] // see noteWaits
 }
 
 const (
@@ -110,6 +114,9 @@ func (t *Trial) conclude(r *trial.Result) {
 	t.transcript.close()
 	t.transcript.report(r)
 	r.Exits = t.exits.list()
+	if waits := t.waits.Load(); waits != nil {
+		r.Waits = *waits
+	}
 
 	counts := t.scope.Tally.Counts()
 	r.Operations = counts.Operations

@@ -48,6 +48,7 @@ type Result struct {
 	Excuses   []excuse.Use // the excuses that workloads and steps have claimed
 	Diagnoses []Diagnosis  // the distinct diagnoses that the trial logged, whether or not they failed it
 	Unused    *Failure     // a part of the replayed plan that the test has not used
+	Waits     []string     // what the nodes were waiting for at its first timeout
 	DiskFull  string       // why the temporary directory could not be written to at the first failure
 
 	// How it ended.
@@ -61,7 +62,9 @@ type Result struct {
 	Repeat      *Spec         // runs the same trial again
 	Length      time.Duration // in virtual time
 	Yielded     []vary.Yielded
-	Diverged    string // why a failure is not known to repeat exactly; "" if it is
+	Epoch       time.Time // the date at which it began
+	Denied      []string  // what the kernel has denied or ignored only because it is a model
+	Diverged    string    // why a failure is not known to repeat exactly; "" if it is
 
 	Log       string // indented as package testing does
 	Artifacts string // the trial's own directory; "" if nothing was kept

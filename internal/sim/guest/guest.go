@@ -44,6 +44,8 @@ type simulation struct{}
 func (simulation) IsExhausted() bool { return machine.CPU() > maxHangingCPU }
 func (simulation) HasForked() bool   { return machine.HasForked() }
 
+func (simulation) NodeStacks() map[string]string { return machine.NodeStacks() }
+
 // Run runs the trial of the job, if that is for this test. A failure ends the simulation. Otherwise the test goes on, since
 // it may have its own checks of what the trial has done, and only this process can run them.
 func Run(test harness.Test) {
@@ -59,6 +61,8 @@ func Run(test harness.Test) {
 	machine.Vary(spec.Plan.Vary, spec.Plan.Yields)
 	result := test.Run(context.Background(), spec, func(trial.Phase) {})
 	result.Yielded = machine.Yielded()
+	result.Denied = machine.Denied()
+	result.Epoch = machine.Job.Epoch
 	switch report, err := pack(result); {
 	case err != nil:
 		machine.Refuse(err.Error())

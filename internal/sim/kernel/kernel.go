@@ -21,6 +21,8 @@ type Kernel struct {
 	Queue *sched.Queue
 	FS    *memfs.FS
 	Net   *netstack.Net
+	// Denied is told, during the system call, what a host has asked for and the model lacks.
+	Denied func(host, what string)
 
 	uid, gid   int
 	processes  []*Process // those that live
@@ -34,16 +36,16 @@ type Kernel struct {
 // New returns a kernel without processes. bypass calls a function whose system calls have to reach Linux.
 func New(q *sched.Queue, bypass func(func())) *Kernel {
 	k := &Kernel{
-		Queue: q, FS: memfs.New(q, bypass), Net: netstack.New(q),
+		Queue: q, FS: memfs.New(q, bypass), Net: netstack.New(q), Denied: func(string, string) {},
 		uid: syscall.Getuid(), gid: syscall.Getgid(), pids: 100, starts: make(map[int64]bool), logs: make(map[string]*log),
 	}
-	// These would differ from run to run, or from machine to machine.
-	for _, dir := range []string{"/proc", "/sys", "/dev", "/dev/shm"} {
+	for _, dir := range append(hiddenDirs, "/dev/shm") {
 		k.FS.Install(dir, syscall.S_IFDIR|0o755, nil)
 	}
 	for _, name := range []string{"null", "zero", "random", "urandom"} {
 		k.FS.Install("/dev/"+name, syscall.S_IFCHR|0o666, nil).Target = name
 	}
+	// These would differ from machine to machine.
 	k.FS.Install("/etc/hosts", syscall.S_IFREG|0o644, []byte("127.0.0.1 localhost\n"))
 	k.FS.Install("/etc/nsswitch.conf", syscall.S_IFREG|0o644, []byte("hosts: files\n"))
 	k.FS.Install("/etc/resolv.conf", syscall.S_IFREG|0o644, nil)

@@ -50,7 +50,9 @@ func (p *Process) lookup(dirfd, path Arg, flags int) (*memfs.Inode, syscall.Errn
 	if errno != 0 || refersToDirfd {
 		return dir, errno
 	}
-	return p.kernel.FS.Lookup(dir, name, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
+	n, errno := p.kernel.FS.Lookup(dir, name, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
+	p.noteMissing(dir, name, errno)
+	return n, errno
 }
 
 func openat(p *Process, a Args) (int, syscall.Errno) {
@@ -59,7 +61,9 @@ func openat(p *Process, a Args) (int, syscall.Errno) {
 	if errno != 0 {
 		return 0, errno
 	}
-	return p.open(dir, name, a[2].int(), uint32(a[3].Word))
+	fd, errno := p.open(dir, name, a[2].int(), uint32(a[3].Word))
+	p.noteMissing(dir, name, errno)
+	return fd, errno
 }
 
 func (p *Process) open(dir *memfs.Inode, name string, flags int, mode uint32) (int, syscall.Errno) {
@@ -67,6 +71,7 @@ func (p *Process) open(dir *memfs.Inode, name string, flags int, mode uint32) (i
 	case standard != nil:
 		return p.duplicate(standard.description, 0, flags&unix.O_CLOEXEC != 0), 0
 	case flags&unix.O_TMPFILE == unix.O_TMPFILE:
+		p.deny("O_TMPFILE")
 		return 0, unix.EOPNOTSUPP
 	case name == "/dev/fd", name == "/proc/self/fd":
 		name = p.listDescriptors()
@@ -158,11 +163,13 @@ func renameat2(p *Process, a Args) (int, syscall.Errno) {
 
 func readlinkat(p *Process, a Args) (int, syscall.Errno) {
 	b := array[byte](a[2], a[3])
-	switch n, errno := p.lookup(a[0], a[1], unix.AT_SYMLINK_NOFOLLOW); {
+	switch {
 	case len(b) == 0:
 		return 0, unix.EINVAL
 	case a[1].string() == "/proc/self/exe":
 		return copy(b, p.executable), 0
+	}
+	switch n, errno := p.lookup(a[0], a[1], unix.AT_SYMLINK_NOFOLLOW); {
 	case errno != 0:
 		return 0, errno
 	case !n.Is(unix.S_IFLNK):

@@ -37,7 +37,11 @@ func socket(p *Process, a Args) (int, syscall.Errno) {
 	kind := a[1].int() &^ socketFlags
 	protocol := a[2].int()
 	switch {
-	case family == unix.AF_INET6, family == unix.AF_NETLINK: // libraries probe these, and MPTCP
+	case family == unix.AF_INET6: // libraries probe these three
+		p.deny("IPv6")
+		return 0, unix.EAFNOSUPPORT
+	case family == unix.AF_NETLINK:
+		p.deny("netlink")
 		return 0, unix.EAFNOSUPPORT
 	case protocol == unix.IPPROTO_MPTCP:
 		return 0, unix.EPROTONOSUPPORT
@@ -119,7 +123,11 @@ func bind(t target, a Args) (int, syscall.Errno) {
 	if errno != 0 {
 		return 0, errno
 	}
-	return 0, t.socket.Bind(addr)
+	errno = t.socket.Bind(addr)
+	if errno == unix.EADDRNOTAVAIL {
+		t.process.deny("the address " + addr.IP.String())
+	}
+	return 0, errno
 }
 
 func listen(t target, _ Args) (int, syscall.Errno)   { return 0, t.socket.Listen() }
@@ -189,6 +197,7 @@ func getsockopt(t target, a Args) (int, syscall.Errno) {
 	case *at[uint32](a[4]) == 4:
 		*at[int32](a[3]) = int32(t.socket.Option(o))
 	default: // statistics, which libraries probe
+		t.process.denyOption(o)
 		return 0, unix.ENOPROTOOPT
 	}
 	return 0, 0

@@ -62,7 +62,10 @@ func sysinfo(p *Process, a Args) (int, syscall.Errno) {
 }
 
 // prlimit accepts new limits, and enforces none.
-func prlimit(_ *Process, a Args) (int, syscall.Errno) {
+func prlimit(p *Process, a Args) (int, syscall.Errno) {
+	if !a[2].isNil() {
+		p.deny("resource limits")
+	}
 	limit := uint64(unix.RLIM_INFINITY)
 	if a[1].int() == unix.RLIMIT_NOFILE {
 		limit = maxDescriptors

@@ -13,11 +13,13 @@ const Unsupported syscall.Errno = 4095
 
 // Call executes a system call of the process. It may block.
 func (p *Process) Call(trap uintptr, a Args) (int, syscall.Errno) {
-	if trap >= uintptr(len(calls)) || calls[trap] == nil {
+	if !hasCall(trap) {
 		return 0, Unsupported
 	}
 	return calls[trap](p, a)
 }
+
+func hasCall(trap uintptr) bool { return trap < uintptr(len(calls)) && calls[trap] != nil }
 
 type call func(*Process, Args) (int, syscall.Errno)
 
@@ -135,7 +137,7 @@ var calls = [...]call{
 	unix.SYS_SYSINFO:       sysinfo,
 	unix.SYS_PRLIMIT64:     prlimit,
 	unix.SYS_GETRLIMIT:     getrlimit,
-	unix.SYS_SETRLIMIT:     returns(0),
+	unix.SYS_SETRLIMIT:     lacks("resource limits", 0),
 	unix.SYS_GETRUSAGE:     getrusage,
 	unix.SYS_GETRANDOM:     getrandom,
 	unix.SYS_CLOCK_GETTIME: clockGettime,
@@ -153,16 +155,16 @@ var calls = [...]call{
 	unix.SYS_SETPRIORITY:     returns(0),
 
 	// Libraries probe these, and do without them on an older Linux or another file system.
-	unix.SYS_STATX:           fails(unix.ENOSYS),
-	unix.SYS_OPENAT2:         fails(unix.ENOSYS),
+	unix.SYS_STATX:           lacks("the system call statx", unix.ENOSYS),
+	unix.SYS_OPENAT2:         lacks("the system call openat2", unix.ENOSYS),
 	unix.SYS_PIDFD_OPEN:      fails(unix.ENOSYS),
-	unix.SYS_IO_URING_SETUP:  fails(unix.ENOSYS),
+	unix.SYS_IO_URING_SETUP:  lacks("the system call io_uring_setup", unix.ENOSYS),
 	unix.SYS_COPY_FILE_RANGE: fails(unix.EXDEV),
 	unix.SYS_SENDFILE:        fails(unix.EINVAL),
 	unix.SYS_SPLICE:          fails(unix.EINVAL),
-	unix.SYS_GETXATTR:        fails(unix.ENOTSUP),
-	unix.SYS_FGETXATTR:       fails(unix.ENOTSUP),
-	unix.SYS_LGETXATTR:       fails(unix.ENOTSUP),
+	unix.SYS_GETXATTR:        lacks("extended attributes", unix.ENOTSUP),
+	unix.SYS_FGETXATTR:       lacks("extended attributes", unix.ENOTSUP),
+	unix.SYS_LGETXATTR:       lacks("extended attributes", unix.ENOTSUP),
 }
 
 func returns(result int) call {

@@ -55,6 +55,7 @@ func main() {
 
 func run() (r job.Report) {
 	Kernel = kernel.New(sched.New(driver{}, Job.Seed, Job.Epoch), bypass)
+	Kernel.Denied = noteDenial
 	Kernel.FS.Install(job.TempDir, syscall.S_IFDIR|0o777, nil)
 	Kernel.FS.Install(Job.Args[0], syscall.S_IFREG|0o755, Job.Sites[job.TestProgram])
 	log := Kernel.FS.Install(testLog, syscall.S_IFREG|0o600, nil)
@@ -82,7 +83,10 @@ func run() (r job.Report) {
 	case Test.Status != 0 || Test.Killer != 0:
 		r.Problem = fmt.Sprintf("the trial passed, but the test around it failed: check everything inside the trial, and with the trial's t\n%s", output)
 	default:
-		r = *provisional
+		return *provisional
+	}
+	for _, denial := range Denied() {
+		r.Problem += "\nnot simulated: " + denial
 	}
 	return r
 }
@@ -115,17 +119,13 @@ func runEvents() {
 func (b *body) call(trap uintptr, args kernel.Args) (int, syscall.Errno) {
 	defer func() {
 		if v := recover(); v != nil {
-			Refuse(fmt.Sprintf("the simulated kernel failed in system call %d of %s: %v", trap, b.process.Host.Net.Name, v))
+			Refuse(fmt.Sprintf("the simulated kernel failed in the system call %s of %s: %v", kernel.CallName(trap), b.process.Host.Net.Name, v))
 		}
 	}()
 	b.flush()
 	result, errno := b.process.Call(trap, args)
 	if errno == kernel.Unsupported {
-		what := fmt.Sprint("made system call ", trap)
-		if trap == syscall.SYS_EXECVE {
-			what = "started another program"
-		}
-		Refuse(fmt.Sprintf("unsupported: %s %s, which the simulated kernel lacks", b.process.Host.Net.Name, what))
+		Refuse(fmt.Sprintf("unsupported: %s %s", b.process.Host.Net.Name, kernel.Refusal(trap)))
 	}
 	return result, errno
 }
@@ -144,6 +144,18 @@ func Start(h *kernel.Host, program string, c kernel.Command, args, env []string)
 
 // HasForked reports whether the job's Fork has happened.
 func HasForked() bool { return Job.Fork != nil && now() >= Job.Fork.At }
+
+// NodeStacks returns the goroutine dumps of the nodes, by their names. Only the test's process may call it.
+func NodeStacks() map[string]string {
+	dumps := make(map[string]string)
+	buffer := make([]byte, 4<<20)
+	for _, p := range Kernel.Processes() {
+		if p != Test {
+			dumps[p.Host.Net.Name] += string(buffer[:stacks(p.Body.(*body).handle, buffer)])
+		}
+	}
+	return dumps
+}
 
 // CPU returns the real CPU time of the trial so far.
 func CPU() time.Duration {

@@ -55,6 +55,9 @@ func setClock(p handle, since, base time.Duration, rate float64, wall time.Durat
 //go:linkname takeOutput runtime.simTakeOutput
 func takeOutput(p handle) []byte
 
+//go:linkname stacks runtime.simStacks
+func stacks(p handle, buffer []byte) (length int)
+
 //go:linkname setKernel runtime.simSetKernel
 func setKernel(call func(*body, uintptr, kernel.Args) (int, syscall.Errno))
 

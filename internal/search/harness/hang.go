@@ -1,0 +1,127 @@
+package harness
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/session/tenant"
+	"github.com/distkit/dist/internal/text/nodeset"
+)
+
+// This file says where a trial and its nodes are stuck.
+
+const (
+	// dumpTime is how long real nodes get to report their stacks.
+	dumpTime = 500 * time.Millisecond
+	// maxWaits is the maximum number of places that are shown for each node.
+	maxWaits = 4
+)
+
+// noteWaits records what each node waits for, at the first timeout of a trial. Later the test may have given up its requests.
+func (t *Trial) noteWaits() {
+	if t.waits.CompareAndSwap(nil, new([]string)) {
+		t.waits.Store(new(describeWaits(t.nodeStacks())))
+	}
+}
+
+// nodeStacks returns the goroutine dumps by node. A real program gives none.
+func (t *Trial) nodeStacks() map[string]string {
+	if s := t.test.Simulation; s != nil {
+		return s.NodeStacks()
+	}
+	stacks := make(map[string]string)
+	if h := tenant.Current.Get(t.scope); h != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), dumpTime)
+		defer cancel()
+		for _, d := range h.Dump(ctx, 0) {
+			stacks[d.Node] = d.Stacks
+		}
+	}
+	return stacks
+}
+
+// A wait is a place in the user's code at which goroutines are blocked.
+type wait struct {
+	text string
+	rank int // the index in waitKinds
+}
+
+// waitKinds has the states of goroutines, the most suspicious first. Healthy servers always have some in the last ones.
+var waitKinds = []struct {
+	states []string
+	verb   string
+}{
+	{[]string{"sync.Mutex", "sync.RWMutex"}, "waits for a lock"},
+	{[]string{"chan send"}, "waits to send on a channel"},
+	{[]string{"sync.WaitGroup"}, "waits for a WaitGroup"},
+	{[]string{"sync.Cond"}, "waits for a Cond"},
+	{[]string{"chan receive"}, "waits to receive from a channel"},
+	{[]string{"syscall"}, "waits in a system call"},
+	{[]string{"select"}, "waits in a select"},
+	{[]string{"IO wait"}, "waits for I/O"},
+	{[]string{"sleep"}, "sleeps"},
+	{[]string{""}, "runs"},
+}
+
+// waitOf reports false for a goroutine that has none of the user's code.
+func waitOf(g stack.Goroutine) (wait, bool) {
+	frames := stack.OfUser(g.Frames)
+	// A node of the test binary is dist's code below the user's TestMain.
+	if len(frames) == 0 || g.In(nodeMain) {
+		return wait{}, false
+	}
+	rank := 0
+	for !g.HasState(waitKinds[rank].states...) {
+		rank++
+	}
+	f := frames[0]
+	return wait{fmt.Sprintf("%s %s at %s", stack.ShortName(f.Function), waitKinds[rank].verb, f.Place()), rank}, true
+}
+
+const nodeMain stack.Symbol = "dist.Main"
+
+func compareWaits(a, b wait) int {
+	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.text, b.text))
+}
+
+// describeWaits returns a line for each place, with the nodes that are there.
+func describeWaits(stacks map[string]string) (lines []string) {
+	nodes := make(map[wait][]string)
+	for _, node := range slices.Sorted(maps.Keys(stacks)) {
+		var own []wait
+		for _, g := range stack.Parse(stacks[node]) {
+			if w, ok := waitOf(g); ok && !slices.Contains(own, w) {
+				own = append(own, w)
+			}
+		}
+		slices.SortFunc(own, compareWaits)
+		for _, w := range own[:min(len(own), maxWaits)] {
+			nodes[w] = append(nodes[w], node)
+		}
+	}
+	for _, w := range slices.SortedFunc(maps.Keys(nodes), compareWaits) {
+		lines = append(lines, nodeset.Format(nodes[w])+": "+w.text)
+	}
+	return lines
+}
+
+// userLines returns the test's own line for each goroutine in a trace, after a newline. The trace itself may begin with a
+// screenful of a client's frames.
+func userLines(trace string) (lines string) {
+	for _, g := range stack.Parse(trace) {
+		frames := stack.OfUser(g.Frames)
+		if len(frames) == 0 {
+			continue
+		}
+		inTest := slices.IndexFunc(frames, func(f stack.Frame) bool { return strings.HasSuffix(f.File, "_test.go") })
+		f := frames[max(inTest, 0)]
+		lines += fmt.Sprintf("\nit is at %s, in %s", f.Place(), stack.ShortName(f.Function))
+	}
+	return lines
+}

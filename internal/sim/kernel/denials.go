@@ -1,0 +1,49 @@
+//go:build linux && amd64
+
+package kernel
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/sim/kernel/memfs"
+	"github.com/distkit/dist/internal/sim/kernel/netstack"
+)
+
+// This file notes what the kernel denies or ignores only because it is a model. If a correct program fails, that is a likely cause.
+
+// deny reports something that Linux might have granted: "IPv6".
+func (p *Process) deny(what string) { p.kernel.Denied(p.Host.Net.Name, what) }
+
+// hiddenDirs would differ from run to run, or from machine to machine. They start out empty.
+var hiddenDirs = []string{"/proc", "/sys", "/dev"}
+
+// noteMissing follows each lookup of a path, which may be relative to a directory.
+func (p *Process) noteMissing(dir *memfs.Inode, name string, errno syscall.Errno) {
+	if errno != unix.ENOENT {
+		return
+	}
+	if !path.IsAbs(name) {
+		name = path.Join(dir.Path(), name)
+	}
+	if slices.ContainsFunc(hiddenDirs, func(hidden string) bool { return strings.HasPrefix(name, hidden+"/") }) {
+		p.deny("the file " + name)
+	}
+}
+
+// lacks is for a feature that programs may do without. With the error 0, the call is ignored.
+func lacks(feature string, errno syscall.Errno) call {
+	return func(p *Process, _ Args) (int, syscall.Errno) {
+		p.deny(feature)
+		return 0, errno
+	}
+}
+
+func (p *Process) denyOption(o netstack.Option) {
+	p.deny(fmt.Sprintf("the socket option %d of level %d", o.Name, o.Level))
+}

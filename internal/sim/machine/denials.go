@@ -1,0 +1,56 @@
+//go:build linux && amd64
+
+package machine
+
+import (
+	"slices"
+
+	"github.com/distkit/dist/internal/failure/stack"
+)
+
+// This file collects what the kernel has denied to the user's code.
+
+// maxDenials is how many are kept. The last ones are the nearest to a failure.
+const maxDenials = 6
+
+type denial struct {
+	what  string
+	asker string // "node-1 at cache.go:17"
+}
+
+var denials []denial
+
+// probes are the functions of the standard library that find out what a machine has, and do without it.
+var probes = []string{"net.maxListenerBacklog", "net.(*ipStackCapabilities).probe", "net.initMPTCPavailable", "net.srcAddrs", "syscall.init.0"}
+
+// noteDenial is called on the goroutine that has made the system call.
+func noteDenial(host, what string) {
+	if slices.ContainsFunc(denials, func(d denial) bool { return d.what == what }) {
+		return
+	}
+	frames := stack.Callers()
+	trap := slices.IndexFunc(frames, func(f stack.Frame) bool { return f.Package() == "syscall" })
+	if trap < 0 { // the kernel has asked for itself
+		return
+	}
+	d := denial{what, host}
+	for _, f := range frames[trap:] {
+		if f.IsOwn() || slices.Contains(probes, f.Function) {
+			return
+		}
+		if !f.IsStandard() && f.Package() != "golang.org/x/sys/unix" {
+			d.asker += " at " + f.Place()
+			break
+		}
+	}
+	denials = append(denials, d)
+	denials = denials[max(len(denials)-maxDenials, 0):]
+}
+
+// Denied describes the denials so far.
+func Denied() (lines []string) {
+	for _, d := range denials {
+		lines = append(lines, d.what+", asked for by "+d.asker)
+	}
+	return lines
+}
