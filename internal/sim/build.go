@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/distkit/dist/config"
@@ -114,7 +115,12 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 		}
 		what.Programs = append(what.Programs, p)
 	}
-	x, err := program.BuildSimulation(ctx, what, program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(""), Root: scope.TempRoot})
+	options := program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(""), Root: scope.TempRoot}
+	x, err := program.BuildSimulation(ctx, what, options)
+	if err == nil {
+		options.Flags = program.TestFlags(testing.CoverMode())
+		err = program.CheckOwnSources(ctx, s.test.Package, options)
+	}
 	switch failed, _ := errors.AsType[*engine.Error](err); {
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("build the simulation: %w: raise -timeout; the next build goes on from here", context.Cause(ctx))

@@ -1,0 +1,57 @@
+package program
+
+import (
+	"context"
+	"debug/elf"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"path"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/sys/prebuilt"
+)
+
+// CheckOwnSources returns an error unless the sources of a package's tests still give the code of this process, which is their
+// test binary. One of go test -c may be older than they are. It works only for ELF files.
+//
+// Times of files would be cheaper, but a copy of the binary, or a new checkout, changes them.
+func CheckOwnSources(ctx context.Context, pkg string, o Options) error {
+	_, dir := commandLine()
+	if isFresh := dir != "" || prebuilt.Filling() || prebuilt.InUse(); isFresh {
+		return nil
+	}
+	rebuilt, err := Build(ctx, &config.Program{Name: path.Base(pkg) + ".test", Package: pkg}, o)
+	if err != nil {
+		return err
+	}
+	own, ownErr := codeSum("/proc/self/exe")
+	current, err := codeSum(rebuilt.Path)
+	if err := errors.Join(ownErr, err); err != nil {
+		return fmt.Errorf("compare the test binary with its sources: %w", err)
+	}
+	if own != current {
+		return errors.New("the test binary was built from other sources than those here, or with flags that it has not recorded, " +
+			"so the simulation would run other code: build it again, or use go test without -c")
+	}
+	return nil
+}
+
+// codeSum returns a checksum of an executable's code and data, without its build ID and its debug information.
+func codeSum(executable string) (uint32, error) {
+	f, err := elf.Open(executable)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	sum := crc32.NewIEEE()
+	for _, s := range f.Sections {
+		if s.Type == elf.SHT_PROGBITS && s.Flags&elf.SHF_ALLOC != 0 {
+			if _, err := io.Copy(sum, s.Open()); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return sum.Sum32(), nil
+}
