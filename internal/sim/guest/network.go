@@ -43,7 +43,8 @@ func (s *simulator) Network(engines []placement.Simulator, nodes backend.Nodes) 
 	for i, from := range hosts {
 		for j, to := range hosts {
 			l := &link{from.To(to), fault.Target{From: fault.Client + i, To: fault.Client + j}, &n.meter}
-			l.Observer, n.links = l, append(n.links, l)
+			l.Observer = l
+			n.links = append(n.links, l)
 		}
 	}
 	return n

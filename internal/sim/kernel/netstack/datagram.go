@@ -46,7 +46,9 @@ func (s *Socket) sendDatagram(b []byte, to *Addr) syscall.Errno {
 	case s.Family == syscall.AF_UNIX && !s.receiverAt(p.to).accepts(s.Local):
 		return syscall.EPERM
 	}
-	n, l, d := s.host.net, p.there, datagram{append([]byte{}, b...), s.source()}
+	n := s.host.net
+	l := p.there
+	d := datagram{append([]byte{}, b...), s.source()}
 	n.queue.Record(s.host.Name, "sends a datagram to", p.host.Name, b)
 	if p.routed {
 		n.routedDatagrams = true
@@ -69,7 +71,8 @@ func (s *Socket) sendDatagram(b []byte, to *Addr) syscall.Errno {
 
 // accepts reports whether the socket takes datagrams from an address.
 func (s *Socket) accepts(from Addr) bool {
-	return s.state != connected || s.remote == from || from.Inode != 0 && s.remote.Inode == from.Inode
+	sameFile := from.Inode != 0 && s.remote.Inode == from.Inode
+	return s.state != connected || s.remote == from || sameFile
 }
 
 func (s *Socket) deliverDatagram(d datagram, p path) {

@@ -33,7 +33,8 @@ func (s *Socket) vanish(errno syscall.Errno) {
 }
 
 func (s *Socket) hasKeepAlives() bool {
-	return s.conn != nil && s.state == connected && !s.closed && s.option(syscall.SO_KEEPALIVE) != 0
+	isOpen := s.conn != nil && s.state == connected && !s.closed
+	return isOpen && s.option(syscall.SO_KEEPALIVE) != 0
 }
 
 func (s *Socket) isSevered() bool { return s.link.Severed || s.peer.link.Severed }
@@ -44,8 +45,12 @@ func (s *Socket) seconds(option int) time.Duration {
 
 // watchPeer schedules the next probe, if that may fail.
 func (s *Socket) watchPeer() {
-	if s.hasKeepAlives() && (s.peer.vanished || s.isSevered()) && !s.probe.Pending() {
-		q, idle := s.host.net.queue, s.seconds(syscall.TCP_KEEPIDLE)
+	if !s.hasKeepAlives() || s.probe.Pending() {
+		return
+	}
+	if s.peer.vanished || s.isSevered() {
+		q := s.host.net.queue
+		idle := s.seconds(syscall.TCP_KEEPIDLE)
 		s.unanswered = 0
 		s.probe = q.At(q.Now()+idle-(q.Now()-s.heard)%idle, s.sendProbe)
 	}

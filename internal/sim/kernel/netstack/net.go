@@ -31,8 +31,11 @@ type Net struct {
 // New returns a Net without hosts.
 func New(q *sched.Queue) *Net {
 	return &Net{
-		queue: q, latency: sched.Between(q.Stream("latency"), 200*time.Microsecond, 800*time.Microsecond),
-		bound: make(map[binding][]*Socket), routes: make(map[netip.AddrPort]route), fronts: make(map[netip.AddrPort]netip.AddrPort),
+		queue:   q,
+		latency: sched.Between(q.Stream("latency"), 200*time.Microsecond, 800*time.Microsecond),
+		bound:   make(map[binding][]*Socket),
+		routes:  make(map[netip.AddrPort]route),
+		fronts:  make(map[netip.AddrPort]netip.AddrPort),
 	}
 }
 
@@ -61,7 +64,8 @@ type route struct {
 
 // Route makes an address lead to another that a host binds, as the proxy in front of a real node does.
 func (n *Net) Route(front, behind netip.AddrPort, h *Host) {
-	n.routes[front], n.fronts[behind] = route{behind, h}, front
+	n.routes[front] = route{behind, h}
+	n.fronts[behind] = front
 }
 
 // CarriesDatagrams reports whether UDP is in use at a routed address.

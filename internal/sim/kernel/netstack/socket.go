@@ -54,7 +54,10 @@ const (
 	ended // by a reset or a timeout
 )
 
-var anyAddr, loopback = netip.IPv4Unspecified(), netip.AddrFrom4([4]byte{127, 0, 0, 1})
+var (
+	anyAddr  = netip.IPv4Unspecified()
+	loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+)
 
 // NewSocket returns a socket that is not bound.
 func (h *Host) NewSocket(family, kind int) *Socket {
@@ -112,8 +115,9 @@ func (s *Socket) Option(o Option) int {
 
 func (s *Socket) option(name int) int { return s.Option(Option{syscall.SOL_SOCKET, name}) }
 
-func (s *Socket) takeError() (errno syscall.Errno) {
-	errno, s.err = s.err, 0
+func (s *Socket) takeError() syscall.Errno {
+	errno := s.err
+	s.err = 0
 	return errno
 }
 
@@ -133,11 +137,15 @@ func (s *Socket) bindingOf(a Addr) binding {
 }
 
 // The ephemeral ports of Linux.
-const firstPort, ports = 32768, 28232
+const (
+	firstPort = 32768
+	ports     = 28232
+)
 
 // Bind is bind(2).
 func (s *Socket) Bind(a Addr) syscall.Errno {
-	n, ip := s.host.net, a.IP.Addr()
+	n := s.host.net
+	ip := a.IP.Addr()
 	switch {
 	case s.Family == syscall.AF_INET && !ip.IsLoopback() && ip != anyAddr:
 		return syscall.EADDRNOTAVAIL
@@ -161,9 +169,12 @@ func (s *Socket) Bind(a Addr) syscall.Errno {
 	if s.conflicts(a) {
 		return syscall.EADDRINUSE
 	}
-	s.Local, s.isBound = a, true
+	s.Local = a
+	s.isBound = true
 	n.bound[s.bindingOf(a)] = append(n.bound[s.bindingOf(a)], s)
-	n.routedDatagrams = n.routedDatagrams || s.Type == syscall.SOCK_DGRAM && !s.host.isClient && n.fronts[a.IP].IsValid()
+	if s.Type == syscall.SOCK_DGRAM && !s.host.isClient && n.fronts[a.IP].IsValid() {
+		n.routedDatagrams = true
+	}
 	return 0
 }
 
@@ -179,7 +190,8 @@ func (s *Socket) autobind(ip netip.Addr) syscall.Errno {
 func (s *Socket) conflicts(a Addr) bool {
 	n := s.host.net
 	overlaps := func(other netip.AddrPort) bool {
-		return other.Port() == a.IP.Port() && (other == a.IP || other.Addr() == anyAddr || a.IP.Addr() == anyAddr)
+		hasWildcard := other.Addr() == anyAddr || a.IP.Addr() == anyAddr
+		return other.Port() == a.IP.Port() && (other == a.IP || hasWildcard)
 	}
 	if a.IP.Addr() == anyAddr {
 		for front := range n.routes {
@@ -192,7 +204,8 @@ func (s *Socket) conflicts(a Addr) bool {
 		both := func(name int) bool {
 			return s.Family == syscall.AF_INET && s.option(name) != 0 && other.option(name) != 0
 		}
-		return other != s && overlaps(other.Local.IP) && !both(unix.SO_REUSEPORT) && (other.state == listening || !both(syscall.SO_REUSEADDR))
+		mayShare := both(unix.SO_REUSEPORT) || (both(syscall.SO_REUSEADDR) && other.state != listening)
+		return other != s && overlaps(other.Local.IP) && !mayShare
 	})
 }
 
@@ -227,13 +240,17 @@ func (s *Socket) pathTo(a Addr) (path, syscall.Errno) {
 	}
 	p := path{to: a, host: s.host}
 	if r, ok := s.host.net.routes[a.IP]; ok {
-		p.to.IP, p.host, p.routed = r.behind, r.host, true
+		p.to.IP = r.behind
+		p.host = r.host
+		p.routed = true
 	} else if receiver := s.receiverAt(a); receiver != nil {
 		p.host = receiver.host
 	}
 	p.there, p.back = s.host.own, p.host.own
 	isReply := s.Type == syscall.SOCK_DGRAM && s.host.net.fronts[s.Local.IP].IsValid()
-	if s.Family == syscall.AF_INET && p.host != s.host && (p.routed || isReply || !s.host.isClient && !p.host.isClient) {
+	betweenNodes := !s.host.isClient && !p.host.isClient
+	meetsFaults := p.routed || isReply || betweenNodes
+	if s.Family == syscall.AF_INET && p.host != s.host && meetsFaults {
 		p.there, p.back = s.host.To(p.host), p.host.To(s.host)
 	}
 	return p, 0
@@ -260,7 +277,8 @@ func (s *Socket) Connect(a Addr) syscall.Errno {
 	if errno != 0 {
 		return errno
 	}
-	if s.remote = p.to; p.routed {
+	s.remote = p.to
+	if p.routed {
 		s.remote = a
 	}
 	s.Local = s.source()
@@ -281,7 +299,8 @@ func (s *Socket) source() Addr {
 
 // isConnected reports whether the socket has a peer. TCP has none after a FIN in each direction.
 func (s *Socket) isConnected() bool {
-	return s.state == connected && (s.Family == syscall.AF_UNIX || !s.eof || !s.writeShut)
+	bothShut := s.eof && s.writeShut
+	return s.state == connected && (s.Family == syscall.AF_UNIX || !bothShut)
 }
 
 // Peer is getpeername(2).
@@ -327,7 +346,9 @@ func (s *Socket) Unread() int {
 // CanRead reports whether Receive or Accept would return something other than EAGAIN.
 func (s *Socket) CanRead() bool {
 	idle := s.Type == syscall.SOCK_STREAM && (s.state == unconnected || s.state == ended)
-	return s.in.Len()+len(s.backlog)+len(s.datagrams.queue) > 0 || s.err != 0 || s.eof || s.readShut || idle
+	hasInput := s.in.Len()+len(s.backlog)+len(s.datagrams.queue) > 0
+	atEnd := s.eof || s.readShut || idle
+	return hasInput || atEnd || s.err != 0
 }
 
 // CanWrite reports whether Send would return something other than EAGAIN.
@@ -353,7 +374,9 @@ func (s *Socket) Events() (events int16) {
 	if s.err != 0 {
 		events |= unix.POLLERR
 	}
-	if atEnd && s.cannotSend() || s.state == ended || s.Type == syscall.SOCK_STREAM && s.state == unconnected {
+	bothShut := atEnd && s.cannotSend()
+	neverConnected := s.Type == syscall.SOCK_STREAM && s.state == unconnected
+	if bothShut || neverConnected || s.state == ended {
 		events |= unix.POLLHUP
 	}
 	return events
@@ -361,7 +384,8 @@ func (s *Socket) Events() (events int16) {
 
 // cannotSend reports whether the sending side is shut down. The peer of a Unix socket can do that too.
 func (s *Socket) cannotSend() bool {
-	return s.writeShut || s.isUnixStream() && s.peer != nil && (s.peer.closed || s.peer.readShut)
+	peerStoppedReading := s.peer != nil && (s.peer.closed || s.peer.readShut)
+	return s.writeShut || (s.isUnixStream() && peerStoppedReading)
 }
 
 func (s *Socket) isUnixStream() bool {
@@ -383,11 +407,13 @@ func (s *Socket) Shutdown(how int) syscall.Errno {
 	}
 	s.readShut = s.readShut || how != syscall.SHUT_WR
 	if how != syscall.SHUT_RD && !s.writeShut {
-		if s.writeShut = true; s.conn != nil {
+		s.writeShut = true
+		if s.conn != nil {
 			s.transmit(segment{kind: fin})
 		}
 	}
-	if s.wake(); s.isUnixStream() && s.conn != nil {
+	s.wake()
+	if s.isUnixStream() && s.conn != nil {
 		s.peer.Writable.Broadcast()
 	}
 	return 0
@@ -395,8 +421,11 @@ func (s *Socket) Shutdown(how int) syscall.Errno {
 
 // Close closes the socket. What it has sent is still delivered.
 func (s *Socket) Close() {
-	if n, key := s.host.net, s.bindingOf(s.Local); s.isBound {
-		if n.bound[key] = slices.DeleteFunc(n.bound[key], func(other *Socket) bool { return other == s }); len(n.bound[key]) == 0 {
+	if s.isBound {
+		n := s.host.net
+		key := s.bindingOf(s.Local)
+		n.bound[key] = slices.DeleteFunc(n.bound[key], func(other *Socket) bool { return other == s })
+		if len(n.bound[key]) == 0 {
 			delete(n.bound, key)
 		}
 	}

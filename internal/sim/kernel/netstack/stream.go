@@ -60,7 +60,8 @@ const (
 
 // Listen is listen(2). The backlog has no limit.
 func (s *Socket) Listen() syscall.Errno {
-	switch errno := s.autobind(anyAddr); {
+	errno := s.autobind(anyAddr)
+	switch {
 	case s.Type != syscall.SOCK_STREAM:
 		return syscall.EOPNOTSUPP
 	case s.conn != nil, errno == 0 && !s.isBound:
@@ -97,8 +98,10 @@ func Pair(a, b *Host) (*Socket, *Socket) {
 func (s *Socket) pair(p path) {
 	peer := p.host.NewSocket(s.Family, s.Type)
 	c := &Conn{ends: [2]*Socket{s, peer}}
-	s.conn, s.peer, s.link, s.state = c, peer, p.there, connecting
-	peer.conn, peer.peer, peer.link, peer.state = c, s, p.back, embryonic
+	s.stream = stream{conn: c, peer: peer, link: p.there}
+	s.state = connecting
+	peer.stream = stream{conn: c, peer: s, link: p.back}
+	peer.state = embryonic
 	peer.Local, peer.remote = p.to, s.Local
 }
 
@@ -110,7 +113,8 @@ func (s *Socket) dial(p path) syscall.Errno {
 		return 0
 	}
 	n := s.host.net
-	if n.conns = append(n.conns, s.conn); len(n.conns) > n.pruneAt {
+	n.conns = append(n.conns, s.conn)
+	if len(n.conns) > n.pruneAt {
 		n.pruneAt = 2 * len(n.Conns())
 	}
 	n.queue.Record(s.host.Name, "dials", p.host.Name, nil)
@@ -125,7 +129,9 @@ func (s *Socket) enqueue() bool {
 	if listener == nil {
 		return false
 	}
-	s.state, s.host, s.options = connected, listener.host, maps.Clone(listener.options)
+	s.state = connected
+	s.host = listener.host
+	s.options = maps.Clone(listener.options)
 	listener.backlog = append(listener.backlog, s)
 	listener.Readable.Broadcast()
 	return true
@@ -145,7 +151,8 @@ func (s *Socket) write(b []byte) (int, syscall.Errno) {
 	case len(b) == 0:
 		return 0, 0
 	}
-	if b = b[:max(0, min(len(b), s.window()))]; len(b) == 0 {
+	b = b[:max(0, min(len(b), s.window()))]
+	if len(b) == 0 {
 		return 0, syscall.EAGAIN
 	}
 	if q := s.host.net.queue; s.isUnixStream() { // the control channel carries logs, which are no part of a fingerprint
@@ -189,7 +196,9 @@ func (s *Socket) transmit(seg segment) {
 		previous = s.out[len(s.out)-1].due
 	}
 	seg.due = s.link.arrival(len(seg.data), previous, s.conn)
-	s.out, s.inFlight, s.slowed = append(s.out, seg), s.inFlight+len(seg.data), s.slowed || s.link.isSlow()
+	s.out = append(s.out, seg)
+	s.inFlight += len(seg.data)
+	s.slowed = s.slowed || s.link.isSlow()
 	s.schedule()
 }
 
@@ -219,7 +228,10 @@ func (s *Socket) schedule() {
 // resume follows a change of the link. What a cut has held, or a fault that has ended has delayed, is sent again.
 func (s *Socket) resume() {
 	s.owesAck = s.owesAck && s.link.Cut
-	if len(s.out) > 0 && s.obstacle() == nil && (!s.delivery.Pending() || s.slowed && !s.link.isSlow()) {
+	canSend := len(s.out) > 0 && s.obstacle() == nil
+	wasHeld := !s.delivery.Pending()
+	spedUp := s.slowed && !s.link.isSlow()
+	if canSend && (wasHeld || spedUp) {
 		held := s.out
 		s.discard()
 		for _, seg := range held {
@@ -231,13 +243,16 @@ func (s *Socket) resume() {
 
 func (s *Socket) discard() {
 	s.host.net.queue.Cancel(s.delivery)
-	s.out, s.inFlight, s.slowed = nil, 0, false
+	s.out = nil
+	s.inFlight = 0
+	s.slowed = false
 }
 
 func (s *Socket) deliver() {
 	for len(s.out) > 0 && s.out[0].due <= s.host.net.queue.Now() && s.obstacle() == nil {
 		seg := s.out[0]
-		s.out, s.inFlight = s.out[1:], s.inFlight-len(seg.data)
+		s.out = s.out[1:]
+		s.inFlight -= len(seg.data)
 		s.peer.receive(seg)
 	}
 	s.schedule()
@@ -245,17 +260,22 @@ func (s *Socket) deliver() {
 
 func (s *Socket) receive(seg segment) {
 	s.heard = s.host.net.queue.Now()
+	bothShut := s.readShut && s.writeShut
 	switch {
 	case seg.kind == rst:
 		s.reset()
 	case s.state == ended && s.isUnixStream(): // its RST cannot be lost
-	case s.state == ended, seg.kind == syn && !s.enqueue(), seg.kind == payload && s.closed:
+	case s.state == ended, seg.kind == payload && s.closed:
 		s.abort()
-	case seg.kind == payload && s.readShut && s.writeShut && !s.isUnixStream(): // see tcp_rcv_state_process in Linux
+	case seg.kind == payload && bothShut && !s.isUnixStream(): // see tcp_rcv_state_process in Linux
 		s.reset()
 		s.abort()
 	case seg.kind == syn:
-		s.transmit(segment{kind: synAck})
+		if s.enqueue() {
+			s.transmit(segment{kind: synAck})
+		} else {
+			s.abort()
+		}
 	case seg.kind == synAck:
 		s.state = connected
 		s.Writable.Broadcast()
@@ -282,7 +302,8 @@ func (s *Socket) abort() {
 func (s *Socket) reset() {
 	switch {
 	case s.isUnixStream(): // it stays connected
-		s.eof, s.err = true, syscall.ECONNRESET
+		s.eof = true
+		s.err = syscall.ECONNRESET
 		s.discard()
 		s.wake()
 	case s.state == connecting:
@@ -296,7 +317,8 @@ func (s *Socket) reset() {
 
 func (s *Socket) end(errno syscall.Errno) {
 	if s.state != ended {
-		s.state, s.err = ended, errno
+		s.state = ended
+		s.err = errno
 	}
 	s.discard()
 	s.wake()
@@ -304,13 +326,14 @@ func (s *Socket) end(errno syscall.Errno) {
 
 // hangUp ends the connection of a socket that has been closed.
 func (s *Socket) hangUp() {
+	zeroLinger := s.option(syscall.SO_LINGER) == 0 && !s.isUnixStream()
 	switch {
 	case s.state == ended:
 	case s.peer.state == embryonic: // the SYN is not sent again
 		s.end(0)
 		s.peer.end(0)
 	case s.state == connected && !s.isConnected(): // both ends have sent their FIN
-	case s.state == connecting, s.in.Len() > 0, s.option(syscall.SO_LINGER) == 0 && !s.isUnixStream():
+	case s.state == connecting, s.in.Len() > 0, zeroLinger:
 		s.abort()
 	case !s.writeShut:
 		s.transmit(segment{kind: fin})
