@@ -19,6 +19,7 @@ import (
 // A simulatedNetwork implements network.Faults.
 type simulatedNetwork struct {
 	net   *netstack.Net
+	hosts []*netstack.Host // from fault.Client on
 	links []*link
 	meter fault.Meter
 }
@@ -32,16 +33,16 @@ type link struct {
 
 func (s *simulator) Network(engines []placement.Simulator, nodes backend.Nodes) network.Faults {
 	n := &simulatedNetwork{net: machine.Kernel.Net}
-	hosts := []*netstack.Host{machine.Test.Host.Net} // from fault.Client on
+	n.hosts = []*netstack.Host{machine.Test.Host.Net}
 	for i, e := range engines {
 		host := e.(*simulator).host.Net
-		hosts = append(hosts, host)
+		n.hosts = append(n.hosts, host)
 		for _, port := range nodes.Ports {
 			n.net.Route(netip.MustParseAddrPort(nodes.Addr(i, port)), netip.MustParseAddrPort(nodes.Behind(i, port)), host)
 		}
 	}
-	for i, from := range hosts {
-		for j, to := range hosts {
+	for i, from := range n.hosts {
+		for j, to := range n.hosts {
 			l := &link{from.To(to), fault.Target{From: fault.Client + i, To: fault.Client + j}, &n.meter}
 			l.Observer = l
 			n.links = append(n.links, l)
@@ -135,7 +136,15 @@ func (n *simulatedNetwork) Proxy() fault.Proxy {
 		PowerOff:         func(int, time.Time) {}, // the disk has told the host
 		HalfOpen:         func() int { return n.eachHalfOpen(func(*netstack.Conn) {}) },
 		ExpireKeepAlives: func() { n.eachHalfOpen((*netstack.Conn).ExpireKeepAlives) },
-		ResetHalfOpen:    func() { n.eachHalfOpen((*netstack.Conn).Reset) },
+		ResetHalfOpen:    n.endSilence,
+	}
+}
+
+// endSilence is for the end of a test, when no cleanup may wait for a half-open connection or for a host without power.
+func (n *simulatedNetwork) endSilence() {
+	n.eachHalfOpen((*netstack.Conn).Reset)
+	for _, h := range n.hosts {
+		h.PowerOn()
 	}
 }
 

@@ -169,6 +169,7 @@ func TestPowerOffIsSilent(t *testing.T) {
 
 	p = crash()
 	p.b.process.Host.Net.PowerOff()
+	start(p.b.process.Host)
 	expect(t, "idle", p.a.receive(p.client), "timeout")
 	expect(t, "half-open", p.Net.Conns()[0].IsHalfOpen(), true)
 	p.a.write(p.client, "x")
@@ -178,6 +179,7 @@ func TestPowerOffIsSilent(t *testing.T) {
 	p = crash()
 	p.a.keepAlive(p.client)
 	p.b.process.Host.Net.PowerOff()
+	start(p.b.process.Host)
 	expect(t, "with keep-alives", p.a.receive(p.client), "ECONNRESET")
 	p.expectTime(t, 15*time.Second)
 }

@@ -58,6 +58,7 @@ func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Proces
 	k := h.kernel
 	k.pids++
 	h.lives++
+	h.Net.PowerOn()
 	p := &Process{
 		Host: h, Done: make(chan struct{}), kernel: k, executable: c.Executable, umask: 0o022,
 		entropy: k.Queue.Stream(fmt.Sprint("process ", h.lives, " of ", h.Net.Name)),

@@ -21,6 +21,7 @@ type keepAlive struct {
 // vanish ends the connection at this end only.
 func (s *Socket) vanish(errno syscall.Errno) {
 	s.vanished = true
+	s.dropUnaccepted()
 	s.end(errno)
 	switch {
 	case s.peer.state == embryonic:
@@ -28,7 +29,7 @@ func (s *Socket) vanish(errno syscall.Errno) {
 	case s.peer.state == connecting, s.owesAck: // it would retransmit
 		s.abort()
 	default:
-		s.peer.watchPeer()
+		s.peer.updateTimers()
 	}
 }
 
@@ -37,18 +38,18 @@ func (s *Socket) hasKeepAlives() bool {
 	return isOpen && s.option(syscall.SO_KEEPALIVE) != 0
 }
 
-func (s *Socket) isSevered() bool { return s.link.Severed || s.peer.link.Severed }
+// sendsProbes reports whether keep-alives are active. They are not while there is something to retransmit: see
+// tcp_keepalive_timer in Linux.
+func (s *Socket) sendsProbes() bool { return s.hasKeepAlives() && !s.awaitsAck() }
 
 func (s *Socket) seconds(option int) time.Duration {
-	return time.Duration(max(s.Option(Option{syscall.IPPROTO_TCP, option}), 1)) * time.Second
+	return time.Duration(max(s.tcpOption(option), 1)) * time.Second
 }
 
 // watchPeer schedules the next probe, if that may fail.
 func (s *Socket) watchPeer() {
-	if !s.hasKeepAlives() || s.probe.Pending() {
-		return
-	}
-	if s.peer.vanished || s.isSevered() {
+	mayFail := s.peer.vanished || s.losesPackets()
+	if mayFail && !s.probe.Pending() && s.sendsProbes() {
 		q := s.host.net.queue
 		idle := s.seconds(syscall.TCP_KEEPIDLE)
 		s.unanswered = 0
@@ -59,19 +60,29 @@ func (s *Socket) watchPeer() {
 func (s *Socket) sendProbe() {
 	q := s.host.net.queue
 	switch {
-	case !s.hasKeepAlives():
+	case !s.sendsProbes():
 	case q.Now()-s.heard < s.seconds(syscall.TCP_KEEPIDLE): // the other direction still works
 		s.watchPeer()
-	case s.isSevered() && s.unanswered >= s.Option(Option{syscall.IPPROTO_TCP, syscall.TCP_KEEPCNT}):
-		s.link.hit(Held, s.conn)
-		s.peer.link.hit(Held, s.conn)
-		s.vanish(syscall.ETIMEDOUT)
-	case s.isSevered():
+	case s.losesPackets() && s.isOutOfProbes():
+		s.timeOut()
+		if !s.link.Cut && !s.link.lacksPower() { // tcp_keepalive_timer sends one RST
+			s.abort()
+		}
+	case s.losesPackets():
 		s.unanswered++
 		s.probe = q.At(q.Now()+s.seconds(syscall.TCP_KEEPINTVL), s.sendProbe)
 	case s.peer.vanished:
 		s.peer.abort()
 	}
+}
+
+// isOutOfProbes reports whether to give up instead of sending a probe. TCP_USER_TIMEOUT overrides TCP_KEEPCNT: see tcp(7).
+func (s *Socket) isOutOfProbes() bool {
+	if s.userTimeout() == 0 {
+		return s.unanswered >= s.tcpOption(syscall.TCP_KEEPCNT)
+	}
+	silence := s.seconds(syscall.TCP_KEEPIDLE) + time.Duration(s.unanswered)*s.seconds(syscall.TCP_KEEPINTVL)
+	return s.unanswered > 0 && silence >= s.userTimeout()
 }
 
 // IsHalfOpen reports whether one end still has a connection that the other has forgotten.
@@ -81,6 +92,7 @@ func (c *Conn) IsHalfOpen() bool {
 }
 
 // ExpireKeepAlives lets the survivor of a half-open connection send its next probe now, if it has keep-alives.
+// A host without power answers as soon as it is back.
 func (c *Conn) ExpireKeepAlives() {
 	for _, s := range c.ends {
 		if s.peer.vanished && s.hasKeepAlives() {

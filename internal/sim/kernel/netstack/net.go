@@ -7,9 +7,11 @@
 package netstack
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/distkit/dist/internal/sim/kernel/sched"
@@ -17,9 +19,15 @@ import (
 
 // A Net has the sockets of all hosts.
 type Net struct {
+	// Unreachable, if not nil, is called when a dial or a datagram fails that might have reached something outside the
+	// simulation: its address is not a loopback address, or has no route and has never been bound. It is called in any process,
+	// and must not block.
+	Unreachable func(from *Host, to netip.AddrPort)
+
 	queue   *sched.Queue
 	latency time.Duration // the least between two hosts
 	bound   map[binding][]*Socket
+	owners  map[endpoint]*Host       // the last to bind each
 	routes  map[netip.AddrPort]route // by the address that is dialed
 	fronts  map[netip.AddrPort]netip.AddrPort
 	conns   []*Conn // of TCP, the oldest first
@@ -34,6 +42,7 @@ func New(q *sched.Queue) *Net {
 		queue:   q,
 		latency: sched.Between(q.Stream("latency"), 200*time.Microsecond, 800*time.Microsecond),
 		bound:   make(map[binding][]*Socket),
+		owners:  make(map[endpoint]*Host),
 		routes:  make(map[netip.AddrPort]route),
 		fronts:  make(map[netip.AddrPort]netip.AddrPort),
 	}
@@ -45,6 +54,7 @@ type Host struct {
 
 	net      *Net
 	isClient bool
+	isOff    bool
 	port     uint16 // the last ephemeral one
 	links    map[*Host]*Link
 	own      *Link // for traffic that no fault affects
@@ -68,13 +78,36 @@ func (n *Net) Route(front, behind netip.AddrPort, h *Host) {
 	n.fronts[behind] = front
 }
 
+// An endpoint is an address of TCP or UDP.
+type endpoint struct {
+	kind int
+	addr netip.AddrPort
+}
+
+// lastOwner returns the host that has last bound an address for a type of socket, or nil.
+func (n *Net) lastOwner(kind int, a netip.AddrPort) *Host {
+	wildcard := netip.AddrPortFrom(anyAddr, a.Port())
+	return cmp.Or(n.owners[endpoint{kind, a}], n.owners[endpoint{kind, wildcard}])
+}
+
+// noteUndelivered calls Unreachable, unless an address at which a socket has found nobody belongs to the simulation.
+func (n *Net) noteUndelivered(s *Socket, to netip.AddrPort) {
+	if n.Unreachable == nil || s.Family != syscall.AF_INET {
+		return
+	}
+	isKnown := n.fronts[to].IsValid() || n.lastOwner(s.Type, to) != nil
+	if !to.Addr().IsLoopback() || !isKnown {
+		n.Unreachable(s.host, to)
+	}
+}
+
 // CarriesDatagrams reports whether UDP is in use at a routed address.
 func (n *Net) CarriesDatagrams() bool { return n.routedDatagrams }
 
 // A Condition is the state of a link. The zero Condition has no faults.
 type Condition struct {
 	Cut           bool // TCP is held until the cut ends, and datagrams are lost
-	Severed       bool // keep-alive probes are lost too
+	Severed       bool // with Cut: TCP's timers run, so dials and connections time out
 	Delay, Jitter time.Duration
 	Bandwidth     int64   // bytes a second for each connection; 0: unlimited
 	Loss          float64 // of datagrams, from 0 to 1
@@ -105,6 +138,7 @@ type Link struct {
 	Observer Observer // may be nil
 
 	net          *Net
+	from, to     *Host // nil for a host's own link
 	random       *rand.Rand
 	lastDatagram time.Duration // when it arrives
 }
@@ -116,7 +150,9 @@ func (n *Net) newLink(name string) *Link {
 // To returns the link to another host.
 func (h *Host) To(other *Host) *Link {
 	if h.links[other] == nil {
-		h.links[other] = h.net.newLink(h.Name + " to " + other.Name)
+		l := h.net.newLink(h.Name + " to " + other.Name)
+		l.from, l.to = h, other
+		h.links[other] = l
 	}
 	return h.links[other]
 }
@@ -153,7 +189,9 @@ func (n *Net) Update() {
 	for _, c := range n.Conns() {
 		for _, s := range c.ends {
 			s.resume()
-			s.watchPeer()
+		}
+		for _, s := range c.ends { // they depend on both ends
+			s.updateTimers()
 		}
 	}
 }
@@ -162,15 +200,4 @@ func (n *Net) Update() {
 func (n *Net) Conns() []*Conn {
 	n.conns = slices.DeleteFunc(n.conns, func(c *Conn) bool { return c.ends[0].isFinished() && c.ends[1].isFinished() })
 	return n.conns
-}
-
-// PowerOff discards all that a host has not delivered yet, the ends of its connections included. Its sockets must be closed.
-func (h *Host) PowerOff() {
-	for _, c := range h.net.Conns() {
-		for _, s := range c.ends {
-			if s.host == h && s.state != embryonic && len(s.out) > 0 {
-				s.vanish(0)
-			}
-		}
-	}
 }

@@ -20,9 +20,6 @@ type Addr struct {
 	Inode uint64 // of that path
 }
 
-// An Option names a setting of setsockopt(2).
-type Option struct{ Level, Name int }
-
 // A Socket is a socket of AF_INET or AF_UNIX, and of SOCK_STREAM or SOCK_DGRAM.
 type Socket struct {
 	Family, Type       int
@@ -67,53 +64,6 @@ func (h *Host) NewSocket(family, kind int) *Socket {
 	}
 	return s
 }
-
-// defaults has the options that are not 0 at first.
-var defaults = map[Option]int{
-	{syscall.SOL_SOCKET, syscall.SO_SNDBUF}:      bufferSize,
-	{syscall.SOL_SOCKET, syscall.SO_RCVBUF}:      bufferSize,
-	{syscall.SOL_SOCKET, syscall.SO_LINGER}:      -1,
-	{syscall.IPPROTO_TCP, syscall.TCP_KEEPIDLE}:  7200,
-	{syscall.IPPROTO_TCP, syscall.TCP_KEEPINTVL}: 75,
-	{syscall.IPPROTO_TCP, syscall.TCP_KEEPCNT}:   9,
-}
-
-// SetOption stores an option. SO_LINGER is in seconds, or -1 if it is off.
-func (s *Socket) SetOption(o Option, value int) {
-	if s.options == nil {
-		s.options = make(map[Option]int)
-	}
-	if defaults[o] == bufferSize { // see socket(7)
-		value = 2 * min(max(value, 2048), bufferSize)
-	}
-	s.options[o] = value
-	if o == (Option{syscall.IPPROTO_TCP, syscall.TCP_KEEPIDLE}) { // package net sets it after SO_KEEPALIVE
-		s.host.net.queue.Cancel(s.probe)
-	}
-	s.watchPeer()
-}
-
-// Option returns an option. Reading SO_ERROR clears it.
-func (s *Socket) Option(o Option) int {
-	if o.Level == syscall.SOL_SOCKET {
-		switch {
-		case o.Name == syscall.SO_ERROR:
-			return int(s.takeError())
-		case o.Name == syscall.SO_TYPE:
-			return s.Type
-		case o.Name == syscall.SO_DOMAIN:
-			return s.Family
-		case o.Name == syscall.SO_ACCEPTCONN && s.state == listening:
-			return 1
-		}
-	}
-	if value, ok := s.options[o]; ok {
-		return value
-	}
-	return defaults[o]
-}
-
-func (s *Socket) option(name int) int { return s.Option(Option{syscall.SOL_SOCKET, name}) }
 
 func (s *Socket) takeError() syscall.Errno {
 	errno := s.err
@@ -171,6 +121,9 @@ func (s *Socket) Bind(a Addr) syscall.Errno {
 	}
 	s.Local = a
 	s.isBound = true
+	if s.Family == syscall.AF_INET {
+		n.owners[endpoint{s.Type, a.IP}] = s.host
+	}
 	n.bound[s.bindingOf(a)] = append(n.bound[s.bindingOf(a)], s)
 	if s.Type == syscall.SOCK_DGRAM && !s.host.isClient && n.fronts[a.IP].IsValid() {
 		n.routedDatagrams = true
@@ -236,6 +189,7 @@ func (s *Socket) pathTo(a Addr) (path, syscall.Errno) {
 		a.IP = netip.AddrPortFrom(loopback, a.IP.Port())
 	}
 	if s.Family == syscall.AF_INET && !a.IP.Addr().IsLoopback() {
+		s.host.net.noteUndelivered(s, a.IP)
 		return path{}, syscall.ENETUNREACH
 	}
 	p := path{to: a, host: s.host}
@@ -245,6 +199,8 @@ func (s *Socket) pathTo(a Addr) (path, syscall.Errno) {
 		p.routed = true
 	} else if receiver := s.receiverAt(a); receiver != nil {
 		p.host = receiver.host
+	} else if owner := s.host.net.lastOwner(s.Type, a.IP); owner != nil && owner.isOff {
+		p.host = owner
 	}
 	p.there, p.back = s.host.own, p.host.own
 	isReply := s.Type == syscall.SOCK_DGRAM && s.host.net.fronts[s.Local.IP].IsValid()

@@ -15,8 +15,9 @@ import (
 
 // Sizes in bytes.
 const (
-	bufferSize  = 1 << 20 // the default for each of a socket's two buffers
-	segmentSize = 64 << 10
+	bufferSize           = 1 << 20 // the default for each of a socket's two buffers
+	segmentSize          = 64 << 10
+	initialReceiveBuffer = 128 << 10 // the default of tcp_rmem
 )
 
 // A Conn is a connection.
@@ -38,7 +39,8 @@ type stream struct {
 	inFlight int       // the bytes in out
 	delivery *sched.Event
 	slowed   bool // a fault has delayed something in out
-	owesAck  bool // a cut holds the acknowledgment of something in in
+	owesAck  bool // something has arrived whose acknowledgment a cut holds, or that only an RST answers
+	stall    stall
 	keepAlive
 }
 
@@ -142,6 +144,36 @@ func (s *Socket) window() int {
 	return s.option(syscall.SO_SNDBUF) + s.peer.option(syscall.SO_RCVBUF) - s.inFlight - s.peer.in.Len()
 }
 
+// receiveCapacity returns how many unread bytes TCP accepts. What s.in has beyond that would still be in the sender's buffer on
+// Linux, which enlarges a receive buffer only for a program that reads.
+func (s *Socket) receiveCapacity() int {
+	if size, ok := s.options[Option{syscall.SOL_SOCKET, syscall.SO_RCVBUF}]; ok {
+		return size
+	}
+	return initialReceiveBuffer
+}
+
+// dropUnaccepted discards the data that the peer's buffer has no room for, and any FIN behind it.
+func (s *Socket) dropUnaccepted() {
+	capacity := s.peer.receiveCapacity()
+	if s.hasZeroWindow() {
+		s.peer.in.Truncate(capacity)
+		s.peer.eof = false
+		s.discard()
+		return
+	}
+	room := max(capacity-s.peer.in.Len(), 0)
+	for s.inFlight > room {
+		last := &s.out[len(s.out)-1]
+		excess := min(s.inFlight-room, len(last.data))
+		last.data = last.data[:len(last.data)-excess]
+		s.inFlight -= excess
+		if len(last.data) == 0 {
+			s.out = s.out[:len(s.out)-1]
+		}
+	}
+}
+
 func (s *Socket) write(b []byte) (int, syscall.Errno) {
 	switch {
 	case s.state == connecting:
@@ -179,8 +211,9 @@ func (s *Socket) read(b []byte, peek bool) (int, syscall.Errno) {
 	case s.in.Len() > 0 && peek:
 		return copy(b, s.in.Bytes()), 0
 	case s.in.Len() > 0:
-		s.peer.Writable.Broadcast()
-		return copy(b, s.in.Next(len(b))), 0
+		n := copy(b, s.in.Next(len(b)))
+		s.peer.windowOpened()
+		return n, 0
 	case s.eof && !s.isUnixStream(), len(b) == 0:
 		return 0, 0
 	case s.eof, s.err != 0, s.state == ended, s.readShut:
@@ -215,23 +248,28 @@ func (s *Socket) obstacle() *Link {
 	return nil
 }
 
+// canDeliver reports whether there is a segment that nothing holds.
+func (s *Socket) canDeliver() bool {
+	return len(s.out) > 0 && s.obstacle() == nil && !s.link.lacksPower()
+}
+
 func (s *Socket) schedule() {
 	if len(s.out) == 0 {
 		s.slowed = false
 	} else if cut := s.obstacle(); cut != nil {
 		cut.hit(Held, s.conn)
-	} else if !s.delivery.Pending() {
+	} else if !s.delivery.Pending() && !s.link.lacksPower() {
 		s.delivery = s.host.net.queue.At(s.out[0].due, s.deliver)
 	}
+	s.updateTimers()
 }
 
 // resume follows a change of the link. What a cut has held, or a fault that has ended has delayed, is sent again.
 func (s *Socket) resume() {
-	s.owesAck = s.owesAck && s.link.Cut
-	canSend := len(s.out) > 0 && s.obstacle() == nil
+	s.owesAck = s.owesAck && (s.link.Cut || s.state == ended)
 	wasHeld := !s.delivery.Pending()
 	spedUp := s.slowed && !s.link.isSlow()
-	if canSend && (wasHeld || spedUp) {
+	if s.canDeliver() && (wasHeld || spedUp) {
 		held := s.out
 		s.discard()
 		for _, seg := range held {
@@ -249,7 +287,7 @@ func (s *Socket) discard() {
 }
 
 func (s *Socket) deliver() {
-	for len(s.out) > 0 && s.out[0].due <= s.host.net.queue.Now() && s.obstacle() == nil {
+	for s.canDeliver() && s.out[0].due <= s.host.net.queue.Now() {
 		seg := s.out[0]
 		s.out = s.out[1:]
 		s.inFlight -= len(seg.data)
@@ -260,12 +298,14 @@ func (s *Socket) deliver() {
 
 func (s *Socket) receive(seg segment) {
 	s.heard = s.host.net.queue.Now()
+	s.unanswered = 0
 	bothShut := s.readShut && s.writeShut
 	switch {
 	case seg.kind == rst:
 		s.reset()
 	case s.state == ended && s.isUnixStream(): // its RST cannot be lost
 	case s.state == ended, seg.kind == payload && s.closed:
+		s.owesAck = true
 		s.abort()
 	case seg.kind == payload && bothShut && !s.isUnixStream(): // see tcp_rcv_state_process in Linux
 		s.reset()
@@ -274,12 +314,15 @@ func (s *Socket) receive(seg segment) {
 		if s.enqueue() {
 			s.transmit(segment{kind: synAck})
 		} else {
+			s.host.net.noteUndelivered(s.peer, s.Local.IP)
 			s.abort()
 		}
 	case seg.kind == synAck:
 		s.state = connected
+		s.updateTimers()
 		s.Writable.Broadcast()
 	case seg.kind == fin:
+		s.owesAck = s.link.Cut
 		s.eof = true
 		s.Readable.Broadcast()
 	default:
@@ -292,6 +335,9 @@ func (s *Socket) receive(seg segment) {
 
 // abort forgets the connection, and tells the peer.
 func (s *Socket) abort() {
+	if s.state == connected && !s.isUnixStream() {
+		s.dropUnaccepted()
+	}
 	s.state = ended
 	if len(s.out) == 0 || s.out[len(s.out)-1].kind != rst {
 		s.transmit(segment{kind: rst})
@@ -321,6 +367,7 @@ func (s *Socket) end(errno syscall.Errno) {
 		s.err = errno
 	}
 	s.discard()
+	s.updateTimers()
 	s.wake()
 }
 
