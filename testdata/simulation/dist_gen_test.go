@@ -35,21 +35,28 @@ func init() {
 			{Name: "TestEscape", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestCommand", Requirement: requirement.Requirement{Nodes: 1, Program: "shell"}},
 			{Name: "TestPolling", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestTCP", Requirement: requirement.Requirement{Nodes: 4, Ports: []string{"tcp"}, Simulate: true}, Faults: true},
+			{Name: "TestPeerWithoutPower", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}, Simulate: true}, Disks: true},
 		},
-		Digest: "4fedeafe3aca0872",
+		Digest: "a2911d120385717b",
 	})
-	dist.RegisterFunc(escape)                                                        // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)             // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.increment", increment) // undefined? run: go generate
-	dist.RegisterFunc(keepLease)                                                     // undefined? run: go generate
-	dist.RegisterFunc(keepWeakPointer)                                               // undefined? run: go generate
-	dist.RegisterFuncArg(misbehave)                                                  // undefined? run: go generate
-	dist.RegisterFunc(orderOfPointers)                                               // undefined? run: go generate
-	dist.RegisterFuncArg(put)                                                        // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.repeat", repeat)       // undefined? run: go generate
-	dist.RegisterFuncArg(say)                                                        // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.sleep", sleep)         // undefined? run: go generate
+	dist.RegisterFunc(escape)                                                          // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.increment", increment)   // undefined? run: go generate
+	dist.RegisterFunc(keepLease)                                                       // undefined? run: go generate
+	dist.RegisterFunc(keepWeakPointer)                                                 // undefined? run: go generate
+	dist.RegisterFuncArg(misbehave)                                                    // undefined? run: go generate
+	dist.RegisterFunc(orderOfPointers)                                                 // undefined? run: go generate
+	dist.RegisterFuncArg(put)                                                          // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.repeat", repeat)         // undefined? run: go generate
+	dist.RegisterFuncArg(say)                                                          // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.sleep", sleep)           // undefined? run: go generate
+	dist.RegisterFuncArg(tcpAwaitReply)                                                // undefined? run: go generate
+	dist.RegisterFuncArg(tcpConnect)                                                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpDial", tcpDial)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpObserve", tcpObserve) // undefined? run: go generate
+	dist.RegisterFunc(tcpServe)                                                        // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of
