@@ -171,6 +171,8 @@ func (e *exploration) failSaved(ctx context.Context, t testing.TB, p *corpus.Ent
 func (e *exploration) refuse(t testing.TB, p *corpus.Entry, f trial.Failure) {
 	t.Helper()
 	switch {
+	case f.Misfit.NoSites && e.harness.Simulable: // the simulated run replays it, and a fallback is a gap already
+		t.Skip("explore: " + inert.Text(f.Text))
 	case !f.Misfit.Unavailable:
 		t.Errorf("explore: %s", inert.Text(misfitText(p.Path, p.File, f)))
 	case f.Misfit.TooLong && e.harness.Simulable: // the search has fallen back, or was told to

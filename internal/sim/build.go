@@ -49,9 +49,10 @@ type Simulator struct {
 
 // A binary is the test binary, built for simulation.
 type binary struct {
-	path     string
-	programs []string          // by their names in the configuration
-	sites    map[string][]byte // see job.Job
+	path         string
+	programs     []string          // by their names in the configuration
+	sites        map[string][]byte // see job.Job
+	defaultSites bool              // likewise
 }
 
 // An Unavailable error says why a test, or this machine, needs real processes.
@@ -102,6 +103,7 @@ func (s *Simulator) setupSince(began time.Time) time.Duration {
 func (s *Simulator) build(ctx context.Context, programs []string) (*binary, error) {
 	c := s.test.Config
 	what := program.Simulation{Package: s.test.Package, ConfigDir: workdir.Start(), Instrument: c.Instrument, Tool: toolchain.Module(), Debug: s.test.Debug}
+	what.MainModule = !s.test.setsInstrument()
 	if c.File != "" {
 		what.ConfigDir = filepath.Dir(c.File)
 	}
@@ -117,6 +119,10 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 	}
 	options := program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(""), Root: scope.TempRoot}
 	x, err := program.BuildSimulation(ctx, what, options)
+	if what.MainModule && isCompileError(err) { // the user has not asked for sites, so they must not be in the way
+		what.MainModule = false
+		x, err = program.BuildSimulation(ctx, what, options)
+	}
 	if err == nil {
 		options.Flags = program.TestFlags(testing.CoverMode())
 		err = program.CheckOwnSources(ctx, s.test.Package, options)
@@ -124,22 +130,37 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 	switch failed, _ := errors.AsType[*engine.Error](err); {
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("build the simulation: %w: raise -timeout; the next build goes on from here", context.Cause(ctx))
-	case failed != nil && failed.Details != nil: // if the code itself is broken, a real trial has the diagnosis
+	case isCompileError(err): // if the code itself is broken, a real trial has the diagnosis
 		return nil, Unavailable{fmt.Errorf("the simulation does not build: %s", strings.Join(failed.Details[:min(len(failed.Details), 5)], "; "))}
 	case err != nil:
 		return nil, Unavailable{err}
 	}
 	sites, err := preempt.Sites(x.Path)
-	b := &binary{path: x.Path, programs: programs, sites: make(map[string][]byte)}
-	if len(c.Instrument) > 0 {
+	b := &binary{path: x.Path, programs: programs, sites: make(map[string][]byte), defaultSites: what.MainModule}
+	hasSites := func(patterns []string) bool { return len(patterns) > 0 || (patterns == nil && what.MainModule) }
+	if hasSites(c.Instrument) {
 		b.sites[job.TestProgram] = sitesOf(job.TestProgram, sites)
 	}
 	for _, p := range what.Programs {
-		if name := program.LinkName(p); len(p.Instrument) > 0 {
+		if name := program.LinkName(p); hasSites(p.Instrument) {
 			b.sites[name] = sitesOf(name, sites)
 		}
 	}
 	return b, err
+}
+
+func isCompileError(err error) bool {
+	failed, ok := errors.AsType[*engine.Error](err)
+	return ok && failed.Details != nil
+}
+
+// setsInstrument reports whether the configuration says what to instrument in the test's nodes, even if that is nothing. Its programs
+// share their packages in one binary, so a default for one would add sites to the others.
+func (t Test) setsInstrument() bool {
+	return t.Config.Instrument != nil || slices.ContainsFunc(t.Programs, func(name string) bool {
+		p := t.Config.Programs[name]
+		return p != nil && p.Instrument != nil
+	})
 }
 
 // sitesOf describes the sites of a linked program: all but those in the main packages of the others.

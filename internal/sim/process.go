@@ -83,6 +83,7 @@ func (s *Simulator) execute(ctx context.Context, j job.Job) (r job.Report, err e
 // input returns the standard input for a job.
 func (b *binary) input(j job.Job) []byte {
 	j.Sites = b.sites
+	j.DefaultSites = b.defaultSites
 	input, _ := json.Marshal(j) // plain data
 	return input
 }

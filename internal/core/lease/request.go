@@ -132,6 +132,11 @@ func (r *Request) Instrumented(p *config.Program) (patterns []string) {
 	return patterns
 }
 
+// MayHaveSites reports whether the nodes of a program need a preempt.Board. A simulation may have sites without any pattern.
+func (r *Request) MayHaveSites(p *config.Program) bool {
+	return simulated.On || r.Instrumented(p) != nil
+}
+
 func (r *Request) count(match func(Group) bool) (nodes int) {
 	for _, g := range r.Groups {
 		if match(g) {

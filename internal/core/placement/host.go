@@ -115,7 +115,7 @@ func (b Builder) BuildAll(ctx context.Context, r *lease.Request) ([]*program.Exe
 	for i, g := range r.Groups {
 		if g.Program != nil {
 			wg.Go(func() { built[i], errs[i] = b.Build(ctx, r, g.Program, r.Dir) })
-		} else if r.Instrumented(nil) != nil {
+		} else if r.MayHaveSites(nil) {
 			wg.Go(func() { built[i], errs[i] = b.testBinary(ctx, r) })
 		}
 	}

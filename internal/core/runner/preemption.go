@@ -21,7 +21,7 @@ type preemption struct {
 // begin adds to env the variable that enables preemption in a node's next process. p is nil for the test binary.
 func (pr *preemption) begin(n *Node, p *config.Program, x *program.Executable, env []string) (_ []string, err error) {
 	board := pr.board.Load()
-	if board == nil && n.Request.Instrumented(p) == nil {
+	if board == nil && !n.Request.MayHaveSites(p) {
 		return env, nil
 	}
 	root, err := n.Host.Engine.Root()
@@ -47,12 +47,12 @@ func (pr *preemption) get(n *Node) (*preempt.Board, error) {
 	if board := pr.board.Load(); board != nil {
 		return board, nil
 	}
-	if n.Request.Instrumented(n.Group.Program) != nil {
+	if n.Request.MayHaveSites(n.Group.Program) {
 		return nil, errors.New("the node has not been started")
 	}
 	section := "cluster"
 	if p := n.Group.Program; p != nil {
 		section = "program." + p.Name
 	}
-	return nil, fmt.Errorf(`the node is not instrumented: add instrument = ["./..."] to [%s] of distributed.toml`, section)
+	return nil, fmt.Errorf(`%w: add instrument = ["./..."] to [%s] of distributed.toml`, preempt.ErrNotInstrumented, section)
 }

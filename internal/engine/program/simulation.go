@@ -28,6 +28,7 @@ import (
 type Simulation struct {
 	Package    string // the import path of the tests
 	Instrument []string
+	MainModule bool // instrument the main module for the tests, and for each program that lacks the key instrument
 	Programs   []*config.Program
 	ConfigDir  string            // what their packages and all patterns are relative to
 	Tool       map[string][]byte // the module of the -toolexec program with the edits
@@ -55,9 +56,9 @@ func BuildSimulation(ctx context.Context, s Simulation, o Options) (*Executable,
 }
 
 func (s Simulation) key() []string {
-	key := []string{moduleKey(s.Tool), instrumentKey(), firstTestFile, s.ConfigDir, fmt.Sprintf("%q %t", s.Instrument, s.Debug)}
+	key := []string{moduleKey(s.Tool), instrumentKey(), firstTestFile, s.ConfigDir, fmt.Sprintf("%q %t %t", s.Instrument, s.MainModule, s.Debug)}
 	for _, p := range s.Programs {
-		key = append(key, fmt.Sprintf("%q %q", p.Package, p.Instrument))
+		key = append(key, fmt.Sprintf("%q %#v", p.Package, p.Instrument))
 	}
 	return key
 }
@@ -65,7 +66,7 @@ func (s Simulation) key() []string {
 // prepare implements variant.prepare.
 func (s Simulation) prepare(ctx context.Context, b *build, env *goEnv, dir string) (inputs []string, err error) {
 	b.o.Flags.Args = goflags.Without(b.o.Flags.Args, append([]string{"buildmode"}, goflags.Coverage...)...)
-	l := &linking{build: b, env: env, dir: dir, configDir: s.ConfigDir, user: *b.o, overlay: make(goflags.Overlay)}
+	l := &linking{build: b, env: env, dir: dir, configDir: s.ConfigDir, mainModule: s.MainModule, user: *b.o, overlay: make(goflags.Overlay)}
 	if l.user.Flags.Args, err = b.withOverlay(filepath.Join(dir, "user.json")); err != nil {
 		return nil, err
 	}
@@ -122,6 +123,7 @@ type linking struct {
 	build          *build
 	env            *goEnv
 	dir, configDir string
+	mainModule     bool    // see Simulation
 	user           Options // as for a real build
 	overlay        goflags.Overlay
 	inputs         []string
@@ -167,16 +169,31 @@ func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, in
 	if err != nil && !b.isTestBinary() { // the patterns of [cluster] may be for the tests of other packages
 		return nil, false, err
 	}
+	var withSites []*listed
 	for _, pattern := range p.Instrument {
-		for _, pkg := range selected[pattern] {
-			if pkg == own && !b.isTestBinary() {
-				instrumented = true
-			} else {
-				l.build.p.Instrument = append(l.build.p.Instrument, pkg.path())
-			}
+		withSites = append(withSites, selected[pattern]...)
+	}
+	if l.mainModule && p.Instrument == nil {
+		withSites = ofMainModule(s.packages)
+	}
+	for _, pkg := range withSites {
+		if pkg == own && !b.isTestBinary() {
+			instrumented = true
+		} else {
+			l.build.p.Instrument = append(l.build.p.Instrument, pkg.path())
 		}
 	}
 	return own, instrumented, nil
+}
+
+// ofMainModule returns the packages of the main module, or of the modules of a workspace.
+func ofMainModule(packages []listed) (own []*listed) {
+	for i, p := range packages {
+		if p.Module != nil && p.Module.Main && !p.isDist() {
+			own = append(own, &packages[i])
+		}
+	}
+	return own
 }
 
 // addProgram overlays a copy of a program's main package that can be imported, and returns its path.

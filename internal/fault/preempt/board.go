@@ -18,6 +18,9 @@ import (
 	"github.com/distkit/dist/internal/fault/preempt/hook"
 )
 
+// ErrNotInstrumented refuses the preemption of a node that has no Board.
+var ErrNotInstrumented = errors.New("the node is not instrumented")
+
 // A Board parks and releases the goroutines of one node. It is safe for concurrent use, but calls of Park
 // must not overlap. A nil Board has nothing to release or close.
 type Board struct {
@@ -152,7 +155,7 @@ func (b *Board) candidates(r Request) ([]Site, error) {
 	case b.shared == nil:
 		return nil, errors.New("the node has been removed")
 	case len(b.sites) == 0:
-		return nil, errors.New("the node has not been started, or runs a program that is not instrumented")
+		return nil, errors.New("the node has not been started, or its program has no instrumented code that synchronizes")
 	case r.Sites == nil:
 		return b.sites, nil
 	}

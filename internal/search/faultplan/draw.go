@@ -24,6 +24,8 @@ type Space struct {
 	Replies bool          // replies to the Client may be lost
 	Lease   time.Duration // the expiry of the system's leases, which some outages have to outlast; 0: none
 	Virtual bool          // the trial is simulated, so waiting is cheap
+
+	DefaultSites bool // the nodes are instrumented, although the user has not asked for that
 }
 
 // AnyFile is the Args.Files of a drawn step whose files are chosen when it is triggered, as the [point.Pattern] of one of its
@@ -74,9 +76,11 @@ func Draw(seed uint64, space Space) []Step {
 		}
 	}
 	noOtherSteps := d.harmless == nil && d.harmful == nil && d.Actions == nil
-	if space.Kinds[fault.Preempt] != nil && (noOtherSteps || d.chance(raceShare)) {
+	if space.Kinds[fault.Preempt] != nil && (noOtherSteps || d.looksForRaces(seed)) {
 		d.races()
-		return d.steps
+		if !d.DefaultSites || slices.ContainsFunc(d.steps, isNotPreemption) { // the nodes may never reach a default site
+			return d.steps
+		}
 	}
 	if d.harmful != nil && d.chance(max(0.15, float64(len(d.harmful))/float64(len(d.harmful)+len(d.harmless)))) && d.damage() {
 		return d.steps

@@ -1,6 +1,7 @@
 package faultplan
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
@@ -9,6 +10,20 @@ import (
 // raceShare is the share of trials that look for races, if the nodes are instrumented. Preemptions have trials of their own:
 // mixed into the other episodes, they find only a tenth as much.
 const raceShare = 0.5
+
+// defaultRaceShare is raceShare for Space.DefaultSites. bench/zoo/README.md has what it costs and finds.
+const defaultRaceShare = 0.2
+
+// looksForRaces draws whether a trial is about preemptions. Default sites change the steps of no other trial.
+func (d *drawer) looksForRaces(seed uint64) bool {
+	if d.DefaultSites {
+		const salt = 101 // with it, the five trials of a plain go test keep their faults
+		return rand.New(rand.NewPCG(seed, salt)).Float64() < defaultRaceShare
+	}
+	return d.chance(raceShare)
+}
+
+func isNotPreemption(s Step) bool { return s.Kind != fault.Preempt }
 
 // races draws a trial of preemptions. Most such trials consist of several straggle episodes: an outage tries only one site of
 // each goroutine, and takes little CPU time compared with starting a cluster.

@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/execute"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
@@ -101,8 +102,12 @@ func (t *Trial) awaitRecovery(x *execute.Executor) {
 func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 	x.AwaitClients()
 	space, refused := x.Survey(o.Kinds)
-	if !t.test.Instrumented && !slices.Contains(o.Named, fault.Preempt) { // it is a default only where the configuration asks for it
+	if !t.test.Instrumented && !slices.Contains(o.Named, fault.Preempt) { // the user has not asked for it, so it is never a gap
 		delete(refused, fault.Preempt)
+		if space.Kinds[fault.Preempt] != nil {
+			space.DefaultSites = true
+			t.scope.Tally.Owe(owed.Hit.Item(fault.Preempt, true, ""))
+		}
 	}
 	for _, kind := range o.Kinds {
 		if errors.Is(refused[kind], fault.ErrUnprepared) {
@@ -177,6 +182,8 @@ func (t *Trial) replay(x *execute.Executor, o FaultOptions) {
 		switch err := x.Admit(s); {
 		case errors.Is(err, fault.ErrUnprepared):
 			t.Refuse("explore: Faults: %v", err)
+		case errors.Is(err, preempt.ErrNotInstrumented) && plan.IsSimulated():
+			t.misfit(trial.Misfit{Step: i + 1, NoSites: true}, "step %d preempts a goroutine, but outside a simulation %s", i+1, reasonOf(err))
 		case errors.Is(err, fault.ErrUnavailable):
 			t.misfit(trial.Misfit{Step: i + 1, Unavailable: true}, "step %d (%v) cannot be executed on this machine: %v", i+1, saved, err)
 		case err != nil:

@@ -159,6 +159,7 @@ type Misfit struct {
 	Choice, Step int  // exactly one of the two is set, from 1
 	Unavailable  bool // the machine lacks something, not the test
 	TooLong      bool // what it lacks is virtual time
+	NoSites      bool // the step needs the sites that only a simulation has by default
 }
 
 // A Diagnosis is the summary of a diagnosis of package diagnostics.

@@ -58,6 +58,7 @@ func Run(test harness.Test) {
 	}
 	spec.Limit = maxTime
 	test.Simulation = simulation{}
+	test.Instrumented = test.Instrumented && !machine.Job.DefaultSites
 	machine.Vary(spec.Plan.Vary, spec.Plan.Yields)
 	result := test.Run(context.Background(), spec, func(trial.Phase) {})
 	result.Yielded = machine.Yielded()

@@ -20,9 +20,10 @@ type Job struct {
 	Args, Env []string
 	Dir       string
 
-	Test  string            // the name of the test whose explore.Run is meant
-	Spec  json.RawMessage   // a trial.Spec
-	Sites map[string][]byte // by linked program; see preempt.Describe
+	Test         string            // the name of the test whose explore.Run is meant
+	Spec         json.RawMessage   // a trial.Spec
+	Sites        map[string][]byte // by linked program; see preempt.Describe
+	DefaultSites bool              // they are those of the main module, which the configuration has not asked for
 
 	Discard bool // leave out Report.Files. The trial does not know that, so it runs alike.
 }
