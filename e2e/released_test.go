@@ -118,6 +118,27 @@ func TestReleasedPlansWithStatements(t *testing.T) {
 	})
 }
 
+// The simulated plans of c6e1504b are written back byte for byte. Otherwise their checksums would
+// change, and they would count as edited. Package e2e/simulation replays them.
+func TestReleasedSimulatedPlans(t *testing.T) {
+	for _, name := range []string{"TestOrigin/d91c1999.json", "TestKnown/fecf7842.json"} {
+		text := readReleased(t, "c6e1504b/search/testdata/dist/"+name)
+		plan, err := faultplan.Parse(name, []byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !plan.IsSimulated() {
+			t.Errorf("%s is not read as a simulated plan", name)
+		}
+		if written := string(plan.Format()); written != text {
+			t.Errorf("%s is written as\n%s\nwant\n%s", name, written, text)
+		}
+		if sum := plan.Sum(); sum != plan.Checksum {
+			t.Errorf("%s: the checksum is %s, want %s", name, sum, plan.Checksum)
+		}
+	}
+}
+
 // The results of a shard of 9bd9a933 are merged, and yield the plan that the shard itself has saved.
 func TestReleasedShard(t *testing.T) {
 	testenv.NeedExtended(t)
@@ -261,7 +282,7 @@ func TestReleasedFiles(t *testing.T) {
 	same(strings.Replace(text, `"version": 1`, `"version": 3`, 1), json.RawMessage(plan.Format()))
 
 	plans, err := fs.Glob(os.DirFS(released("")), "*/search/testdata/dist/*/*.json")
-	if err != nil || len(plans) != 6 {
+	if err != nil || len(plans) != 8 {
 		t.Fatalf("plans %q, %v", plans, err)
 	}
 	for _, name := range plans {
