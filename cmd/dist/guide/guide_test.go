@@ -24,7 +24,6 @@ var pages = map[string]struct {
 	search string // variables for the page's long search
 }{
 	"programs.md":      {"store", briefShrink},
-	"reference/ci.md":  {"flake", briefShrink},
 	"simulation.md":    {"kv", "DIST_SEED=1 DIST_EXPLORE_SHRINK=5m"}, // it shows a line that is printed only if the bisection has time to end
 	"tutorial.md":      {"", briefShrink},
 	"when-it-fails.md": {"flake", briefShrink},
@@ -34,8 +33,7 @@ const briefShrink = "DIST_EXPLORE_SHRINK=10s"
 
 // TestGuide does what the pages say, to the letter: commands of a block "sh" have to
 // succeed; a block "console" has commands, after "$ ", and lines that each of them
-// prints; a block "yaml" has the steps of a CI job. What only takes time is left out:
-// see replace.
+// prints. What only takes time is left out: see replace. TestWorkflow runs the CI workflow.
 func TestGuide(t *testing.T) {
 	testenv.NeedExtended(t)
 	root := script.Repository(t)
@@ -62,13 +60,9 @@ func TestGuide(t *testing.T) {
 			t.Cleanup(func() { os.RemoveAll(home) })
 			s := &session{t: t, dir: filepath.Join(home, "src"), replace: strings.NewReplacer(
 				"/path/to/dist", root, "go mod tidy", tidy,
-				// Once more shows that a test can be repeated, and tables of
-				// dist test and of the builds of programs what becomes of -race.
-				"-count=20 ", "-count=2 ", " -race ", " ",
+				// Once more shows that a test can be repeated.
+				"-count=20 ", "-count=2 ",
 				"DIST_EXPLORE=2m ", "DIST_EXPLORE=2m "+page.search+" ",
-				// One trial of the tutorial's search stands for the shards.
-				"go tool distkit search -for=45m -o /tmp/shards/shard-${{ matrix.shard }} ./...", "DIST_SEED=1 go tool distkit search -for=1ms -o ~/shard ../kv",
-				"/tmp/pages /tmp/shards/shard-{1,2,3,4}", "~/pages ~/shard",
 			)}
 			s.env = append(os.Environ(), "PATH="+bin+string(filepath.ListSeparator)+os.Getenv("PATH"), "HOME="+home, "XDG_CACHE_HOME=", "TMPDIR="+home, "CI=", "GITHUB_ACTIONS=")
 			s.env = append(append(s.env, script.Offline...), caches...)
@@ -188,12 +182,6 @@ func (s *session) follow(page string, files bool) {
 		case b.language == "sh":
 			if out, err := s.run(b.text); err != nil {
 				s.t.Fatalf("line %d: %v\n%s\n%s", b.line, err, b.text, out)
-			}
-		case b.language == "yaml":
-			for _, m := range regexp.MustCompile(`(?m)^ *- run: (.*)$`).FindAllStringSubmatch(b.text, -1) {
-				if out, err := s.run("CI=true " + m[1]); err != nil {
-					s.t.Fatalf("line %d: %s: %v\n%s", b.line, m[1], err, out)
-				}
 			}
 		case b.language == "console":
 			s.console(b)

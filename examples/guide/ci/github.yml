@@ -17,7 +17,7 @@ env:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 40
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
@@ -25,7 +25,11 @@ jobs:
           go-version-file: go.mod
       - run: go tool distgen -diff ./...
       - run: go tool distkit doctor
+      - run: go tool distkit test -timeout=15m ./...
       - run: go tool distkit test -race -timeout=15m ./...
+        env:
+          DIST_SIMULATE: "off" # the race detector needs real processes
+          DIST_STRICT: "0" # they skip long outages, which the step above has covered
       - uses: actions/upload-artifact@v6
         if: failure()
         with:

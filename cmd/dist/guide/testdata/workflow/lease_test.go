@@ -1,0 +1,27 @@
+// Package workflow is a correct project, on which TestWorkflow runs the manual's workflow.
+package workflow
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+)
+
+func idle(ctx context.Context) error {
+	<-ctx.Done()
+	return nil
+}
+
+// TestLease has two gaps on real processes, which have no time for its lease or for its saved plan.
+//
+//dist:nodes=1 simulate
+func TestLease(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		c.Serve(t.Context(), idle)
+		t.Faults(c, explore.Only("pause"), explore.Lease(time.Hour))
+	})
+}
