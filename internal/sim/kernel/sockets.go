@@ -76,7 +76,11 @@ func (t target) decodeAddr(b []byte, binds bool) (a netstack.Addr, errno syscall
 	case int(binary.LittleEndian.Uint16(b)) != t.socket.Family:
 		return a, unix.EAFNOSUPPORT
 	case t.socket.Family == unix.AF_INET:
-		return netstack.Addr{IP: netip.AddrPortFrom(netip.AddrFrom4([4]byte(b[4:])), binary.BigEndian.Uint16(b[2:]))}, 0
+		a.IP = netip.AddrPortFrom(netip.AddrFrom4([4]byte(b[4:])), binary.BigEndian.Uint16(b[2:]))
+		if !binds && t.socket.IsOutside(a.IP) {
+			t.process.deny("the address " + a.IP.String())
+		}
+		return a, 0
 	case b[2] == 0:
 		return netstack.Addr{Name: "@" + string(b[3:])}, 0
 	}
@@ -183,6 +187,9 @@ func setsockopt(t target, a Args) (int, syscall.Errno) {
 		t.socket.SetOption(o, int(at[unix.Linger](a[3]).Linger))
 	case a[4].int() == 4:
 		t.socket.SetOption(o, int(*at[int32](a[3])))
+		if t.socket.Ignores(o) {
+			t.process.denyOption(o)
+		}
 	default:
 		return 0, Unsupported
 	}

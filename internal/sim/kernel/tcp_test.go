@@ -184,24 +184,19 @@ func TestHostAnswersOnceItHasPower(t *testing.T) {
 	p.expectTime(t, 16*time.Second)
 }
 
-func TestUnreachable(t *testing.T) {
+func TestAddressesOutside(t *testing.T) {
 	parse := netip.MustParseAddrPort
-	for _, kind := range []int{unix.SOCK_STREAM, unix.SOCK_DGRAM} {
-		k := newKernel(1)
-		h := k.Net.NewHost("a", false)
-		var got []string
-		k.Net.Unreachable = func(from *netstack.Host, to netip.AddrPort) { got = append(got, from.Name+" to "+to.String()) }
-		k.Net.Route(parse("127.0.0.2:1"), parse("127.0.0.3:1"), h)
-		gone := h.NewSocket(unix.AF_INET, kind)
-		gone.Bind(netstack.Addr{IP: parse("0.0.0.0:2")})
-		gone.Close()
-		for _, to := range []string{"127.0.0.2:1", "127.0.0.3:1", "127.0.0.1:2", "192.0.2.1:2", "127.0.0.1:3"} {
-			s := h.NewSocket(unix.AF_INET, kind)
-			s.Connect(netstack.Addr{IP: parse(to)})
-			s.Send([]byte("x"), nil)
-			k.Queue.Sleep(time.Second)
-		}
-		expect(t, "calls", strings.Join(got, ", "), "a to 192.0.2.1:2, a to 127.0.0.1:3")
+	k := newKernel(1)
+	h := k.Net.NewHost("a", false)
+	k.Net.Route(parse("127.0.0.1:1"), parse("127.0.0.1:2"), h)
+	gone := h.NewSocket(unix.AF_INET, unix.SOCK_STREAM)
+	gone.Bind(netstack.Addr{IP: parse("0.0.0.0:3")})
+	gone.Close()
+	for to, want := range map[string]bool{
+		"127.0.0.1:1": false, "127.0.0.1:2": false, "127.0.0.1:3": false, "127.0.0.2:4": false,
+		"127.0.0.1:4": true, "0.0.0.0:4": true, "192.0.2.1:3": true,
+	} {
+		expect(t, to, h.NewSocket(unix.AF_INET, unix.SOCK_STREAM).IsOutside(parse(to)), want)
 	}
 }
 

@@ -20,8 +20,11 @@ type denial struct {
 
 var denials []denial
 
-// probes are the functions of the standard library that find out what a machine has, and do without it.
-var probes = []string{"net.maxListenerBacklog", "net.(*ipStackCapabilities).probe", "net.initMPTCPavailable", "net.srcAddrs", "syscall.init.0"}
+// probes are the functions of the standard library, and of dist's dependencies, that find out what a machine has, and do without it.
+var probes = []string{
+	"net.maxListenerBacklog", "net.(*ipStackCapabilities).probe", "net.initMPTCPavailable", "net.srcAddrs", "syscall.init.0",
+	"github.com/hanwen/go-fuse/v2/splice.init.0",
+}
 
 // noteDenial is called on the goroutine that has made the system call.
 func noteDenial(host, what string) {

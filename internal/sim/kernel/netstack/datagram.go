@@ -85,7 +85,6 @@ func (s *Socket) deliverDatagram(d datagram, p path) {
 		p.there.hit(Held, nil)
 	case r == nil && p.there.lacksPower(): // nobody sends an ICMP error
 	case r == nil, !r.accepts(d.from):
-		s.host.net.noteUndelivered(s, p.to.IP)
 		if s.state == connected && s.remote == p.to { // by ICMP, which no route passes on
 			s.err = syscall.ECONNREFUSED
 			s.wake()

@@ -11,7 +11,6 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/distkit/dist/internal/sim/kernel/sched"
@@ -19,11 +18,6 @@ import (
 
 // A Net has the sockets of all hosts.
 type Net struct {
-	// Unreachable, if not nil, is called when a dial or a datagram fails that might have reached something outside the
-	// simulation: its address is not a loopback address, or has no route and has never been bound. It is called in any process,
-	// and must not block.
-	Unreachable func(from *Host, to netip.AddrPort)
-
 	queue   *sched.Queue
 	latency time.Duration // the least between two hosts
 	bound   map[binding][]*Socket
@@ -90,15 +84,16 @@ func (n *Net) lastOwner(kind int, a netip.AddrPort) *Host {
 	return cmp.Or(n.owners[endpoint{kind, a}], n.owners[endpoint{kind, wildcard}])
 }
 
-// noteUndelivered calls Unreachable, unless an address at which a socket has found nobody belongs to the simulation.
-func (n *Net) noteUndelivered(s *Socket, to netip.AddrPort) {
-	if n.Unreachable == nil || s.Family != syscall.AF_INET {
-		return
+// IsOutside reports whether a real socket might have reached something at an address that the simulation does not have: another
+// machine, or a server of this one. Nodes have other loopback addresses, which they may not have bound yet.
+func (s *Socket) IsOutside(to netip.AddrPort) bool {
+	n := s.host.net
+	if ip := to.Addr(); ip != loopback && ip != anyAddr {
+		return ip.IsValid() && !ip.IsLoopback()
 	}
-	isKnown := n.fronts[to].IsValid() || n.lastOwner(s.Type, to) != nil
-	if !to.Addr().IsLoopback() || !isKnown {
-		n.Unreachable(s.host, to)
-	}
+	to = netip.AddrPortFrom(loopback, to.Port())
+	isRouted := n.routes[to].host != nil || n.fronts[to].IsValid()
+	return !isRouted && n.lastOwner(s.Type, to) == nil
 }
 
 // CarriesDatagrams reports whether UDP is in use at a routed address.

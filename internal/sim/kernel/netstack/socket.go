@@ -189,7 +189,6 @@ func (s *Socket) pathTo(a Addr) (path, syscall.Errno) {
 		a.IP = netip.AddrPortFrom(loopback, a.IP.Port())
 	}
 	if s.Family == syscall.AF_INET && !a.IP.Addr().IsLoopback() {
-		s.host.net.noteUndelivered(s, a.IP)
 		return path{}, syscall.ENETUNREACH
 	}
 	p := path{to: a, host: s.host}

@@ -314,7 +314,6 @@ func (s *Socket) receive(seg segment) {
 		if s.enqueue() {
 			s.transmit(segment{kind: synAck})
 		} else {
-			s.host.net.noteUndelivered(s.peer, s.Local.IP)
 			s.abort()
 		}
 	case seg.kind == synAck:
