@@ -75,11 +75,18 @@ func (n *simulatedNetwork) Set(conditions map[network.Pair]network.Condition) er
 	if err := links.CheckLoss(conditions, n.net.CarriesDatagrams); err != nil {
 		return err
 	}
+	var healed []*netstack.Host
 	for _, l := range n.links {
 		c := conditions[network.Pair(l.target)]
+		if l.Cut && !c.Cut { // as with real nodes, the peers of one that has lost power behind a blocked link find out at the heal
+			healed = append(healed, n.hosts[l.target.From-fault.Client], n.hosts[l.target.To-fault.Client])
+		}
 		l.Condition = netstack.Condition{Cut: c.Cut, Severed: l.Severed, Delay: c.Delay, Jitter: c.Jitter, Bandwidth: c.Bandwidth, Loss: c.Loss}
 	}
 	n.net.Update()
+	for _, h := range healed {
+		h.PowerOn()
+	}
 	return nil
 }
 
