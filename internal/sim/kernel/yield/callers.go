@@ -63,6 +63,7 @@ func roleOf(f stack.Frame) role {
 
 // A call is what the frames at one return address amount to.
 type call struct {
+	pc          uintptr
 	role        role        // of the first frame that is opaque or the user's; primitive if there is none
 	frame       stack.Frame // that frame
 	isOnlyForIO bool        // a conduit comes before it
@@ -72,12 +73,7 @@ type call struct {
 // userCall returns the call in the user's code that has led to an offer, or nil.
 func (c *Chooser) userCall(o *Offer) *call {
 	for _, pc := range o.Callers {
-		caller := c.calls[pc]
-		if caller == nil {
-			caller = newCall(c.expand(pc))
-			c.calls[pc] = caller
-		}
-		switch {
+		switch caller := c.callAt(pc); {
 		case caller.role == opaque, caller.isOnlyForIO && !o.IsIO:
 			return nil
 		case caller.role == user:
@@ -87,8 +83,19 @@ func (c *Chooser) userCall(o *Offer) *call {
 	return nil
 }
 
-func newCall(frames []stack.Frame) *call {
-	c := new(call)
+func (c *Chooser) callAt(pc uintptr) *call {
+	recent := &c.recent[pc%uintptr(len(c.recent))]
+	if *recent == nil || (*recent).pc != pc {
+		if c.calls[pc] == nil {
+			c.calls[pc] = newCall(pc, c.expand(pc))
+		}
+		*recent = c.calls[pc]
+	}
+	return *recent
+}
+
+func newCall(pc uintptr, frames []stack.Frame) *call {
+	c := &call{pc: pc}
 	for _, f := range frames {
 		switch r := roleOf(f); r {
 		case conduit:

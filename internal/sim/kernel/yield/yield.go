@@ -34,6 +34,7 @@ type Chooser struct {
 	only      []string
 	expand    func(pc uintptr) []stack.Frame
 	calls     map[uintptr]*call
+	recent    [4096]*call    // in front of calls, whose lookups would take a tenth of a trial
 	namesakes map[string]int // how many sites have each name
 }
 
@@ -57,10 +58,10 @@ const (
 	fatigue = 16
 	// rareYields is the number of yields up to which a site counts as rare.
 	rareYields = 8
-	// turnScales is how many powers of two the number of turns is drawn from.
-	turnScales = 7
 
-	minPause, maxPause = 10 * time.Microsecond, 4 * time.Millisecond
+	// The number of turns, and the length of a pause, are drawn from so many powers of two.
+	turnScales, pauseScales = 7, 8
+	maxPause                = 4 * time.Millisecond
 )
 
 // Choose answers an offer in a process with a budget. The goroutine is to give up its turn so many times, which takes no virtual
@@ -75,7 +76,7 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 		return 0, 0
 	}
 	turns = 1 << s.random.IntN(turnScales)
-	pause = sched.Magnitude(s.random, minPause, maxPause)
+	pause = maxPause >> s.random.IntN(pauseScales)
 	wantsPause := s.random.IntN(2) == 0
 	switch {
 	case wantsPause && b.spend(c.queue.Now(), pause, s.yields < rareYields):
