@@ -117,16 +117,7 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 		}
 		what.Programs = append(what.Programs, p)
 	}
-	options := program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(""), Root: scope.TempRoot}
-	x, err := program.BuildSimulation(ctx, what, options)
-	if what.MainModule && isCompileError(err) { // the user has not asked for sites, so they must not be in the way
-		what.MainModule = false
-		x, err = program.BuildSimulation(ctx, what, options)
-	}
-	if err == nil {
-		options.Flags = program.TestFlags(testing.CoverMode())
-		err = program.CheckOwnSources(ctx, s.test.Package, options)
-	}
+	x, err := compile(ctx, &what)
 	switch failed, _ := errors.AsType[*engine.Error](err); {
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("build the simulation: %w: raise -timeout; the next build goes on from here", context.Cause(ctx))
@@ -147,6 +138,17 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 		}
 	}
 	return b, err
+}
+
+// compile builds a simulation. It clears MainModule if that is in the way: the user has not asked for those sites.
+func compile(ctx context.Context, what *program.Simulation) (*program.Executable, error) {
+	options := program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(testing.CoverMode()), Root: scope.TempRoot}
+	x, err := program.BuildSimulation(ctx, *what, options)
+	if what.MainModule && isCompileError(err) {
+		what.MainModule = false
+		return program.BuildSimulation(ctx, *what, options)
+	}
+	return x, err
 }
 
 func isCompileError(err error) bool {

@@ -13,11 +13,11 @@ import (
 	"github.com/distkit/dist/internal/sys/prebuilt"
 )
 
-// CheckOwnSources returns an error unless the sources of a package's tests still give the code of this process, which is their
+// checkOwnSources returns an error unless the sources of a package's tests still give the code of this process, which is their
 // test binary. One of go test -c may be older than they are. It works only for ELF files.
 //
 // Times of files would be cheaper, but a copy of the binary, or a new checkout, changes them.
-func CheckOwnSources(ctx context.Context, pkg string, o Options) error {
+func checkOwnSources(ctx context.Context, pkg string, o Options) error {
 	_, dir := commandLine()
 	if isFresh := dir != "" || prebuilt.Filling() || prebuilt.InUse(); isFresh {
 		return nil
