@@ -160,7 +160,9 @@ func (f discovery) blame() (lines string) {
 		lines += "\nthe two modes differ: every simulated trial fails, so this is either a limit of the simulation, or a bug that its latency exposes"
 	}
 	lines += denials(f.failure.Result)
-	lines += fmt.Sprintf("\nthe simulated date is %s: to change it, set date in [simulation] of distributed.toml", f.failure.Epoch.Format(time.DateOnly))
+	if f.plan.Vary == nil { // otherwise there is a better explanation
+		lines += fmt.Sprintf("\nthe simulated date is %s: to change it, set date in [simulation] of distributed.toml", f.failure.Epoch.Format(time.DateOnly))
+	}
 	if f.suspect {
 		lines += "\n" + envSimulate + "=off runs the test on real processes"
 	}

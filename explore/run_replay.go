@@ -83,7 +83,7 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	default:
 		e.blocked = e.blocked || verdict == judge.Unusable
 		e.owed = e.owed.With(r.Due()...)
-		if isFragile := p.Fingerprint != "" && p.IsRare(); isFragile && verdict == judge.Passed {
+		if isFragile := p.IsSimulated() && p.IsRare(); isFragile && verdict == judge.Passed {
 			e.owed = e.owed.With(owed.Schedule.Unmet(p.Name(), "its pass proves little, because only "+p.Repeats+" other schedules failed when it was saved"))
 		}
 		conclude(t, r, verdict, reason, logf(t), "replayed "+p.Path+": "+r.Counts()+r.IdleSteps(p.Steps))

@@ -62,11 +62,13 @@ func TestCollectorClearsNoWeakPointer(t *testing.T) {
 }
 
 func TestDivergence(t *testing.T) {
-	newProject(t, searches).run("TestMisbehave", "WAY=diverge", 1, `may not repeat exactly: a second run had the fingerprint`, `first differ here:\s+at .*node-1`, `!repeats exactly`)
+	newProject(t, searches).run("TestMisbehave", "WAY=diverge", 1, `may not repeat exactly: a second run had the fingerprint`, `first differ here:\s+at .*node-1.*\s+from byte 0: "noise=\d+"`, `!repeats exactly`)
 }
 
 func TestHang(t *testing.T) {
-	newProject(t, searches).run("TestMisbehave", "WAY=hang DIST_EXPLORE_SHRINK=0", 1, `found a failure`, `failures_test.go:\d+`)
+	newProject(t, searches).run("TestMisbehave", "WAY=hang DIST_EXPLORE_SHRINK=0", 1, `found a failure`,
+		`it is at failures_test.go:\d+, in simulation.TestMisbehave`, `node-1: simulation.misbehave waits in a select at failures_test.go:\d+`,
+		`!node-2: `, `not tried on real processes: the trial takes 48h`)
 }
 
 func TestReplayAfterAFixTriesManySchedules(t *testing.T) {

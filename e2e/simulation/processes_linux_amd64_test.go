@@ -17,7 +17,7 @@ import (
 func TestNodesAreProcesses(t *testing.T) {
 	p := newProject(t, searches)
 	p.run("TestOwn", "DIST_SIMULATE=off", 0, `1 trial`, `!simulated`)
-	p.run("TestOwn|TestVirtualDay", "DIST_STRICT=1", 0, `(?s)(5 trials[^\n]*, simulated.*){3}`, `!not covered`)
+	p.run("TestOwn|TestVirtualDay", "DIST_STRICT=1", 0, `(?s)(5 trials[^\n]*, simulated.*){4}`, `!not covered`)
 }
 
 func TestKinds(t *testing.T) {
@@ -46,7 +46,7 @@ func TestDiagnoses(t *testing.T) {
 	const caller = `(?s:.*)misbehave.func1 at .*failures_test.go:\d+`
 	for way, want := range map[string]string{
 		"exec":     `unsupported: node-1 started another program` + caller,
-		"call":     `unsupported: node-1 made system call 291(?s:.*)syscall.EpollCreate1` + caller,
+		"call":     `unsupported: node-1 made the system call epoll_create1, which(?s:.*)syscall.EpollCreate1` + caller,
 		"spin":     `a goroutine is spinning` + caller,
 		"memory":   `outgrown the limit of 2 GiB`,
 		"deadlock": `all simulated processes are deadlocked(?s:.*)TestMisbehave`,

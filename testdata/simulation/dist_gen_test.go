@@ -27,6 +27,11 @@ func init() {
 			{Name: "TestRare", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestCheckAfterRun", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestForeignProgram", Requirement: requirement.Requirement{Nodes: 1, Program: "server", Simulate: true}},
+			{Name: "TestMachine", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestOwnSettings", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
+			{Name: "TestDeadMemory", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestStartTimes", Requirement: requirement.Requirement{Nodes: 8, Simulate: true}},
+			{Name: "TestLimit", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestOwnVariables", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
 			{Name: "TestOwnProcess", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}},
 			{Name: "TestVirtualDay", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
@@ -35,28 +40,44 @@ func init() {
 			{Name: "TestEscape", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestCommand", Requirement: requirement.Requirement{Nodes: 1, Program: "shell"}},
 			{Name: "TestPolling", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestRaces", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestRacesFixed", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestTCP", Requirement: requirement.Requirement{Nodes: 4, Ports: []string{"tcp"}, Simulate: true}, Faults: true},
 			{Name: "TestPeerWithoutPower", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}, Simulate: true}, Disks: true},
+			{Name: "TestVary", Requirement: requirement.Requirement{Nodes: 4, Simulate: true}},
+			{Name: "TestYieldsAreShort", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Disks: true},
+			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
+			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "a2911d120385717b",
+		Digest: "fe23284e61fee2e4",
 	})
-	dist.RegisterFunc(escape)                                                          // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)         // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.increment", increment)   // undefined? run: go generate
-	dist.RegisterFunc(keepLease)                                                       // undefined? run: go generate
-	dist.RegisterFunc(keepWeakPointer)                                                 // undefined? run: go generate
-	dist.RegisterFuncArg(misbehave)                                                    // undefined? run: go generate
-	dist.RegisterFunc(orderOfPointers)                                                 // undefined? run: go generate
-	dist.RegisterFuncArg(put)                                                          // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.repeat", repeat)         // undefined? run: go generate
-	dist.RegisterFuncArg(say)                                                          // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.sleep", sleep)           // undefined? run: go generate
-	dist.RegisterFuncArg(tcpAwaitReply)                                                // undefined? run: go generate
-	dist.RegisterFuncArg(tcpConnect)                                                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpDial", tcpDial)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpObserve", tcpObserve) // undefined? run: go generate
-	dist.RegisterFunc(tcpServe)                                                        // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.changeSettings", changeSettings) // undefined? run: go generate
+	dist.RegisterFunc(checkLoaded)                                                             // undefined? run: go generate
+	dist.RegisterFunc(describeMachine)                                                         // undefined? run: go generate
+	dist.RegisterFunc(escape)                                                                  // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)                       // undefined? run: go generate
+	dist.RegisterFunc(heartbeat)                                                               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.increment", increment)           // undefined? run: go generate
+	dist.RegisterFunc(keepLease)                                                               // undefined? run: go generate
+	dist.RegisterFunc(keepWeakPointer)                                                         // undefined? run: go generate
+	dist.RegisterFunc(loadThenWait)                                                            // undefined? run: go generate
+	dist.RegisterFunc(meetLimit)                                                               // undefined? run: go generate
+	dist.RegisterFuncArg(misbehave)                                                            // undefined? run: go generate
+	dist.RegisterFunc(orderOfPointers)                                                         // undefined? run: go generate
+	dist.RegisterFuncArg(put)                                                                  // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.repeat", repeat)                 // undefined? run: go generate
+	dist.RegisterFuncArg(runFaulty)                                                            // undefined? run: go generate
+	dist.RegisterFuncArg(runRace)                                                              // undefined? run: go generate
+	dist.RegisterFuncArg(say)                                                                  // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.sleep", sleep)                   // undefined? run: go generate
+	dist.RegisterFunc(startHog)                                                                // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.startTime", startTime)           // undefined? run: go generate
+	dist.RegisterFuncArg(tcpAwaitReply)                                                        // undefined? run: go generate
+	dist.RegisterFuncArg(tcpConnect)                                                           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpDial", tcpDial)               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpObserve", tcpObserve)         // undefined? run: go generate
+	dist.RegisterFunc(tcpServe)                                                                // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

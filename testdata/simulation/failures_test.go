@@ -2,8 +2,10 @@ package simulation
 
 import (
 	"context"
+	"fmt"
 	"log"
 	"math/rand/v2"
+	"net"
 	"os"
 	"os/exec"
 	"runtime/debug"
@@ -13,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 	"time"
-	_ "unsafe" // for go:linkname
+	"unsafe"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
@@ -21,8 +23,14 @@ import (
 
 // This file has the searches that fail.
 
-//go:linkname realTime runtime.cputicks
-func realTime() int64
+// noise differs between the runs of a trial, because Linux chooses the addresses of mappings at random.
+var noise = sync.OnceValue(func() *rand.Rand {
+	page, err := syscall.Mmap(-1, 0, 1, syscall.PROT_READ, syscall.MAP_PRIVATE|syscall.MAP_ANON)
+	if err != nil {
+		panic(err)
+	}
+	return rand.New(rand.NewPCG(uint64(uintptr(unsafe.Pointer(&page[0]))), 0))
+})
 
 func isSimulated() bool { return strings.HasPrefix(os.Args[0], "/simulation/") }
 
@@ -62,7 +70,8 @@ func misbehave(_ context.Context, way string) error {
 				time.Sleep(time.Microsecond)
 			}
 		case "diverge":
-			time.Sleep(time.Duration(realTime()%1e6) * time.Microsecond)
+			conn, _ := net.Dial("udp", "127.0.0.2:9")
+			fmt.Fprint(conn, "noise=", noise().Int())
 		case "hang":
 			return
 		}

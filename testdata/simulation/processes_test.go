@@ -123,7 +123,7 @@ func orderOfPointers(context.Context) error {
 	}
 	direct, boxed, nested := make(map[*[8]int]int), make(map[any]int), make(map[pair]int)
 	for i := range 3000 {
-		hoard = [][]byte{make([]byte, 30<<10), make([]byte, realTime()>>4%128)}
+		hoard = [][]byte{make([]byte, 30<<10), make([]byte, noise().IntN(128))}
 		p := new([8]int)
 		if direct[p] = i; i%2 == 0 {
 			boxed[p], nested[pair{p, i}] = i, i

@@ -4,6 +4,7 @@ package machine
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/distkit/dist/internal/failure/stack"
 )
@@ -20,10 +21,11 @@ type denial struct {
 
 var denials []denial
 
-// probes are the functions of the standard library, and of dist's dependencies, that find out what a machine has, and do without it.
+// probes has prefixes of the functions of the standard library, and of dist's dependencies, that find out what a machine has,
+// and do without it.
 var probes = []string{
 	"net.maxListenerBacklog", "net.(*ipStackCapabilities).probe", "net.initMPTCPavailable", "net.srcAddrs", "syscall.init.0",
-	"github.com/hanwen/go-fuse/v2/splice.init.0",
+	"github.com/hanwen/go-fuse/v2/splice.",
 }
 
 // noteDenial is called on the goroutine that has made the system call.
@@ -38,7 +40,7 @@ func noteDenial(host, what string) {
 	}
 	d := denial{what, host}
 	for _, f := range frames[trap:] {
-		if f.IsOwn() || slices.Contains(probes, f.Function) {
+		if f.IsOwn() || slices.ContainsFunc(probes, func(prefix string) bool { return strings.HasPrefix(f.Function, prefix) }) {
 			return
 		}
 		if !f.IsStandard() && f.Package() != "golang.org/x/sys/unix" {
