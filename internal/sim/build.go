@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/distkit/dist/config"
@@ -142,7 +141,10 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 
 // compile builds a simulation. It clears MainModule if that is in the way: the user has not asked for those sites.
 func compile(ctx context.Context, what *program.Simulation) (*program.Executable, error) {
-	options := program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(testing.CoverMode()), Root: scope.TempRoot}
+	options := program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(""), Root: scope.TempRoot}
+	if err := checkOwnSources(ctx, what.Package, options); err != nil {
+		return nil, err
+	}
 	x, err := program.BuildSimulation(ctx, *what, options)
 	if what.MainModule && isCompileError(err) {
 		what.MainModule = false

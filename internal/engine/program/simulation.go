@@ -40,8 +40,13 @@ func LinkName(p *config.Program) string {
 	return fmt.Sprintf("distsim_%.4x", sha256.Sum256([]byte(p.Package)))
 }
 
-// BuildSimulation is like [Build]. It also fails for code or flags that need real processes, and if the sources are not
-// those of this test binary.
+// IsRunByGoTest reports whether go test has just built this process's executable. It is false after go test -c.
+func IsRunByGoTest() bool {
+	_, dir := commandLine()
+	return dir != ""
+}
+
+// BuildSimulation is like [Build]. It also fails for code or flags that need real processes.
 func BuildSimulation(ctx context.Context, s Simulation, o Options) (*Executable, error) {
 	for _, flag := range []string{"-race", "-msan", "-asan", "-linkshared"} {
 		if o.Flags.Has(flag) {
@@ -50,9 +55,6 @@ func BuildSimulation(ctx context.Context, s Simulation, o Options) (*Executable,
 	}
 	if strings.HasPrefix(s.Package, "command-line-arguments") {
 		return nil, errors.New("go test was given files, which cannot be built again: give it a package")
-	}
-	if err := checkOwnSources(ctx, s.Package, o); err != nil {
-		return nil, err
 	}
 	b := &build{p: &config.Program{Name: path.Base(s.Package) + ".simulated.test", Package: s.Package}, o: &o}
 	b.variant = &variant{key: s.key(), prepare: s.prepare}

@@ -1,4 +1,4 @@
-package program
+package sim
 
 import (
 	"context"
@@ -8,21 +8,23 @@ import (
 	"hash/crc32"
 	"io"
 	"path"
+	"testing"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 )
 
 // checkOwnSources returns an error unless the sources of a package's tests still give the code of this process, which is their
-// test binary. One of go test -c may be older than they are. It works only for ELF files.
+// test binary. One of go test -c may be older than they are.
 //
 // Times of files would be cheaper, but a copy of the binary, or a new checkout, changes them.
-func checkOwnSources(ctx context.Context, pkg string, o Options) error {
-	_, dir := commandLine()
-	if isFresh := dir != "" || prebuilt.Filling() || prebuilt.InUse(); isFresh {
+func checkOwnSources(ctx context.Context, pkg string, o program.Options) error {
+	if isFresh := program.IsRunByGoTest() || prebuilt.Filling() || prebuilt.InUse(); isFresh {
 		return nil
 	}
-	rebuilt, err := Build(ctx, &config.Program{Name: path.Base(pkg) + ".test", Package: pkg}, o)
+	o.Flags = program.TestFlags(testing.CoverMode())
+	rebuilt, err := program.Build(ctx, &config.Program{Name: path.Base(pkg) + ".test", Package: pkg}, o)
 	if err != nil {
 		return err
 	}
