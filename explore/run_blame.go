@@ -161,7 +161,7 @@ func (f discovery) blame() (lines string) {
 	}
 	lines += denials(f.failure.Result)
 	if f.plan.Vary == nil { // otherwise there is a better explanation
-		lines += fmt.Sprintf("\nthe simulated date is %s: to change it, set date in [simulation] of distributed.toml", f.failure.Epoch.Format(time.DateOnly))
+		lines += fmt.Sprintf("\nthe simulated date is %s: to change it, set date in [simulation] of distributed.toml", f.failure.Date)
 	}
 	if f.suspect {
 		lines += "\n" + envSimulate + "=off runs the test on real processes"

@@ -59,10 +59,11 @@ func TestOrigin(t *testing.T) {
 		t.Errorf("got %+v, %t; want %+v", got, ok, spec)
 	}
 	for name, change := range map[string]func(*faultplan.Plan){
-		"fewer steps":      func(p *faultplan.Plan) { p.Steps = nil },
-		"another schedule": func(p *faultplan.Plan) { p.Schedule++ },
-		"a cut origin":     func(p *faultplan.Plan) { p.Origin = p.Origin[:20] },
-		"no origin":        func(p *faultplan.Plan) { p.Origin = "" },
+		"fewer steps":            func(p *faultplan.Plan) { p.Steps = nil },
+		"another schedule":       func(p *faultplan.Plan) { p.Schedule++ },
+		"a cut origin":           func(p *faultplan.Plan) { p.Origin = p.Origin[:20] },
+		"the origin of c6e1504b": func(p *faultplan.Plan) { _, p.Origin, _ = strings.Cut(p.Origin, ".") },
+		"no origin":              func(p *faultplan.Plan) { p.Origin = "" },
 	} {
 		changed := drawn
 		change(&changed)

@@ -9,6 +9,7 @@ import (
 	"testing/fstest"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/search/vary"
 )
 
 const sampleFile = `{
@@ -62,6 +63,12 @@ func TestFileVersions(t *testing.T) {
 	if !strings.Contains(string(want.Format()), `"version": 4`) {
 		t.Error("an older release would not ask for an upgrade")
 	}
+	want.Vary = vary.Odds{vary.Yield: 4, vary.ShortRead: 2}
+	want.Yields = []string{"main.put: before Lock"}
+	want.Fingerprint = "0123"
+	if !strings.Contains(string(want.Format()), `"version": 5`) {
+		t.Error("a release without variations would not ask for an upgrade")
+	}
 	want.Checksum = want.Sum()
 	got, err := Parse("p", want.Format())
 	got.ChoiceLines, got.StepLines = want.ChoiceLines, want.StepLines
@@ -73,11 +80,15 @@ func TestFileVersions(t *testing.T) {
 func TestFileDamaged(t *testing.T) {
 	for _, test := range []struct{ old, new, want string }{
 		{sampleFile, "", "p:1: the file is empty"},
+		{sampleFile, `{"vary": {"yeild": 2}}`, `p:1: unknown variation "yeild": use one of [yield `},
+		{sampleFile, `{"vary": {"yield": 0}}`, `p:1: the odds of "yield" are out of range`},
+		{sampleFile, `{"vary": ["yield"]}`, `p:1: "vary" is not an object`},
+		{sampleFile, `{"yields": "main.put"}`, `p:1: "yields" is not a list`},
 		{sampleFile, "[]", "p:1: not a plan"},
 		{sampleFile, "null", "p:1: not a plan"},
 		{sampleFile, "\xff\xfe{\x00", "p:1: not text in UTF-8"},
 		{sampleFile, sampleFile + sampleFile, "p:15: text after the end"},
-		{`"version": 3`, `"new": 0, "version": 5`, "p:2: the plan has version 5"},
+		{`"version": 3`, `"new": 0, "version": 6`, "p:2: the plan has version 6"},
 		{`"version": 3`, `"version": "1"`, `p:2: "version" is not a version`},
 		{`"version": 3,`, ``, `p:14: "version" is missing`},
 		{`"tries"`, `"trys"`, `p:5: unknown field "trys"`},

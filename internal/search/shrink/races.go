@@ -23,7 +23,7 @@ import (
 func (k *shrinker) attemptRepeatedly(ctx context.Context, until time.Time, searched int) {
 	lastStart := schedule(until)(70)
 	for attempts := 1; ; attempts++ {
-		a := raceAttempt{shrinker: k, patience: max(minPatience, searched), lastStart: lastStart}
+		a := raceAttempt{shrinker: k, number: attempts, patience: max(minPatience, searched), lastStart: lastStart}
 		try := func(r round) { k.try(ctx, a.untilStalled(r)) }
 		k.attempt(try, until)
 		k.measureLeader(try, until)
@@ -67,6 +67,7 @@ const minPatience = 25
 // A raceAttempt is an attempt at shrinking that is abandoned if it makes no progress.
 type raceAttempt struct {
 	shrinker  *shrinker
+	number    int       // from 1
 	passes    int       // the number of passing runs since a candidate last failed
 	patience  int       // the attempt is stalled after this many passes
 	lastStart time.Time // after this time it is too late for another attempt
@@ -74,7 +75,12 @@ type raceAttempt struct {
 
 // stalled reports whether a new starting point is more promising than more candidates from the current one.
 func (a *raceAttempt) stalled() bool {
-	return a.passes >= a.patience && time.Now().Before(a.lastStart) && manySites(a.shrinker.shortest().plan)
+	if a.passes < a.patience || !time.Now().Before(a.lastStart) {
+		return false
+	}
+	k := a.shrinker
+	neverRepeats := k.isSimulated() && a.passes >= maxTries && k.leader().failures == 1
+	return manySites(k.shortest().plan) || (neverRepeats && a.number < maxAttempts)
 }
 
 // untilStalled returns a round that has no candidates while the attempt is stalled.

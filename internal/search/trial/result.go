@@ -62,9 +62,9 @@ type Result struct {
 	Repeat      *Spec         // runs the same trial again
 	Length      time.Duration // in virtual time
 	Yielded     []vary.Yielded
-	Epoch       time.Time // the date at which it began
-	Denied      []string  // what the kernel has denied or ignored only because it is a model
-	Diverged    string    // why a failure is not known to repeat exactly; "" if it is
+	Date        string   // on which it began: "2030-01-01"
+	Denied      []string // what the kernel has denied or ignored only because it is a model
+	Diverged    string   // why a failure is not known to repeat exactly; "" if it is
 
 	Log       string // indented as package testing does
 	Artifacts string // the trial's own directory; "" if nothing was kept

@@ -63,7 +63,7 @@ func Run(test harness.Test) {
 	result := test.Run(context.Background(), spec, func(trial.Phase) {})
 	result.Yielded = machine.Yielded()
 	result.Denied = machine.Denied()
-	result.Epoch = machine.Job.Epoch
+	result.Date = machine.Job.Epoch.Format(time.DateOnly)
 	switch report, err := pack(result); {
 	case err != nil:
 		machine.Refuse(err.Error())

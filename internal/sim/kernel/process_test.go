@@ -4,11 +4,14 @@ package kernel
 
 import (
 	"fmt"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/search/vary"
 )
 
 func (s system) clock(id int) time.Duration {
@@ -105,4 +108,52 @@ func TestLogsHaveOneOrder(t *testing.T) {
 		at, _ := k.LoggedAt(logs[i%2], int64(i/2+1)*5)
 		expect(t, fmt.Sprint("line ", i), at.Sub(k.Queue.Epoch), time.Second+time.Duration(i))
 	}
+}
+
+func TestProcessesStartInDifferentMicroseconds(t *testing.T) {
+	k := newKernel(1)
+	seen := make(map[int64]bool)
+	for i := range 50 {
+		began := start(k.NewHost(fmt.Sprint("node-", i), false)).clock(unix.CLOCK_REALTIME)
+		if skew := began - time.Duration(k.Queue.Epoch.UnixNano()); seen[began.Microseconds()] || skew > maxSkew {
+			t.Errorf("node %d starts at %v", i, skew)
+		}
+		seen[began.Microseconds()] = true
+	}
+}
+
+func TestRefusalsNameTheCall(t *testing.T) {
+	expect(t, "a missing call", Refusal(unix.SYS_RECVMMSG), "made the system call recvmmsg, which the simulated kernel lacks")
+	expect(t, "its arguments", Refusal(unix.SYS_MUNMAP), "made the system call munmap with arguments that the simulated kernel does not support")
+	expect(t, "the first", CallName(unix.SYS_READ), "read")
+	expect(t, "no name", CallName(9999), "9999")
+}
+
+func TestDenials(t *testing.T) {
+	p := newPair()
+	var denied []string
+	p.Denied = func(host, what string) { denied = append(denied, host+": "+what) }
+	p.a.call(unix.SYS_OPENAT, unix.AT_FDCWD, "missing", 0)
+	p.a.call(unix.SYS_OPENAT, p.a.open("/proc", 0), "meminfo", 0)
+	p.a.call(unix.SYS_SOCKET, unix.AF_INET6, unix.SOCK_STREAM)
+	p.a.keepAlive(p.client)
+	p.b.setOption(p.server, unix.IPPROTO_TCP, unix.TCP_CORK, 1)
+	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/meminfo; a: IPv6; b: the socket option 3 of level 6")
+}
+
+func TestShortReadsKeepPromises(t *testing.T) {
+	p := newPair()
+	p.Queue.Vary(vary.Odds{vary.ShortRead: 1})
+	var pipe [2]int32
+	p.a.must(unix.SYS_PIPE2, &pipe, 0)
+	page := strings.Repeat("x", pipeBuf)
+	p.a.write(result(pipe[1]), page+page)
+	expect(t, "a read of two pages in a pipe", len(p.a.read(result(pipe[0]))), pipeBuf)
+	expect(t, "a read of one", len(p.a.read(result(pipe[0]))), pipeBuf)
+
+	p.a.write(p.client, page)
+	first := p.b.receive(p.server)
+	peeked := p.b.must(unix.SYS_RECVFROM, p.server, []byte(page), unix.MSG_PEEK)
+	expect(t, "the rest after a short read", int(peeked), len(page)-len(first))
+	expect(t, "a read after a peek", len(p.b.read(p.server)), int(peeked))
 }

@@ -1,0 +1,119 @@
+package yield
+
+import (
+	"go/build"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim/kernel/sched"
+)
+
+// newOffer returns a Chooser that takes every offer, and an offer below some functions, the innermost first.
+func newOffer(callers string, only ...string) (*Chooser, *Offer) {
+	functions := strings.Fields(callers)
+	o := &Offer{Operation: "before Lock"}
+	for pc := range functions {
+		o.Callers = append(o.Callers, uintptr(pc))
+	}
+	expand := func(pc uintptr) []stack.Frame {
+		return []stack.Frame{{Function: functions[pc], File: "/src/a.go", Line: int(pc)}}
+	}
+	return New(sched.NewStepped(1), 1, only, expand), o
+}
+
+func yields(c *Chooser, o *Offer) bool {
+	turns, pause := c.Choose(o, new(Budget))
+	return turns > 0 || pause > 0
+}
+
+func TestOnlyTheUsersCodeYields(t *testing.T) {
+	for _, test := range []struct {
+		callers    string
+		isIO, want bool
+	}{
+		{"sync.(*Mutex).Lock main.put", false, true},
+		{"sync.(*Mutex).Lock go.etcd.io/bbolt.(*DB).Begin", false, true},
+		{"runtime.closechan context.(*cancelCtx).cancel main.stop", false, true},
+		{"internal/poll.(*FD).writeLock net.(*conn).Write fmt.Fprintf main.send", true, true},
+		{"sync.(*Pool).Put fmt.Fprintf main.send", false, false},
+		{"syscall.Write os.(*File).Write log.Printf main.put", true, false},
+		{"sync.(*Mutex).Lock go.uber.org/zap.(*Logger).Info main.put", false, false},
+		{"sync.(*Mutex).Lock unique.Make main.put", false, false},
+		{"syscall.Syscall6 golang.org/x/sys/unix.(*mmapper).Mmap main.open", true, false},
+		{"sync.(*Mutex).Lock github.com/distkit/dist.Self main.put", false, false},
+		{"internal/poll.(*FD).readLock net/http.(*conn).serve runtime.goexit", true, false},
+	} {
+		c, o := newOffer(test.callers)
+		o.IsIO = test.isIO
+		if got := yields(c, o); got != test.want {
+			t.Errorf("%s: yields: %t", test.callers, got)
+		}
+	}
+}
+
+// A yield in a package that all processes share could leave its lock to a process that is then killed.
+func TestNoStandardPackageCountsAsTheUsers(t *testing.T) {
+	roots, err := os.ReadDir(filepath.Join(build.Default.GOROOT, "src"))
+	if err != nil {
+		t.Skip("the standard library has no sources here:", err)
+	}
+	unimportable := []string{"arena", "builtin", "cmd", "simd", "testdata"} // at least without an experiment
+	for _, root := range roots {
+		isPackage := root.IsDir() && !slices.Contains(unimportable, root.Name())
+		if isPackage && roleOf(stack.Frame{Function: root.Name() + "/p.F"}) == user {
+			t.Errorf("add %s to standardRoots in package stack", root.Name())
+		}
+	}
+}
+
+func TestPlanSelectsSites(t *testing.T) {
+	for only, want := range map[string][]vary.Yielded{
+		"main.put: before Lock":  {{Site: "main.put: before Lock", Place: "a.go:1"}},
+		"main.put":               {{Site: "main.put: before Lock", Place: "a.go:1"}},
+		"main.put: after Unlock": nil,
+		"main.get":               nil,
+	} {
+		c, o := newOffer("sync.(*Mutex).Lock main.put", only)
+		if yields(c, o) != (want != nil) || !slices.Equal(c.Yielded, want) {
+			t.Errorf("only %q: got %v", only, c.Yielded)
+		}
+	}
+}
+
+func TestHotSitesTire(t *testing.T) {
+	c, o := newOffer("sync.(*Mutex).Lock main.put")
+	count := 0
+	for range 100_000 {
+		if yields(c, o) {
+			count++
+		}
+	}
+	if count < 1000 || count > 3000 {
+		t.Errorf("%d yields", count)
+	}
+}
+
+func TestBudget(t *testing.T) {
+	var b Budget
+	var now, paused time.Duration
+	for ; now < 10*time.Second; now += time.Millisecond {
+		if b.spend(now, time.Millisecond, false) {
+			paused += time.Millisecond
+		}
+	}
+	if paused < 2*time.Second || paused > 2*time.Second+burst {
+		t.Errorf("paused for %v of %v", paused, now)
+	}
+	if b.spend(now, maxPause, false) || !b.spend(now, maxPause, true) {
+		t.Error("the rest is not reserved for rare sites")
+	}
+	if !b.spend(now, maxPause, false) {
+		t.Error("a pause during another one is not free")
+	}
+}
