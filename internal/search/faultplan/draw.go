@@ -78,9 +78,7 @@ func Draw(seed uint64, space Space) []Step {
 	noOtherSteps := d.harmless == nil && d.harmful == nil && d.Actions == nil
 	if space.Kinds[fault.Preempt] != nil && (noOtherSteps || d.looksForRaces(seed)) {
 		d.races()
-		if !d.DefaultSites || slices.ContainsFunc(d.steps, isNotPreemption) { // the nodes may never reach a default site
-			return d.steps
-		}
+		return d.steps
 	}
 	if d.harmful != nil && d.chance(max(0.15, float64(len(d.harmful))/float64(len(d.harmful)+len(d.harmless)))) && d.damage() {
 		return d.steps

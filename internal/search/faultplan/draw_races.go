@@ -2,6 +2,7 @@ package faultplan
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
@@ -12,7 +13,7 @@ import (
 const raceShare = 0.5
 
 // defaultRaceShare is raceShare for Space.DefaultSites. bench/zoo/README.md has what it costs and finds.
-const defaultRaceShare = 0.2
+const defaultRaceShare = 0.1
 
 // looksForRaces draws whether a trial is about preemptions. Default sites change the steps of no other trial.
 func (d *drawer) looksForRaces(seed uint64) bool {
@@ -39,6 +40,10 @@ func (d *drawer) races() {
 	}
 	for range episodes {
 		d.episode(shape)
+	}
+	// The nodes may never reach a default site, and the trial would then have tested nothing.
+	if d.DefaultSites && !slices.ContainsFunc(d.steps, isNotPreemption) {
+		d.episode(func(d *drawer) { d.add(d.upheaval()) })
 	}
 }
 

@@ -41,7 +41,7 @@ type Row struct {
 // their other draws.
 var Table = []Row{
 	{
-		Kind: Yield, Need: "a goroutine that yields", odds: []int{0, 2, 2, 4, 4, 16},
+		Kind: Yield, Need: "a goroutine that yields", odds: []int{0, 0, 2, 2, 4, 8},
 		Effect: "A goroutine [lets others overtake it](#yields).",
 		Source: "The Go Memory Model",
 		Quote:  "outcomes explained by some sequentially consistent interleaving of the goroutine executions",
@@ -54,13 +54,13 @@ var Table = []Row{
 	},
 	{
 		Kind: ShortRead, Need: "a short read", odds: []int{0, 0, 2, 8},
-		Effect: "A read of TCP ends at any byte, and one of a pipe or a Unix stream at any page.",
+		Effect: "A read of TCP ends at any byte.",
 		Source: "recv(2)",
 		Quote:  "The receive calls normally return any data available, up to the requested amount, rather than waiting for receipt of the full amount requested.",
 	},
 	{
 		Kind: SmallBuffer, Need: "a write that fills the buffer of a socket or a pipe", odds: []int{0, 1},
-		Effect: "A stream or a pipe holds 144 KiB, as a new TCP connection does, instead of 2 MiB. A longer write blocks, or is short.",
+		Effect: "Streams hold what they do at first on Linux, instead of 2 MiB: TCP 144 KiB, Unix sockets 208 KiB, and pipes 64 KiB. A longer write blocks, or is short.",
 		Source: "tcp(7)",
 		Quote:  "TCP dynamically adjusts the size of the send buffer … depending on memory available.",
 	},

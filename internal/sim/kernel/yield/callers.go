@@ -61,47 +61,57 @@ func roleOf(f stack.Frame) role {
 	return user
 }
 
-// A call is what the frames at one return address amount to.
+// A call is a place in the user's code.
 type call struct {
+	frame stack.Frame
+	sites []*site
+}
+
+// A caller is what the frames at one return address amount to. If none is opaque or the user's, the next caller decides.
+type caller struct {
 	pc          uintptr
-	role        role        // of the first frame that is opaque or the user's; primitive if there is none
-	frame       stack.Frame // that frame
-	isOnlyForIO bool        // a conduit comes before it
-	sites       []*site
+	call        *call // the user's; may be nil
+	isOpaque    bool
+	isOnlyForIO bool // it has a conduit
 }
 
 // userCall returns the call in the user's code that has led to an offer, or nil.
 func (c *Chooser) userCall(o *Offer) *call {
 	for _, pc := range o.Callers {
-		switch caller := c.callAt(pc); {
-		case caller.role == opaque, caller.isOnlyForIO && !o.IsIO:
+		from := &c.recent[pc%uintptr(len(c.recent))]
+		if from.pc != pc {
+			*from = c.callerAt(pc)
+		}
+		switch {
+		case from.isOpaque, from.isOnlyForIO && !o.IsIO:
 			return nil
-		case caller.role == user:
-			return caller
+		case from.call != nil:
+			return from.call
 		}
 	}
 	return nil
 }
 
-func (c *Chooser) callAt(pc uintptr) *call {
-	recent := &c.recent[pc%uintptr(len(c.recent))]
-	if *recent == nil || (*recent).pc != pc {
-		if c.calls[pc] == nil {
-			c.calls[pc] = newCall(pc, c.expand(pc))
-		}
-		*recent = c.calls[pc]
+func (c *Chooser) callerAt(pc uintptr) caller {
+	known, ok := c.callers[pc]
+	if !ok {
+		known = newCaller(pc, c.expand(pc))
+		c.callers[pc] = known
 	}
-	return *recent
+	return known
 }
 
-func newCall(pc uintptr, frames []stack.Frame) *call {
-	c := &call{pc: pc}
+func newCaller(pc uintptr, frames []stack.Frame) caller {
+	c := caller{pc: pc}
 	for _, f := range frames {
-		switch r := roleOf(f); r {
+		switch roleOf(f) {
 		case conduit:
 			c.isOnlyForIO = true
-		case opaque, user:
-			c.role, c.frame = r, f
+		case opaque:
+			c.isOpaque = true
+			return c
+		case user:
+			c.call = &call{frame: f}
 			return c
 		}
 	}

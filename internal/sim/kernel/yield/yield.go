@@ -33,15 +33,15 @@ type Chooser struct {
 	odds      int
 	only      []string
 	expand    func(pc uintptr) []stack.Frame
-	calls     map[uintptr]*call
-	recent    [4096]*call    // in front of calls, whose lookups would take a tenth of a trial
+	callers   map[uintptr]caller
+	recent    [4093]caller   // in front of callers, whose lookups are slow; its length is prime, because code is aligned
 	namesakes map[string]int // how many sites have each name
 }
 
 // New returns a Chooser that takes one offer in odds. Unless only is empty, it has the sites and functions
 // that may yield. expand returns the frames at a return address, with those that were inlined, the innermost first.
 func New(q *sched.Queue, odds int, only []string, expand func(pc uintptr) []stack.Frame) *Chooser {
-	return &Chooser{queue: q, odds: odds, only: only, expand: expand, calls: make(map[uintptr]*call), namesakes: make(map[string]int)}
+	return &Chooser{queue: q, odds: odds, only: only, expand: expand, callers: make(map[uintptr]caller), namesakes: make(map[string]int)}
 }
 
 // A site is an operation below one call in the user's code.
@@ -67,11 +67,11 @@ const (
 // Choose answers an offer in a process with a budget. The goroutine is to give up its turn so many times, which takes no virtual
 // time, or to pause, which also lets messages and timers overtake it. Usually both results are 0.
 func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
-	caller := c.userCall(o)
-	if caller == nil {
+	at := c.userCall(o)
+	if at == nil {
 		return 0, 0
 	}
-	s := c.siteOf(caller, o.Operation)
+	s := c.siteOf(at, o.Operation)
 	if s.random == nil || s.random.IntN(c.odds+s.yields/fatigue) != 0 {
 		return 0, 0
 	}
@@ -96,13 +96,13 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 // IsOfUser reports whether an operation is one of the user's code.
 func (c *Chooser) IsOfUser(o *Offer) bool { return c.userCall(o) != nil }
 
-func (c *Chooser) siteOf(caller *call, operation string) *site {
-	for _, s := range caller.sites {
+func (c *Chooser) siteOf(at *call, operation string) *site {
+	for _, s := range at.sites {
 		if s.operation == operation {
 			return s
 		}
 	}
-	s := &site{operation: operation, Yielded: vary.Yielded{Site: caller.frame.Function + ": " + operation, Place: caller.frame.Place()}}
+	s := &site{operation: operation, Yielded: vary.Yielded{Site: at.frame.Function + ": " + operation, Place: at.frame.Place()}}
 	if instrumented, ok := preempt.ParseSite(operation); ok {
 		s.Site = instrumented.Name
 	}
@@ -111,6 +111,6 @@ func (c *Chooser) siteOf(caller *call, operation string) *site {
 		c.namesakes[s.Site]++
 		s.random = c.queue.Stream(fmt.Sprint(s.Site, c.namesakes[s.Site]))
 	}
-	caller.sites = append(caller.sites, s)
+	at.sites = append(at.sites, s)
 	return s
 }

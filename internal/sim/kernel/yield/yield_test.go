@@ -19,10 +19,10 @@ func newOffer(callers string, only ...string) (*Chooser, *Offer) {
 	functions := strings.Fields(callers)
 	o := &Offer{Operation: "before Lock"}
 	for pc := range functions {
-		o.Callers = append(o.Callers, uintptr(pc))
+		o.Callers = append(o.Callers, uintptr(pc+1))
 	}
 	expand := func(pc uintptr) []stack.Frame {
-		return []stack.Frame{{Function: functions[pc], File: "/src/a.go", Line: int(pc)}}
+		return []stack.Frame{{Function: functions[pc-1], File: "/src/a.go", Line: int(pc - 1)}}
 	}
 	return New(sched.NewStepped(1), 1, only, expand), o
 }
