@@ -21,6 +21,8 @@ import (
 const (
 	// calmSchedules is how many calm trials without faults have to repeat a failure before the model is suspected.
 	calmSchedules = 3
+	// calmTime bounds them. Meanwhile no plan is saved, and a trial that hangs can take minutes.
+	calmTime = time.Minute
 
 	// The tries on real processes: of such a failure, and of a shrunk plan.
 	suspectTries = 3
@@ -83,6 +85,8 @@ func (e *exploration) repeatCalmly(ctx context.Context, failure search.Outcome) 
 	if failure.Fingerprint == "" {
 		return last, false
 	}
+	ctx, cancel := context.WithTimeout(ctx, calmTime)
+	defer cancel()
 	plan := failure.Plan.Calm()
 	plan.Steps = nil
 	repeated := 0

@@ -125,7 +125,9 @@ func (f discovery) String() string {
 	if race != "" {
 		b.WriteString("\n" + race)
 	}
-	b.WriteString(f.variations())
+	if f.failure.Fingerprint != "" {
+		b.WriteString(f.variations())
+	}
 	for _, change := range f.adapted {
 		b.WriteString("\nadapted: " + change)
 	}

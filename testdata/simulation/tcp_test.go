@@ -265,5 +265,11 @@ func TestPeerWithoutPower(t *testing.T) {
 		if err := dist.Do(ctx, client, tcpConnect, withUserTimeout); err != nil {
 			t.Errorf("after the restart: %v", err)
 		}
+		server.PowerOff(ctx)
+		t.Cleanup(func() {
+			if got, err := dist.Call(context.Background(), client, tcpDial, 0); got != "ECONNREFUSED" {
+				t.Errorf("a dial in a cleanup: got %q, %v; want ECONNREFUSED", got, err)
+			}
+		})
 	})
 }

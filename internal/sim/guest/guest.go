@@ -59,6 +59,11 @@ func Run(test harness.Test) {
 	spec.Limit = maxTime
 	test.Simulation = simulation{}
 	test.Instrumented = test.Instrumented && !machine.Job.DefaultSites
+	body := test.Body
+	test.Body = func(t *harness.Trial) {
+		defer machine.Kernel.RestorePower() // or a node's cleanup could wait for a silent peer, and seem to hang
+		body(t)
+	}
 	machine.Vary(spec.Plan.Vary, spec.Plan.Yields)
 	result := test.Run(context.Background(), spec, func(trial.Phase) {})
 	result.Yielded = machine.Yielded()

@@ -143,15 +143,7 @@ func (n *simulatedNetwork) Proxy() fault.Proxy {
 		PowerOff:         func(int, time.Time) {}, // the disk has told the host
 		HalfOpen:         func() int { return n.eachHalfOpen(func(*netstack.Conn) {}) },
 		ExpireKeepAlives: func() { n.eachHalfOpen((*netstack.Conn).ExpireKeepAlives) },
-		ResetHalfOpen:    n.endSilence,
-	}
-}
-
-// endSilence is for the end of a test, when no cleanup may wait for a half-open connection or for a host without power.
-func (n *simulatedNetwork) endSilence() {
-	n.eachHalfOpen((*netstack.Conn).Reset)
-	for _, h := range n.hosts {
-		h.PowerOn()
+		ResetHalfOpen:    func() { n.eachHalfOpen((*netstack.Conn).Reset) },
 	}
 }
 

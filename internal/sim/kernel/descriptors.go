@@ -17,13 +17,13 @@ import (
 
 // A description is an open file, a socket or one end of a pipe. Duplicated descriptors share it.
 type description struct {
-	file     *memfs.File
-	socket   *netstack.Socket
-	isPipe   bool     // it is made of a socket, but is none
-	inotify  *inotify // nil for anything else
-	flags    int
-	readsAll bool // no read is short: the program has asked what has arrived, or it is the control channel
-	users    int
+	file      *memfs.File
+	socket    *netstack.Socket
+	isPipe    bool     // it is made of a socket, but is none
+	inotify   *inotify // nil for anything else
+	flags     int
+	hasPeeked bool // the program knows what has arrived, so a read must not be short
+	users     int
 }
 
 // isPath reports whether the description only names a file, and cannot be used to access it.
@@ -255,7 +255,7 @@ func ioctl(t target, a Args) (int, syscall.Errno) {
 	if a[1].int() != unix.SIOCINQ || t.socket == nil {
 		return 0, unix.ENOTTY
 	}
-	t.readsAll = true
+	t.hasPeeked = true
 	*at[int32](a[2]) = int32(t.socket.Unread())
 	return 0, 0
 }
@@ -274,7 +274,7 @@ func fstat(t target, a Args) (int, syscall.Errno) {
 
 func pipe2(p *Process, a Args) (int, syscall.Errno) {
 	r, w := netstack.Pair(p.Host.Net, p.Host.Net)
-	p.kernel.sizeBuffers(r, w)
+	p.kernel.sizeBuffers(pipeCapacity, r, w)
 	*at[[2]int32](a[0]) = [2]int32{
 		int32(p.install(&description{socket: r, isPipe: true}, a[1].int()|unix.O_RDONLY)),
 		int32(p.install(&description{socket: w, isPipe: true}, a[1].int()|unix.O_WRONLY)),

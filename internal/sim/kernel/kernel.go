@@ -27,7 +27,7 @@ type Kernel struct {
 	uid, gid   int
 	processes  []*Process // those that live
 	pids       int
-	hosts      int
+	hosts      []*Host
 	starts     map[int64]bool  // the microseconds in which processes have started
 	logs       map[string]*log // by path
 	lastLogged time.Duration
@@ -58,6 +58,13 @@ func New(q *sched.Queue, bypass func(func())) *Kernel {
 // Processes returns the processes that have not exited, the oldest first. The result does not change.
 func (k *Kernel) Processes() []*Process { return k.processes }
 
+// RestorePower lets all hosts answer again, without starting any process.
+func (k *Kernel) RestorePower() {
+	for _, h := range k.hosts {
+		h.Net.PowerOn()
+	}
+}
+
 // Reseed replaces all random numbers from now on.
 func (k *Kernel) Reseed(seed uint64) {
 	k.Queue.Reseed(seed)
@@ -84,8 +91,8 @@ type Host struct {
 // NewHost adds a host with a unique name. The test's host is the client.
 func (k *Kernel) NewHost(name string, isClient bool) *Host {
 	h := &Host{Net: k.Net.NewHost(name, isClient), kernel: k, clock: k.trueClock()}
-	h.skewBy(firstSkew(k.hosts))
-	k.hosts++
+	h.skewBy(firstSkew(len(k.hosts)))
+	k.hosts = append(k.hosts, h)
 	if !isClient {
 		h.Quantum = sched.Magnitude(k.Queue.Stream("speed of "+name), 10*time.Microsecond, 500*time.Microsecond)
 	}

@@ -94,7 +94,7 @@ func (p *Process) Exited() bool { return p.exited }
 // Connect gives two processes the ends of a Unix socket, and returns their descriptors.
 func Connect(a, b *Process) (int, int) {
 	ours, theirs := netstack.Pair(a.Host.Net, b.Host.Net)
-	return a.install(&description{socket: ours, readsAll: true}, syscall.O_RDWR), b.install(&description{socket: theirs, readsAll: true}, syscall.O_RDWR)
+	return a.install(&description{socket: ours}, syscall.O_RDWR), b.install(&description{socket: theirs}, syscall.O_RDWR)
 }
 
 // Print writes to the process's standard error, if that cannot block.

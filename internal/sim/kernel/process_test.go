@@ -141,15 +141,17 @@ func TestDenials(t *testing.T) {
 	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/meminfo; a: IPv6; b: the socket option 3 of level 6")
 }
 
-func TestShortReadsKeepPromises(t *testing.T) {
+func TestVariationsKeepPromises(t *testing.T) {
 	p := newPair()
-	p.Queue.Vary(vary.Odds{vary.ShortRead: 1})
+	p.Queue.Vary(vary.Odds{vary.ShortRead: 1, vary.SmallBuffer: 1})
 	var pipe [2]int32
-	p.a.must(unix.SYS_PIPE2, &pipe, 0)
-	page := strings.Repeat("x", pipeBuf)
-	p.a.write(result(pipe[1]), page+page)
-	expect(t, "a read of two pages in a pipe", len(p.a.read(result(pipe[0]))), pipeBuf)
-	expect(t, "a read of one", len(p.a.read(result(pipe[0]))), pipeBuf)
+	p.a.must(unix.SYS_PIPE2, &pipe, unix.O_NONBLOCK)
+	page := strings.Repeat("x", 4096)
+	p.a.write(result(pipe[1]), strings.Repeat("x", pipeCapacity-1))
+	expect(t, "an atomic write to a pipe", int(p.a.write(result(pipe[1]), page)), len(page))
+	expect(t, "a write to a full one", p.a.write(result(pipe[1]), page), failure(unix.EAGAIN))
+	p.Queue.Sleep(time.Second)
+	expect(t, "a read of it", len(p.a.read(result(pipe[0]))), pipeCapacity)
 
 	p.a.write(p.client, page)
 	first := p.b.receive(p.server)

@@ -51,7 +51,11 @@ func socket(p *Process, a Args) (int, syscall.Errno) {
 		return 0, Unsupported
 	default:
 		s := p.Host.Net.NewSocket(family, kind)
-		p.kernel.sizeBuffers(s)
+		capacity := tcpCapacity
+		if family == unix.AF_UNIX {
+			capacity = unixCapacity
+		}
+		p.kernel.sizeBuffers(capacity, s)
 		return p.installSocket(s, a[1]), 0
 	}
 }
@@ -61,7 +65,7 @@ func socketpair(p *Process, a Args) (int, syscall.Errno) {
 		return 0, Unsupported
 	}
 	first, second := netstack.Pair(p.Host.Net, p.Host.Net)
-	p.kernel.sizeBuffers(first, second)
+	p.kernel.sizeBuffers(unixCapacity, first, second)
 	*at[[2]int32](a[3]) = [2]int32{int32(p.installSocket(first, a[1])), int32(p.installSocket(second, a[1]))}
 	return 0, 0
 }
@@ -245,7 +249,7 @@ func (t target) receive(b []byte, flags int) (int, netstack.Addr, syscall.Errno)
 		return 0, netstack.Addr{}, Unsupported
 	}
 	peek := flags&unix.MSG_PEEK != 0
-	t.readsAll = t.readsAll || peek
+	t.hasPeeked = t.hasPeeked || peek
 	for {
 		n, from, errno := t.socket.Receive(t.shortened(b), peek)
 		if !t.retries(errno, flags, &t.socket.Readable) {

@@ -15,40 +15,37 @@ import (
 
 // This file makes the unkind choices of package vary, for sockets and processes.
 
-// shortened returns the part of a buffer that a read fills, as if the rest of the data were still on its way.
+// shortened returns the part of a buffer that a read of TCP fills, as if the rest of the data were still on its way. What is
+// written to a pipe or a Unix socket has no way to go.
 func (t target) shortened(b []byte) []byte {
-	if t.socket.Type != unix.SOCK_STREAM || t.readsAll {
-		return b
-	}
-	unit := 1
-	if t.socket.Family == unix.AF_UNIX {
-		unit = pipeBuf
-	}
-	cuts := (min(len(b), t.socket.Unread()) - 1) / unit
-	if cuts <= 0 {
+	isTCP := t.socket.Family == unix.AF_INET && t.socket.Type == unix.SOCK_STREAM
+	cuts := min(len(b), t.socket.Unread()) - 1
+	if !isTCP || t.hasPeeked || cuts <= 0 {
 		return b
 	}
 	if r, ok := t.process.kernel.Queue.VariesNow(vary.ShortRead); ok {
 		// Each order of magnitude is as likely as the next, so that headers are cut too.
 		limit := cuts >> r.IntN(bits.Len(uint(cuts)))
-		return b[:unit*(1+r.IntN(limit))]
+		return b[:1+r.IntN(limit)]
 	}
 	return b
 }
 
-// pipeBuf is the size up to which a write to a pipe is atomic, in bytes.
-const pipeBuf = 4096
+// What Linux buffers in one direction by default, in bytes.
+const (
+	pipeCapacity = 64 << 10
+	tcpCapacity  = (16 + 128) << 10 // tcp_wmem and tcp_rmem, until they have grown
+	unixCapacity = 208 << 10        // wmem_default
+)
 
-// The default sizes in tcp_wmem and tcp_rmem, in bytes.
-const smallSendBuffer, smallReceiveBuffer = 16 << 10, 128 << 10
-
-// sizeBuffers sets the buffers of new sockets.
-func (k *Kernel) sizeBuffers(sockets ...*netstack.Socket) {
+// sizeBuffers gives new streams a capacity, if the trial has small buffers.
+func (k *Kernel) sizeBuffers(capacity int, sockets ...*netstack.Socket) {
+	const send = 16 << 10
 	_, small := k.Queue.Varies(vary.SmallBuffer)
 	for _, s := range sockets {
 		if small && s.Type == unix.SOCK_STREAM { // these options are doubled: see socket(7)
-			s.SetOption(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_SNDBUF}, smallSendBuffer/2)
-			s.SetOption(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_RCVBUF}, smallReceiveBuffer/2)
+			s.SetOption(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_SNDBUF}, send/2)
+			s.SetOption(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_RCVBUF}, (capacity-send)/2)
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 const (
 	bufferSize           = 1 << 20 // the default for each of a socket's two buffers
 	segmentSize          = 64 << 10
+	pipeBuf              = 4096      // see pipe(7)
 	initialReceiveBuffer = 128 << 10 // the default of tcp_rmem
 )
 
@@ -183,9 +184,11 @@ func (s *Socket) write(b []byte) (int, syscall.Errno) {
 	case len(b) == 0:
 		return 0, 0
 	}
-	b = b[:max(0, min(len(b), s.window()))]
-	if len(b) == 0 {
+	if s.window() <= 0 {
 		return 0, syscall.EAGAIN
+	}
+	if isAtomic := s.isUnixStream() && len(b) <= pipeBuf; !isAtomic {
+		b = b[:min(len(b), s.window())]
 	}
 	if q := s.host.net.queue; s.isUnixStream() { // the control channel carries logs, which are no part of a fingerprint
 		q.Record(s.host.Name, "writes locally to", s.peer.host.Name, nil)
