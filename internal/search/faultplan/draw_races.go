@@ -12,7 +12,8 @@ import (
 // mixed into the other episodes, they find only a tenth as much.
 const raceShare = 0.5
 
-// defaultRaceShare is raceShare for Space.DefaultSites. bench/zoo/README.md has what it costs and finds.
+// defaultRaceShare is raceShare for Space.DefaultSites. In bench/zoo such a trial costs as much as two or three others, and
+// this share still finds each race within about 75 trials.
 const defaultRaceShare = 0.1
 
 // looksForRaces draws whether a trial is about preemptions. Default sites change the steps of no other trial.

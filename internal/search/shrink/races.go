@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
@@ -50,9 +51,12 @@ func (k *shrinker) isSatisfied(attempts int) bool {
 	return isSturdy || attempts >= maxAttempts
 }
 
-// wantsPreemption reports whether the failure is to be explained by a preemption. A simulation has yields for that too.
+// wantsPreemption reports whether the failure is to be explained by a preemption. A simulation has yields for that too, but they
+// hit some windows too rarely to be narrowed down.
 func (k *shrinker) wantsPreemption() bool {
-	return !k.isSimulated() || len(sitesOf(k.leader().plan.Steps)) > 0
+	p := k.leader().plan
+	yieldsAreVague := manyYields(p) && k.failure.Space.Kinds[fault.Preempt] != nil
+	return !k.isSimulated() || len(sitesOf(p.Steps)) > 0 || yieldsAreVague
 }
 
 // manySites reports whether a plan has too many sites to pinpoint a race.

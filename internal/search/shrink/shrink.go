@@ -41,7 +41,7 @@ type Result struct {
 // Budget returns how long a failure is worth shrinking.
 func Budget(failure trial.Result) time.Duration {
 	const least, most = 90 * time.Second, 5 * time.Minute
-	if manySites(failure.Plan) { // a race fails rarely until most of its sites are gone
+	if manySites(failure.Plan) || manyYields(failure.Plan) { // a race fails rarely until most of its sites are gone
 		return most
 	}
 	return min(max(20*(failure.Took+failure.Setup), least), most).Round(time.Second)
