@@ -118,7 +118,7 @@ func (e *exploration) replayWith(ctx context.Context, t testing.TB, s *search.Se
 		goal.Own = p.Identity
 		s.Known = slices.DeleteFunc(slices.Clone(known), func(id finding.Identity) bool { return p.Identity.Signature == "" || id.Covers(p.Identity) })
 	}
-	tries := search.NewReplay(p.Plan)
+	tries := search.NewReplay(p.Calm()) // real processes cannot be told to vary
 	if simulated {
 		tries = search.NewReplay(p.Plan, e.simulator.Sites(ctx, p.Plan)...)
 		tries.FirstAlone, goal.Tries = true, max(goal.Tries, minSchedules, tries.Needs())

@@ -21,6 +21,7 @@ func TestLimitsAreNotBlamedOnTheSystem(t *testing.T) {
 		"file":        {differ, file, `plan: .*artifacts.*plan.json`},
 		"start":       {differ, file},
 		"address":     {differ, `not simulated: the address ` + l.Addr().String()},
+		"poll":        {differ, `not simulated: the speed of loops`},
 		"date":        {differ, `the simulated date is 2030-01-01`, `!not simulated`},
 		"sleep":       {`not tried on real processes: the trial takes 1h0m0s`, file},
 		"sleep-later": {`not tried on real processes: (a try was cut off|there was no time)`, file},

@@ -165,6 +165,12 @@ func meetLimit(context.Context) (err error) {
 	switch os.Getenv("WAY") {
 	case "date":
 		err = assume(time.Now().UTC().Format("2006-01-02 15:04") != "2030-01-01 00:00")
+	case "poll":
+		began := time.Now()
+		for range 100_000 {
+			_ = time.Now()
+		}
+		err = assume(!isSimulated() || time.Since(began) < 100*time.Millisecond) // a real machine may be busy
 	case "address":
 		_, err = net.Dial("tcp", os.Getenv("REAL_ADDR"))
 	default:

@@ -60,7 +60,7 @@ var Table = []Row{
 	},
 	{
 		Kind: SmallBuffer, Need: "a write that fills the buffer of a socket or a pipe", odds: []int{0, 1},
-		Effect: "Streams hold what they do at first on Linux, instead of 2 MiB: TCP 144 KiB, Unix sockets 208 KiB, and pipes 64 KiB. A longer write blocks, or is short.",
+		Effect: "Buffers have their first size on Linux, instead of 1 or 2 MiB: 144 KiB for TCP, about 200 KiB for other sockets, and 64 KiB for pipes. Beyond that a write blocks, or a datagram is lost.",
 		Source: "tcp(7)",
 		Quote:  "TCP dynamically adjusts the size of the send buffer … depending on memory available.",
 	},

@@ -159,3 +159,22 @@ func TestVariationsKeepPromises(t *testing.T) {
 	expect(t, "the rest after a short read", int(peeked), len(page)-len(first))
 	expect(t, "a read after a peek", len(p.b.read(p.server)), int(peeked))
 }
+
+func TestSmallBuffersLoseABurstOfDatagrams(t *testing.T) {
+	const burst = 1000
+	for _, odds := range []vary.Odds{nil, {vary.SmallBuffer: 1}} {
+		p := newPair()
+		p.Queue.Vary(odds)
+		receiver, addr := p.b.bound(unix.AF_INET, unix.SOCK_DGRAM, "")
+		sender := p.a.socket(unix.AF_INET, unix.SOCK_DGRAM)
+		for range burst {
+			p.a.must(unix.SYS_SENDTO, sender, []byte("x"), 0, addr)
+		}
+		p.Queue.Sleep(time.Second)
+		arrived := 0
+		for p.b.read(receiver) == "x" {
+			arrived++
+		}
+		expect(t, fmt.Sprint("all arrive with ", odds), arrived == burst, odds == nil)
+	}
+}

@@ -51,9 +51,9 @@ func socket(p *Process, a Args) (int, syscall.Errno) {
 		return 0, Unsupported
 	default:
 		s := p.Host.Net.NewSocket(family, kind)
-		capacity := tcpCapacity
-		if family == unix.AF_UNIX {
-			capacity = unixCapacity
+		capacity := socketCapacity
+		if family == unix.AF_INET && kind == unix.SOCK_STREAM {
+			capacity = tcpCapacity
 		}
 		p.kernel.sizeBuffers(capacity, s)
 		return p.installSocket(s, a[1]), 0
@@ -65,7 +65,7 @@ func socketpair(p *Process, a Args) (int, syscall.Errno) {
 		return 0, Unsupported
 	}
 	first, second := netstack.Pair(p.Host.Net, p.Host.Net)
-	p.kernel.sizeBuffers(unixCapacity, first, second)
+	p.kernel.sizeBuffers(socketCapacity, first, second)
 	*at[[2]int32](a[3]) = [2]int32{int32(p.installSocket(first, a[1])), int32(p.installSocket(second, a[1]))}
 	return 0, 0
 }

@@ -33,20 +33,20 @@ func (t target) shortened(b []byte) []byte {
 
 // What Linux buffers in one direction by default, in bytes.
 const (
-	pipeCapacity = 64 << 10
-	tcpCapacity  = (16 + 128) << 10 // tcp_wmem and tcp_rmem, until they have grown
-	unixCapacity = 208 << 10        // wmem_default
+	pipeCapacity   = 64 << 10
+	tcpCapacity    = (16 + 128) << 10 // tcp_wmem and tcp_rmem, until they have grown
+	socketCapacity = 208 << 10        // wmem_default and rmem_default, for all other sockets
 )
 
-// sizeBuffers gives new streams a capacity, if the trial has small buffers.
+// sizeBuffers gives new sockets a capacity, if the trial has small buffers.
 func (k *Kernel) sizeBuffers(capacity int, sockets ...*netstack.Socket) {
 	const send = 16 << 10
-	_, small := k.Queue.Varies(vary.SmallBuffer)
-	for _, s := range sockets {
-		if small && s.Type == unix.SOCK_STREAM { // these options are doubled: see socket(7)
-			s.SetOption(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_SNDBUF}, send/2)
-			s.SetOption(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_RCVBUF}, (capacity-send)/2)
-		}
+	if _, small := k.Queue.Varies(vary.SmallBuffer); !small {
+		return
+	}
+	for _, s := range sockets { // these options are doubled: see socket(7)
+		s.SetOption(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_SNDBUF}, send/2)
+		s.SetOption(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_RCVBUF}, (capacity-send)/2)
 	}
 }
 

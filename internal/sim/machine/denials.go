@@ -3,8 +3,10 @@
 package machine
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
 )
@@ -13,6 +15,9 @@ import (
 
 // maxDenials is how many are kept. The last ones are the nearest to a failure.
 const maxDenials = 6
+
+// notablePolling is the virtual time from which polling, which is far quicker on a real processor, may explain a timeout.
+const notablePolling = 50 * time.Millisecond
 
 type denial struct {
 	what  string
@@ -56,6 +61,9 @@ func noteDenial(host, what string) {
 func Denied() (lines []string) {
 	for _, d := range denials {
 		lines = append(lines, d.what+", asked for by "+d.asker)
+	}
+	if cost := polledFor(); cost >= notablePolling {
+		lines = append(lines, fmt.Sprintf("the speed of loops that call time.Now or select without blocking; they were charged %v", cost))
 	}
 	return lines
 }

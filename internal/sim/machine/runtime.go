@@ -19,6 +19,9 @@ type handle unsafe.Pointer
 //go:linkname now runtime.simNow
 func now() time.Duration
 
+//go:linkname polledFor runtime.simPolledFor
+func polledFor() time.Duration
+
 //go:linkname setAlarm runtime.simSetAlarm
 func setAlarm(when time.Duration)
 
