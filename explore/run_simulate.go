@@ -31,7 +31,8 @@ const (
 // unavailable, that is a gap.
 func (e *exploration) simulate() error {
 	mode, planned := e.settings.simulate, scope.Planned(e.id.Top)
-	if mode == "off" || mode == "" && !planned.Simulate {
+	isUnasked := mode == "" && !planned.Simulate
+	if mode == "off" || isUnasked {
 		return nil
 	}
 	c, err := config.Load(scope.ConfigDir, config.Presets(planned.Programs()...))
