@@ -34,9 +34,6 @@ import (
 //go:linkname timeNow time.now
 func timeNow() (sec int64, nsec int32, mono int64)
 
-//go:linkname nanotime1 runtime.nanotime1
-func nanotime1() int64
-
 //go:linkname cputicks runtime.cputicks
 func cputicks() int64
 
@@ -47,7 +44,7 @@ func describeMachine(ctx context.Context) error {
 	}
 	out, _ := connectedPair()
 	sec, nsec, mono := timeNow()
-	fmt.Fprintln(out, sec, nsec, mono, nanotime1(), cputicks(), time.Now(), expvar.Get("memstats"))
+	fmt.Fprintln(out, sec, nsec, mono, nanotime(), cputicks(), time.Now(), expvar.Get("memstats"))
 
 	var gc debug.GCStats
 	debug.ReadGCStats(&gc)
