@@ -173,7 +173,7 @@ func (b *build) buildTool(ctx context.Context, env *goEnv, tool string, module m
 	tools = &build{
 		p:   &config.Program{Name: tool, Package: moduleKey(module) + env.version},
 		gob: filepath.Join(env.root, "bin", "go"),
-		o:   &Options{Env: append(b.o.env(), "GOROOT="+env.root, "GOTOOLCHAIN=local", "GOWORK=off"), Root: b.o.Root},
+		o:   &Options{Env: append(b.o.env(), "GOROOT="+env.root, "GOTOOLCHAIN=local", "GOWORK=off", "GOOS=", "GOARCH="), Root: b.o.Root},
 	}
 	dir, unlock, err := tools.lock(ctx)
 	if err != nil {

@@ -1,4 +1,4 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 // Package guest is dist inside a simulation. It gives the core an engine, a network and disks on the simulated kernel, and runs
 // the one trial of its process. Only the binary of simulated trials imports it.

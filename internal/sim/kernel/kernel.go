@@ -1,4 +1,4 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 // Package kernel implements the system calls of Linux for simulated processes, on the files of package memfs and the sockets of
 // package netstack. It is plain Go, and is tested with the stock runtime.

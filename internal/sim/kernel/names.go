@@ -1,16 +1,12 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 package kernel
 
 import (
-	_ "embed" // for callNames
 	"strconv"
 	"strings"
 	"syscall"
 )
-
-//go:embed calls_amd64.txt
-var callNames string
 
 // CallName returns the name of a system call, or its number if it has none.
 func CallName(trap uintptr) string {

@@ -1,4 +1,4 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 package kernel
 
@@ -234,7 +234,7 @@ func stat(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
 	}
 	modified := unix.NsecToTimespec(p.kernel.Queue.Epoch.Add(n.Modified).UnixNano())
 	*at[unix.Stat_t](result) = unix.Stat_t{
-		Dev: 1, Ino: n.Number, Nlink: uint64(n.Links()), Mode: n.Mode, Uid: uint32(p.kernel.uid), Gid: uint32(p.kernel.gid),
+		Dev: 1, Ino: n.Number, Nlink: linkCount(n.Links()), Mode: n.Mode, Uid: uint32(p.kernel.uid), Gid: uint32(p.kernel.gid),
 		Size: size, Blksize: durable.BlockSize, Blocks: allocated / durable.SectorSize, Atim: modified, Mtim: modified, Ctim: modified,
 	}
 	return 0

@@ -1,4 +1,4 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 package kernel
 
@@ -13,6 +13,24 @@ import (
 
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 )
+
+var socketCalls = table{
+	unix.SYS_SOCKET:      socket,
+	unix.SYS_SOCKETPAIR:  socketpair,
+	unix.SYS_BIND:        onSocket(bind),
+	unix.SYS_LISTEN:      onSocket(listen),
+	unix.SYS_ACCEPT4:     onSocket(accept4),
+	unix.SYS_CONNECT:     onSocket(connect),
+	unix.SYS_SHUTDOWN:    onSocket(shutdown),
+	unix.SYS_GETSOCKNAME: onSocket(getsockname),
+	unix.SYS_GETPEERNAME: onSocket(getpeername),
+	unix.SYS_GETSOCKOPT:  onSocket(getsockopt),
+	unix.SYS_SETSOCKOPT:  onSocket(setsockopt),
+	unix.SYS_SENDTO:      onSocket(sendto),
+	unix.SYS_RECVFROM:    onSocket(recvfrom),
+	unix.SYS_SENDMSG:     onSocket(sendmsg),
+	unix.SYS_RECVMSG:     onSocket(recvmsg),
+}
 
 // This file has the calls on sockets.
 

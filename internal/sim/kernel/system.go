@@ -1,4 +1,4 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 package kernel
 
@@ -50,7 +50,7 @@ func uname(_ *Process, a Args) (int, syscall.Errno) {
 	copy(u.Sysname[:], "Linux")
 	copy(u.Nodename[:], "localhost")
 	copy(u.Release[:], "4.9.0") // older than the calls that fail with ENOSYS
-	copy(u.Machine[:], "x86_64")
+	copy(u.Machine[:], machineName)
 	*at[unix.Utsname](a[0]) = u
 	return 0, 0
 }

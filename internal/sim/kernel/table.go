@@ -1,4 +1,4 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 package kernel
 
@@ -32,7 +32,23 @@ const (
 	trapPollSetDeadline
 )
 
-var calls = [...]call{
+// A table has calls by their numbers.
+type table [trapPollSetDeadline + 1]call
+
+var calls = merge(&commonCalls, &socketCalls, &legacyCalls)
+
+func merge(parts ...*table) (all table) {
+	for _, part := range parts {
+		for trap, c := range part {
+			if c != nil {
+				all[trap] = c
+			}
+		}
+	}
+	return all
+}
+
+var commonCalls = table{
 	// Descriptors.
 	unix.SYS_READ:       onDescriptor(read),
 	unix.SYS_WRITE:      onDescriptor(write),
@@ -44,7 +60,6 @@ var calls = [...]call{
 	unix.SYS_PWRITEV:    positioned(writev),
 	unix.SYS_CLOSE:      onDescriptor(closeDescriptor),
 	unix.SYS_DUP:        onDescriptor(dup),
-	unix.SYS_DUP2:       onDescriptor(dup2),
 	unix.SYS_DUP3:       onDescriptor(dup3),
 	unix.SYS_FCNTL:      onDescriptor(fcntl),
 	unix.SYS_IOCTL:      onDescriptor(ioctl),
@@ -102,23 +117,6 @@ var calls = [...]call{
 	unix.SYS_INOTIFY_INIT1:     inotifyInit,
 	unix.SYS_INOTIFY_ADD_WATCH: onDescriptor(inotifyAddWatch),
 	unix.SYS_INOTIFY_RM_WATCH:  onDescriptor(inotifyRemoveWatch),
-
-	// Sockets.
-	unix.SYS_SOCKET:      socket,
-	unix.SYS_SOCKETPAIR:  socketpair,
-	unix.SYS_BIND:        onSocket(bind),
-	unix.SYS_LISTEN:      onSocket(listen),
-	unix.SYS_ACCEPT4:     onSocket(accept4),
-	unix.SYS_CONNECT:     onSocket(connect),
-	unix.SYS_SHUTDOWN:    onSocket(shutdown),
-	unix.SYS_GETSOCKNAME: onSocket(getsockname),
-	unix.SYS_GETPEERNAME: onSocket(getpeername),
-	unix.SYS_GETSOCKOPT:  onSocket(getsockopt),
-	unix.SYS_SETSOCKOPT:  onSocket(setsockopt),
-	unix.SYS_SENDTO:      onSocket(sendto),
-	unix.SYS_RECVFROM:    onSocket(recvfrom),
-	unix.SYS_SENDMSG:     onSocket(sendmsg),
-	unix.SYS_RECVMSG:     onSocket(recvmsg),
 
 	// The process and its machine.
 	unix.SYS_GETPID:        getpid,

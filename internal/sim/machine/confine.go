@@ -1,8 +1,9 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 package machine
 
 import (
+	"slices"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -10,10 +11,8 @@ import (
 
 // escapes are the calls by which assembly code, which the simulated kernel never sees, could reach a real socket, process or file.
 var escapes = []uint32{
-	unix.SYS_SOCKET, unix.SYS_IO_URING_SETUP, unix.SYS_EXECVE, unix.SYS_EXECVEAT, unix.SYS_FORK, unix.SYS_VFORK,
-	unix.SYS_OPEN, unix.SYS_OPENAT2, unix.SYS_CREAT, unix.SYS_TRUNCATE, unix.SYS_CHMOD, unix.SYS_FCHMODAT,
-	unix.SYS_MKDIR, unix.SYS_MKDIRAT, unix.SYS_MKNOD, unix.SYS_MKNODAT, unix.SYS_RMDIR, unix.SYS_UNLINK, unix.SYS_UNLINKAT,
-	unix.SYS_RENAME, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2, unix.SYS_LINK, unix.SYS_LINKAT, unix.SYS_SYMLINK, unix.SYS_SYMLINKAT,
+	unix.SYS_SOCKET, unix.SYS_IO_URING_SETUP, unix.SYS_EXECVE, unix.SYS_EXECVEAT, unix.SYS_OPENAT2, unix.SYS_TRUNCATE, unix.SYS_FCHMODAT,
+	unix.SYS_MKDIRAT, unix.SYS_MKNODAT, unix.SYS_UNLINKAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2, unix.SYS_LINKAT, unix.SYS_SYMLINKAT,
 }
 
 // confine has Linux answer those calls, and an openat for writing, with SIGSYS, which ends the trial with the caller's stack. It
@@ -29,7 +28,7 @@ func confine() {
 	trap := unix.SockFilter{Code: unix.BPF_RET, K: unix.SECCOMP_RET_TRAP}
 
 	filter := []unix.SockFilter{load(number)}
-	for _, call := range escapes {
+	for _, call := range slices.Concat(escapes, legacyEscapes) {
 		filter = append(filter, skipUnless(unix.BPF_JEQ, call, 1), trap)
 	}
 	filter = append(filter,

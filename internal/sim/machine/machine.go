@@ -1,4 +1,4 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 // Package machine joins the edited runtime to the kernel, and boots a simulation. It links only with that runtime.
 //

@@ -16,8 +16,8 @@ var Releases = []string{"go1.26", "go1.27"}
 
 // Platform returns an error, with a remedy, unless trials can be simulated on a system with a version of Go, such as "go1.26.8".
 func Platform(goos, goarch, goVersion string) error {
-	if goos != "linux" || goarch != "amd64" {
-		return fmt.Errorf("simulation needs linux/amd64, not %s/%s: run the search there", goos, goarch)
+	if goos != "linux" || !slices.Contains([]string{"amd64", "arm64"}, goarch) {
+		return fmt.Errorf("simulation needs linux/amd64 or linux/arm64, not %s/%s: run the test there, as in the dev container", goos, goarch)
 	}
 	release, _, _ := strings.Cut(goVersion, " ") // experiments may follow
 	if !slices.Contains(Releases, version.Lang(release)) {

@@ -24,7 +24,8 @@ func TestPlatform(t *testing.T) {
 		{"linux", "amd64", "go1.25.3", "not go1.25.3: set GOTOOLCHAIN"},
 		{"linux", "amd64", "go1.260", "not go1.260: set GOTOOLCHAIN"},
 		{"linux", "amd64", "devel", "not devel: set GOTOOLCHAIN"},
-		{"linux", "arm64", "go1.26.8", "not linux/arm64"},
+		{"linux", "arm64", "go1.26.8", ""},
+		{"linux", "riscv64", "go1.26.8", "not linux/riscv64"},
 		{"darwin", "amd64", "go1.26.8", "not darwin/amd64"},
 	} {
 		if err := Platform(test.goos, test.goarch, test.version); !matches(err, test.want) {

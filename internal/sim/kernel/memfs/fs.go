@@ -1,4 +1,4 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 // Package memfs is the file system of a simulation: one tree in memory, which all processes share.
 //

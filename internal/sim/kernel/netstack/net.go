@@ -1,4 +1,4 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 // Package netstack is the network of a simulation: TCP and UDP on IPv4's loopback addresses, and Unix sockets.
 //

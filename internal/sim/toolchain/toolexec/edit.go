@@ -24,17 +24,25 @@ var added embed.FS
 // An edit replaces a piece of source text. It adds no line, so stack traces keep their positions.
 type edit struct {
 	anchor, replacement string
-	repeated            bool // the anchor may occur any number of times; otherwise exactly once in its package
+	repeated            bool   // the anchor may occur any number of times; otherwise exactly once in its package
+	arch                string // the only GOARCH that has the anchor, or ""
 }
 
-func replace(anchor, with string) edit    { return edit{anchor: anchor, replacement: with} }
-func replaceAll(anchor, with string) edit { return edit{anchor, with, true} }
-func before(anchor, text string) edit     { return replace(anchor, text+"; "+anchor) }
-func after(anchor, text string) edit      { return replace(anchor, anchor+text) }
+func replace(anchor, with string) edit { return edit{anchor: anchor, replacement: with} }
+func replaceAll(anchor, with string) edit {
+	return edit{anchor: anchor, replacement: with, repeated: true}
+}
+func before(anchor, text string) edit { return replace(anchor, text+"; "+anchor) }
+func after(anchor, text string) edit  { return replace(anchor, anchor+text) }
 
 // onEntry adds a statement to the start of the function with a signature.
 func onEntry(signature, statement string) edit {
 	return after("\nfunc "+signature+" {", " "+statement+";")
+}
+
+func onAMD64(e edit) edit {
+	e.arch = "amd64"
+	return e
 }
 
 // since returns its edits from a release of Go on. This program is built by the toolchain that it edits.
@@ -91,8 +99,11 @@ func addedTo(pkg, dir string) (files []*file) {
 
 // editPackage applies the edits of a package to its files, and returns them with the added ones. It fails if an anchor is missing
 // or ambiguous.
-func editPackage(pkg string, files []*file) ([]*file, error) {
+func editPackage(pkg, goarch string, files []*file) ([]*file, error) {
 	for _, e := range edits[pkg] {
+		if e.arch != "" && e.arch != goarch {
+			continue
+		}
 		found := 0
 		for _, f := range files {
 			if n := strings.Count(f.text, e.anchor); n > 0 {

@@ -1,4 +1,4 @@
-//go:build linux && amd64
+//go:build linux && (amd64 || arm64)
 
 package main
 
@@ -18,8 +18,14 @@ func TestEditsApply(t *testing.T) {
 	if err := support.Platform(runtime.GOOS, runtime.GOARCH, runtime.Version()); err != nil {
 		t.Skip(err)
 	}
+	for _, goarch := range []string{"amd64", "arm64"} {
+		t.Run(goarch, func(t *testing.T) { applyEdits(t, goarch) })
+	}
+}
+
+func applyEdits(t *testing.T, goarch string) {
 	list := exec.Command("go", append([]string{"list", `-f={{.ImportPath}}{{range .GoFiles}}{{"\t"}}{{$.Dir}}/{{.}}{{end}}`}, editedPackages()...)...)
-	list.Env = append(list.Environ(), "CGO_ENABLED=0")
+	list.Env = append(list.Environ(), "CGO_ENABLED=0", "GOARCH="+goarch)
 	out, err := list.Output()
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +40,7 @@ func TestEditsApply(t *testing.T) {
 			}
 			files = append(files, f)
 		}
-		if files, err = editPackage(fields[0], files); err != nil {
+		if files, err = editPackage(fields[0], goarch, files); err != nil {
 			t.Error(err)
 		}
 		for _, f := range files {
@@ -58,7 +64,7 @@ func TestEditsKeepLines(t *testing.T) {
 func TestAnchorMustBeUnique(t *testing.T) {
 	anchor := edits["math/rand"][0].anchor
 	for _, text := range []string{"", anchor + anchor} {
-		if _, err := editPackage("math/rand", []*file{{text: text}}); err == nil || !strings.Contains(err.Error(), anchor) {
+		if _, err := editPackage("math/rand", "amd64", []*file{{text: text}}); err == nil || !strings.Contains(err.Error(), anchor) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

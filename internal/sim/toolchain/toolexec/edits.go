@@ -25,7 +25,7 @@ var edits = map[string][]edit{
 
 	// The order of cipher suites, and the last bit of Exp, would depend on the processor.
 	"crypto/tls": {after("hasAESGCMHardwareSupport = ", "true || ")},
-	"math":       {after("var useFMA = ", "false && ")},
+	"math":       {onAMD64(after("var useFMA = ", "false && "))},
 
 	// All processes share this package, and one of them may have changed its GODEBUG.
 	"internal/godebug": {onEntry("(s *Setting) Value() string", "simRefresh()")},
@@ -55,7 +55,7 @@ var edits = map[string][]edit{
 		onEntry("Syscall(trap, a1, a2, a3 uintptr) (r1, r2 uintptr, err Errno)", "if simTraps() { return simSyscall(trap, a1, a2, a3, 0, 0, 0) }"),
 		// These would reach Linux from assembly code.
 		replaceAll(":= rawSyscallNoError(", ":= simNoError("),
-		replaceAll(":= gettimeofday(", ":= simTimeOfDay("),
+		onAMD64(replaceAll(":= gettimeofday(", ":= simTimeOfDay(")),
 		onEntry("AllThreadsSyscall(trap, a1, a2, a3 uintptr) (r1, r2 uintptr, err Errno)", "if simTraps() { return simSyscall(trap, a1, a2, a3, 0, 0, 0) }"),
 		onEntry("AllThreadsSyscall6(trap, a1, a2, a3, a4, a5, a6 uintptr) (r1, r2 uintptr, err Errno)", "if simTraps() { return simSyscall(trap, a1, a2, a3, a4, a5, a6) }"),
 		// These block signals and fork before they make any call that the kernel could refuse.
@@ -72,7 +72,7 @@ var edits = map[string][]edit{
 	"golang.org/x/sys/unix": {
 		replaceAll("RawSyscallNoError(SYS_", "simNoError(SYS_"),
 		replaceAll("SyscallNoError(SYS_", "simNoError(SYS_"),
-		replaceAll(":= gettimeofday(", ":= simTimeOfDay("),
+		onAMD64(replaceAll(":= gettimeofday(", ":= simTimeOfDay(")),
 	},
 
 	// The runtime's poller waits for real descriptors, with deadlines in real time.

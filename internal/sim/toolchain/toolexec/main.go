@@ -86,7 +86,7 @@ func compile(command []string, isProgram bool) ([]string, error) {
 	var err error
 	if isProgram {
 		restoreMain(files)
-	} else if files, err = editPackage(value("-p"), files); err != nil {
+	} else if files, err = editPackage(value("-p"), os.Getenv("GOARCH"), files); err != nil { // the go command always sets it
 		return nil, err
 	}
 	for _, f := range files {

@@ -1,0 +1,3 @@
+package machine
+
+var legacyEscapes []uint32
