@@ -44,11 +44,16 @@ const maxAttempts = 3
 // isSatisfied reports whether another starting point is unlikely to give a better plan than the leader.
 func (k *shrinker) isSatisfied(attempts int) bool {
 	c := k.leader()
-	if k.wantsPreemption() {
+	if !k.isSimulated() {
 		return c.namesRace()
 	}
-	isSturdy := c.failures >= minRuns && !manyYields(c.plan)
-	return isSturdy || attempts >= maxAttempts
+	isVague := manySites(c.plan) || manyYields(c.plan)
+	isMeasured := c.runs > minRuns // a stalled attempt may leave a leader that has run once, and failed by luck
+	if !isMeasured || (isVague && k.wantsPreemption()) {
+		return false
+	}
+	isSturdy := c.failures >= minRuns && (c.namesRace() || !k.wantsPreemption())
+	return (isSturdy && !isVague) || attempts >= maxAttempts
 }
 
 // wantsPreemption reports whether the failure is to be explained by a preemption. A simulation has yields for that too, but they
