@@ -346,3 +346,12 @@ func TestToursEndWhenNothingIsNew(t *testing.T) {
 		t.Errorf("the one trial of a plain go test has the theme %d, and so few kinds of fault", theme)
 	}
 }
+
+func TestPlainSeedsKeepTheirFaults(t *testing.T) {
+	seeds := NewRandom(1)
+	for range 5 {
+		if spec, _ := seeds.Next(); faultplan.PreemptsByDefault(spec.Plan.Seed) {
+			t.Errorf("default sites take the faults of the seed %d", spec.Plan.Seed)
+		}
+	}
+}

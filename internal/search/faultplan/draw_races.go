@@ -19,10 +19,15 @@ const defaultRaceShare = 0.1
 // looksForRaces draws whether a trial is about preemptions. Default sites change the steps of no other trial.
 func (d *drawer) looksForRaces(seed uint64) bool {
 	if d.DefaultSites {
-		const salt = 101 // with it, the five trials of a plain go test keep their faults
-		return rand.New(rand.NewPCG(seed, salt)).Float64() < defaultRaceShare
+		return PreemptsByDefault(seed)
 	}
 	return d.chance(raceShare)
+}
+
+// PreemptsByDefault reports whether the trial of a seed is about preemptions, if it has Space.DefaultSites.
+func PreemptsByDefault(seed uint64) bool {
+	const salt = 101 // with it, the five trials of a plain go test keep their faults
+	return rand.New(rand.NewPCG(seed, salt)).Float64() < defaultRaceShare
 }
 
 func isNotPreemption(s Step) bool { return s.Kind != fault.Preempt }

@@ -89,7 +89,8 @@ func (a *raceAttempt) stalled() bool {
 	}
 	k := a.shrinker
 	neverRepeats := k.isSimulated() && a.passes >= maxTries && k.leader().failures == 1
-	return manySites(k.shortest().plan) || (neverRepeats && a.number < maxAttempts)
+	preemptionMayHelp := manyYields(k.shortest().plan) && k.wantsPreemption()
+	return manySites(k.shortest().plan) || ((neverRepeats || preemptionMayHelp) && a.number < maxAttempts)
 }
 
 // untilStalled returns a round that has no candidates while the attempt is stalled.
@@ -115,6 +116,9 @@ func (a *raceAttempt) untilStalled(r round) round {
 func (k *shrinker) findAgain(ctx context.Context, until time.Time) (found bool) {
 	k.searcher.Each(ctx, false, func() (trial.Spec, bool) {
 		plan := faultplan.Plan{Seed: search.NewSeed(k.rand.Uint64())}
+		for k.failure.Space.DefaultSites && k.wantsPreemption() && !faultplan.PreemptsByDefault(plan.Seed) {
+			plan.Seed = search.NewSeed(k.rand.Uint64())
+		}
 		return trial.Spec{Plan: plan, Brief: !k.failure.Waited, Discard: true, Proven: k.failure.Space.Actions}, time.Now().Before(until)
 	}, func(_ trial.Spec, o search.Outcome) bool {
 		found = k.recognize(o) && (len(sitesOf(o.Plan.Steps)) > 0 || !k.wantsPreemption())
