@@ -37,6 +37,17 @@ jobs:
             /tmp/artifacts-*
           if-no-files-found: ignore
 
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: go install github.com/go-delve/delve/cmd/dlv@v1.27.2
+      - run: env -u CI -u GITHUB_ACTIONS DISTKIT_TEST_EXTENDED=1 go test -timeout=30m ./internal/sim/... ./e2e/simulation
+
   # What docs/reference/limits.md says works there. Most of dist's own tests need Linux.
   macos:
     runs-on: macos-latest

@@ -25,9 +25,10 @@ var (
 
 // A project runs a test binary in a directory of its own, which gets the plans. Unlike e2e.Run, it shares the cache of builds.
 type project struct {
-	t      *testing.T
-	binary *e2e.Binary
-	dir    string
+	t       *testing.T
+	binary  *e2e.Binary
+	dir     string
+	instead []string // a command that replaces the binary; may be nil
 }
 
 func newProject(t *testing.T, b *e2e.Binary) project {
@@ -36,7 +37,7 @@ func newProject(t *testing.T, b *e2e.Binary) project {
 		t.Skip("-race cannot be simulated")
 	}
 	t.Parallel()
-	return project{t, b, t.TempDir()}
+	return project{t: t, binary: b, dir: t.TempDir()}
 }
 
 // command returns the command for the tests that match a pattern. env has variables, separated by spaces.
@@ -45,7 +46,11 @@ func (p project) command(pattern, env string) *exec.Cmd {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	cmd := exec.Command(path, "-test.v", "-test.timeout=15m", "-test.run="+pattern)
+	cmd := exec.Command(path)
+	if p.instead != nil {
+		cmd = exec.Command(p.instead[0], p.instead[1:]...)
+	}
+	cmd.Args = append(cmd.Args, "-test.v", "-test.timeout=15m", "-test.run="+pattern)
 	cmd.Dir, cmd.Env = p.dir, slices.Concat(os.Environ(), []string{
 		"DIST_CONFIG=" + filepath.Join(p.binary.Dir(), "distributed.toml"), "DIST_ARTIFACTS_DIR=" + filepath.Join(p.dir, "artifacts"),
 		"DIST_SIMULATE=", "DIST_SEED=", "DIST_EXPLORE=", "DIST_STRICT=", "REAL_DIR=" + p.dir,

@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"flag"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -11,13 +12,16 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/cmd/internal/script"
-	"github.com/distkit/dist/internal/testenv"
 )
+
+var runWorkflow = flag.Bool("workflow", false, "run the commands of the manual's workflow")
 
 // TestWorkflow runs the commands of the manual's workflow, with their variables, on a correct project that has a simulated search.
 // It only moves the directories out of /tmp, and shortens the nightly search.
 func TestWorkflow(t *testing.T) {
-	testenv.NeedExtended(t)
+	if !*runWorkflow {
+		t.Skip("needs -workflow, because it compiles dist three more times")
+	}
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
 		t.Skip("the workflow runs on linux/amd64, where tests can be simulated")
 	}
