@@ -135,14 +135,7 @@ func (p *planPass) planTest(fn *function, calls []*reached) Test {
 	if stated.Shared {
 		t.Requirement.Shared = true // also where subtests share clusters of several programs
 	}
-	if t.Requirement.Simulate && !p.maySearch(fn) {
-		if stated.Simulate {
-			at, _ := fn.stated.find("", requirement.WordSimulate)
-			p.report(BadRequirement, at, nil, "%s never calls explore.Run, so nothing is simulated: move its body into explore.Run, or remove the word simulate", t.Name)
-		} else {
-			t.Requirement.Simulate = false // the package's default is meant for its searches
-		}
-	}
+	p.planSimulation(fn, stated, &t.Test)
 	if fn.stated != nil {
 		t.Pos, t.Why = fn.stated.at().pos, stated.Comments()
 	} else {
@@ -293,6 +286,9 @@ func (p *planPass) digest() string {
 				}
 				if t.Disks {
 					line("disks %s", t.Name)
+				}
+				if t.Simulated && !p.maySearch(fn) { // a search has to keep the digest of earlier releases
+					line("simulated %s", t.Name)
 				}
 			}
 		}

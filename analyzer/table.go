@@ -51,7 +51,7 @@ var Findings = []Finding{
 	{
 		Code:  UnknownWord,
 		Title: "unknown word in a directive",
-		Text:  "The words are `nodes=N`, `min=N`, `program=NAME`, `ports=NAME,NAME`, `late`, `group=NAME`, `reuse`, `shared`, `optional`, `timeout=DURATION` and `simulate`, all lower case. A close match is suggested.",
+		Text:  "The words are `nodes=N`, `min=N`, `program=NAME`, `ports=NAME,NAME`, `late`, `group=NAME`, `reuse`, `shared`, `optional`, `timeout=DURATION`, `simulate` and `simulate=only`, all lower case. A close match is suggested.",
 		Bad:   "//dist:node=3",
 		Good:  "//dist:nodes=3",
 		Plan:  true,
@@ -148,7 +148,7 @@ var Findings = []Finding{
 	{
 		Code:  BadRequirement,
 		Title: "requirement that cannot be met",
-		Text:  "The directive, the call and the package default are each valid but contradict each other: a minimum above the size, or `shared` without a program. Nodes of the test binary are never shared. Also reported for the word `simulate` on a test that never calls `explore.Run`, unless the test passes its `t` to another package or somewhere distvet cannot follow.",
+		Text:  "The directive, the call and the package default are each valid but contradict each other: a minimum above the size, or `shared` without a program. Nodes of the test binary are never shared. Also reported for the word `simulate` on a benchmark or a fuzz target, and on an ordinary test that has a sweep, `synctest.Test` or the word `shared`.",
 		Bad:   "dist.Require(t, dist.Nodes(3), dist.Shared())",
 		Good:  "dist.Require(t, dist.Nodes(3), dist.Program(\"etcd\"), dist.Shared())",
 		Plan:  true,

@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/load"
@@ -67,10 +68,12 @@ func Run(t testing.TB, body func(t *T)) {
 	if err != nil {
 		t.Fatalf("explore.Run: %v", err)
 	}
-	if runSimulated != nil {
-		runSimulated(e.harness)
+	if guest != nil {
+		guest.Run(e.harness)
 		return
 	}
+	simulation.Decide(e.id.Top)
+	searched.Store(e.id.Top, true)
 	if e.settings.search > 0 {
 		inputs.Uncache() // a search runs new trials each time, even with the same seed
 	}
@@ -121,7 +124,7 @@ func Run(t testing.TB, body func(t *T)) {
 	}
 	e.shard.finish()
 	parts.finish()
-	account.Report(t, e.owed.Optional()) // each subtest has judged its required items
+	e.reportGaps()
 	// Tools such as gotestsum rerun only the subtests that failed, and a new search may pass. So also fail the subtest
 	// that will replay each new plan.
 	for _, p := range e.added {
@@ -143,7 +146,7 @@ func Run(t testing.TB, body func(t *T)) {
 // explorations counts the calls to Run in each test.
 var explorations scope.Counter
 
-// An exploration is one call of Run.
+// An exploration is one call of Run, or one ordinary test in simulation.
 type exploration struct {
 	settings  settings
 	test      testing.TB
@@ -153,6 +156,10 @@ type exploration struct {
 	searcher  *search.Searcher
 	real      *search.Searcher // for real processes, if searcher simulates them; otherwise nil
 	simulator *sim.Simulator   // likewise
+
+	isOrdinary bool
+	word       simulation.Word
+	listing    string // why the test is not simulated although all were to be; see fallBack
 
 	marks   []*corpus.Entry          // the marks: saved plans whose failure is marked "known"
 	struck  sync.Map                 // the set of marks whose failure has occurred in some trial
@@ -187,10 +194,10 @@ func newExploration(t testing.TB, body func(*T)) (*exploration, error) {
 	test := newTest(t, body)
 	id := scope.Identify(t)
 	test.Instrumented = s.instrumented
-	simulationRequested := s.simulate != "" && s.simulate != "off"
-	test.Simulable = scope.Planned(id.Top).Simulate || simulationRequested
+	word := simulation.WordOf(scope.Planned(id.Top))
+	test.Simulable = word != simulation.NoWord || s.simulate.SelectsSearches()
 	e := &exploration{
-		settings: s, test: t, harness: test, id: id, replays: make(map[string]*search.Tally),
+		settings: s, test: t, harness: test, id: id, word: word, replays: make(map[string]*search.Tally),
 		corpus:   corpus.Corpus{Base: source.WorkDir, Dir: filepath.Join(packageHome().dir, corpus.Dir(name))},
 		searcher: &search.Searcher{Parallel: s.parallel, Overloaded: load.Overloaded},
 	}
@@ -247,14 +254,16 @@ func (e *exploration) live(t testing.TB) func(format string, args ...any) {
 	}
 }
 
-// command returns the command that runs only one subtest.
+// command returns the command that runs only one subtest of a search, or the ordinary test.
 func (e *exploration) command(subtest string) string {
 	command := rerun.Command(e.test.Name() + "/" + subtest)
-	if _, ok := e.test.(*testing.T); !ok {
+	if e.isOrdinary {
+		command = e.simulator.Command()
+	} else if _, ok := e.test.(*testing.T); !ok {
 		command = e.id.Command()
 	}
 	if e.settings.simulate != "" {
-		return envSimulate + "=" + e.settings.simulate + " " + command
+		return fmt.Sprintf("%s=%s %s", simulation.Env, e.settings.simulate, command)
 	}
 	return command
 }

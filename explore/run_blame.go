@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/text/excerpt"
-	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -38,6 +38,7 @@ const (
 type comparison struct {
 	passes, failures, others int    // the tries that have passed, failed alike, and failed in another way
 	obstacle                 string // why a try had no verdict, or none was made
+	begun                    bool
 }
 
 func (c comparison) tries() int { return c.passes + c.failures + c.others }
@@ -46,6 +47,9 @@ func (c comparison) tries() int { return c.passes + c.failures + c.others }
 func (c comparison) allPassed() bool { return c.passes > 0 && c.passes == c.tries() }
 
 func (c comparison) String() string {
+	if c.tries() == 0 && c.begun {
+		return "no verdict on real processes: " + c.obstacle
+	}
 	if c.tries() == 0 {
 		return "not tried on real processes: " + c.obstacle
 	}
@@ -62,47 +66,21 @@ func repeats(o, failure search.Outcome) bool {
 }
 
 // suspectModel tries a new simulated failure on real processes if every trial has it, as a limit of the model would cause. It
-// reports whether the model may be to blame. f then has a calm run without steps, whose plan is only in its artifacts.
-func (e *exploration) suspectModel(ctx context.Context, t testing.TB, f *discovery) bool {
-	calm, ok := e.repeatCalmly(ctx, f.failure)
-	if !ok {
-		return false
+// sets f.suspect if the model may be to blame. If every trial has the failure, it also returns a calm run without steps.
+func (e *exploration) suspectModel(ctx context.Context, t testing.TB, f *discovery) (calm search.Outcome, always bool) {
+	if f.failure.Fingerprint == "" {
+		return calm, false
 	}
-	e.live(t)("a failure needs no fault: %s", oneLine(f.failure.Failure))
-	f.onReal = e.tryOnReal(ctx, t, calm.Plan, calm, suspectTries)
-	unconfirmed := f.onReal.tries() == 0 && calm.Denied != nil
-	if !f.onReal.allPassed() && !unconfirmed {
-		calm.Discard()
-		return false
-	}
-	f.failure, f.plan = calm, calm.Plan
-	f.suspect = true
-	return true
-}
-
-// repeatCalmly returns a run of a simulated failure without any fault or variation, if each of several such runs has that failure.
-func (e *exploration) repeatCalmly(ctx context.Context, failure search.Outcome) (last search.Outcome, always bool) {
-	if failure.Fingerprint == "" {
-		return last, false
-	}
-	ctx, cancel := context.WithTimeout(ctx, calmTime)
+	briefly, cancel := context.WithTimeout(ctx, calmTime)
 	defer cancel()
-	plan := failure.Plan.Calm()
-	plan.Steps = nil
-	repeated := 0
-	e.searcher.Each(ctx, true, func() (trial.Spec, bool) {
-		try := repeated + 1
-		return trial.Spec{Plan: plan, Replay: true, Try: try, Discard: try < calmSchedules}, try <= calmSchedules
-	}, func(_ trial.Spec, o search.Outcome) bool {
-		if hasOwnFaults := len(o.Hits) > 0; hasOwnFaults || !repeats(o, failure) {
-			o.Discard()
-			return false
-		}
-		last = o
-		repeated++
-		return true
-	})
-	return last, repeated == calmSchedules
+	calm, always = e.searcher.WithoutFaults(briefly, f.failure, calmSchedules, func(o search.Outcome) bool { return repeats(o, f.failure) })
+	if always {
+		e.live(t)("a failure needs no fault: %s", oneLine(f.failure.Failure))
+		f.onReal = e.tryOnReal(ctx, t, calm.Plan, calm, suspectTries)
+		unconfirmed := f.onReal.tries() == 0 && calm.Denied != nil
+		f.suspect = f.onReal.allPassed() || unconfirmed
+	}
+	return calm, always
 }
 
 // confirm tries the shrunk plan of a simulated failure on real processes, unless they have had their turn.
@@ -115,6 +93,8 @@ func (e *exploration) confirm(ctx context.Context, t testing.TB, f *discovery) {
 // tryOnReal runs the plan of a simulated failure on real processes, for a bounded time.
 func (e *exploration) tryOnReal(ctx context.Context, t testing.TB, plan faultplan.Plan, failure search.Outcome, tries int) *comparison {
 	switch {
+	case e.word == simulation.Only:
+		return &comparison{obstacle: "the test has simulate=only"}
 	case e.settings.debug:
 		return &comparison{obstacle: "each try would wait for a debugger"}
 	case failure.Length > realTime:
@@ -125,7 +105,7 @@ func (e *exploration) tryOnReal(ctx context.Context, t testing.TB, plan faultpla
 	ctx, cancel := context.WithTimeout(ctx, realTime+limit) // a trial's own limit grows on a busy machine, and excludes builds
 	defer cancel()
 
-	c := &comparison{obstacle: "there was no time"}
+	c := &comparison{obstacle: "there was no time", begun: true}
 	began := time.Now()
 	e.realSearcher().Each(ctx, false, func() (trial.Spec, bool) {
 		tries--
@@ -154,7 +134,7 @@ func (e *exploration) tryOnReal(ctx context.Context, t testing.TB, plan faultpla
 // Each line begins with a newline.
 func (f discovery) blame() (lines string) {
 	if f.onReal == nil {
-		return denials(f.failure.Result)
+		return trial.DenialLines(f.failure.Denied)
 	}
 	lines = "\n" + f.onReal.String()
 	if f.onReal.failures > 0 {
@@ -163,19 +143,12 @@ func (f discovery) blame() (lines string) {
 	if f.suspect && f.onReal.allPassed() {
 		lines += "\nthe two modes differ: every simulated trial fails, so this is either a limit of the simulation, or a bug that its latency exposes"
 	}
-	lines += denials(f.failure.Result)
+	lines += trial.DenialLines(f.failure.Denied)
 	if f.plan.Vary == nil { // otherwise there is a better explanation
 		lines += fmt.Sprintf("\nthe simulated date is %s: to change it, set date in [simulation] of distributed.toml", f.failure.Date)
 	}
-	if f.suspect {
-		lines += "\n" + envSimulate + "=off runs the test on real processes"
-	}
-	return lines
-}
-
-func denials(r trial.Result) (lines string) {
-	for _, denial := range r.Denied {
-		lines += "\nnot simulated: " + inert.Line(denial)
+	if f.suspect && f.onReal.begun {
+		lines += "\n" + simulation.Env + "=off runs the test on real processes"
 	}
 	return lines
 }
@@ -184,8 +157,9 @@ func denials(r trial.Result) (lines string) {
 func (e *exploration) blameInconclusive(ctx context.Context, t testing.TB, r *search.Tally) {
 	t.Helper()
 	f := &discovery{failure: *cmp.Or(r.End, &r.Earliest)}
-	if r.End != nil && e.suspectModel(ctx, t, f) {
-		f.failure.Discard()
+	if r.End != nil {
+		calm, _ := e.suspectModel(ctx, t, f)
+		calm.Discard()
 	}
 	if text := f.blame(); text != "" {
 		logf(t)("that trial was simulated:%s", text)

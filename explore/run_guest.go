@@ -2,6 +2,6 @@
 
 package explore
 
-import "github.com/distkit/dist/internal/sim/guest"
+import simulated "github.com/distkit/dist/internal/sim/guest"
 
-func init() { runSimulated = guest.Run }
+func init() { guest = simulated.Guest{} }

@@ -35,6 +35,9 @@ func untilInterrupt(ctx context.Context) (_ context.Context, stop func()) {
 // sweepContext returns a context that ends with Ctrl-C, or shortly before -timeout, so that a sweep can report what it has found.
 // After Ctrl-C, later sweeps end at once.
 func sweepContext(t testing.TB) (_ context.Context, stop func()) {
+	if guest != nil {
+		guest.BeginSweep()
+	}
 	if interrupted.Load() {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(search.ErrInterrupted)

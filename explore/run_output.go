@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault/preempt"
@@ -33,13 +34,14 @@ type discovery struct {
 	headline   string
 	failure    search.Outcome
 	plan       faultplan.Plan
-	shrunkFrom int         // the number of steps before shrinking
-	repeats    string      // how often the plan fails, as text; "" if not known
-	onReal     *comparison // nil unless a simulated failure was to be tried on real processes
-	suspect    bool        // the simulation itself may be to blame; see suspectModel
-	inevitable string      // when a simulated failure became certain; "" if not known
-	needs      []vary.Kind // the variations that shrinking has shown to matter
-	adapted    []string    // how the plan differs from the saved one
+	shrunkFrom int            // the number of steps before shrinking
+	repeats    string         // how often the plan fails, as text; "" if not known
+	onReal     *comparison    // nil unless a simulated failure was to be tried on real processes
+	suspect    bool           // the simulation itself may be to blame; see suspectModel
+	inevitable string         // when a simulated failure became certain; "" if not known
+	needs      []vary.Kind    // the variations that shrinking has shown to matter
+	yielded    []vary.Yielded // in a run of the plan, if failure is none
+	adapted    []string       // how the plan differs from the saved one
 	notes      []string
 	saved      *corpus.Entry   // nil if the failure has no file
 	best       *faultplan.File // the last plan passed to save; nil if there was none
@@ -69,7 +71,7 @@ func (f *discovery) note(format string, args ...any) {
 func (e *exploration) report(ctx context.Context, t testing.TB, f discovery) {
 	t.Helper()
 	e.compareWithMarks(&f)
-	if !f.suspect {
+	if !f.suspect && !e.isOrdinary {
 		e.markInevitable(ctx, t, &f)
 	}
 	command := f.command + "\n"
@@ -86,6 +88,7 @@ func (e *exploration) report(ctx context.Context, t testing.TB, f discovery) {
 
 func (f discovery) String() string {
 	var b strings.Builder
+	isOrdinary := f.failure.Ordinary != nil
 	shown := excerpt.Lines(f.failure.Failure.Text, "  ")
 	fmt.Fprintf(&b, "explore: %s:\n%s\n%s", f.headline, shown, otherDiagnoses(f.failure.Diagnoses, shown))
 	b.WriteString(otherChecks(f.failure))
@@ -95,35 +98,10 @@ func (f discovery) String() string {
 	if f.failure.TimedOut {
 		b.WriteString("It also timed out with no other trial running.\n")
 	}
-	if len(f.plan.Choices) > 0 {
-		var values []string
-		for _, c := range f.plan.Choices {
-			values = append(values, c.Value)
-		}
-		fmt.Fprintf(&b, "chosen: %s\n", excerpt.FirstLine(strings.Join(values, ", ")))
-	}
-	n := len(f.plan.Steps)
-	results := f.failure.Steps
-	race := f.failure.Race()
-	if !reflect.DeepEqual(f.failure.Plan.Steps, f.plan.Steps) { // no run of the shrunk plan was recorded
-		results, race = nil, ""
-	}
-	b.WriteString(plural.Of(n, "step"))
-	if f.shrunkFrom > n {
-		fmt.Fprintf(&b, ", shrunk from %d", f.shrunkFrom)
-	}
-	if n == 0 {
-		b.WriteString(": it fails even if Faults injects nothing")
+	if isOrdinary {
+		b.WriteString(f.seedLine())
 	} else {
-		b.WriteString(":")
-	}
-	if n > maxSteps && f.saved != nil {
-		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.failure.Space.Nodes, f.plan.Steps[:maxSteps], results), n-maxSteps)
-	} else {
-		b.WriteString(stepLines(f.failure.Space.Nodes, f.plan.Steps, results))
-	}
-	if race != "" {
-		b.WriteString("\n" + race)
+		b.WriteString(f.steps())
 	}
 	if f.failure.Fingerprint != "" {
 		b.WriteString(f.variations())
@@ -154,19 +132,64 @@ func (f discovery) String() string {
 		b.WriteString("\n" + f.notSaved)
 	} else if f.saved != nil {
 		b.WriteString("\nplan:   " + f.saved.Path)
-	} else if f.suspect && f.failure.Artifacts != "" {
+	} else if f.suspect && !isOrdinary && f.failure.Artifacts != "" {
 		fmt.Fprintf(&b, "\nplan:   %s (not saved in testdata, since any run repeats this failure)", filepath.Join(f.failure.Artifacts, replay.PlanFile))
 	}
 	fmt.Fprintf(&b, "\nreplay: %s", f.command)
 	if f.unshrunk && f.saved != nil && !shrink.IsMinimal(f.plan) {
 		fmt.Fprintf(&b, "\nshrink: %s=5m %s", envShrink, f.command)
 	}
-	if f.failure.Fingerprint != "" && f.saved != nil {
+	if f.failure.Fingerprint != "" && (f.saved != nil || isOrdinary) {
 		fmt.Fprintf(&b, "\ndebug:  %s=all %s -timeout=0", session.EnvDebug, f.command)
 	}
 	b.WriteString(reportLine("report", f.failure.Artifacts))
 	if f.first != f.failure.Artifacts {
 		b.WriteString(reportLine("first failure", f.first))
+	}
+	return b.String()
+}
+
+// seedLine says what an ordinary test has instead of steps.
+func (f discovery) seedLine() string {
+	line := fmt.Sprintf("it ended after %v of virtual time", f.failure.Length.Round(time.Millisecond))
+	if f.plan.Vary == nil {
+		line += ", and fails without any variation"
+	}
+	return line
+}
+
+// steps returns the choices and the steps of the plan.
+func (f discovery) steps() string {
+	var b strings.Builder
+	if len(f.plan.Choices) > 0 {
+		var values []string
+		for _, c := range f.plan.Choices {
+			values = append(values, c.Value)
+		}
+		fmt.Fprintf(&b, "chosen: %s\n", excerpt.FirstLine(strings.Join(values, ", ")))
+	}
+	n := len(f.plan.Steps)
+	results := f.failure.Steps
+	race := f.failure.Race()
+	if !reflect.DeepEqual(f.failure.Plan.Steps, f.plan.Steps) { // no run of the shrunk plan was recorded
+		results, race = nil, ""
+	}
+	b.WriteString(plural.Of(n, "step"))
+	if f.shrunkFrom > n {
+		fmt.Fprintf(&b, ", shrunk from %d", f.shrunkFrom)
+	}
+	if n == 0 {
+		b.WriteString(": it fails even if Faults injects nothing")
+	} else {
+		b.WriteString(":")
+	}
+	if n > maxSteps && f.saved != nil {
+		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.failure.Space.Nodes, f.plan.Steps[:maxSteps], results), n-maxSteps)
+	} else {
+		b.WriteString(stepLines(f.failure.Space.Nodes, f.plan.Steps, results))
+	}
+	if race != "" {
+		b.WriteString("\n" + race)
 	}
 	return b.String()
 }
@@ -187,8 +210,11 @@ func (f discovery) variations() (lines string) {
 	if unproven != nil {
 		lines += "\nit may need " + strings.Join(unproven, ", or ")
 	}
-	if isRunOfPlan := f.failure.Fingerprint == f.plan.Fingerprint; isRunOfPlan && len(f.failure.Yielded) <= maxYields {
-		for _, y := range f.failure.Yielded {
+	if isRunOfPlan := f.failure.Fingerprint == f.plan.Fingerprint; isRunOfPlan {
+		f.yielded = f.failure.Yielded
+	}
+	if len(f.yielded) <= maxYields && f.plan.Vary[vary.Yield] > 0 {
+		for _, y := range f.yielded {
 			lines += fmt.Sprintf("\na goroutine yielded at %s, in %s", y.Place, preempt.Brief(y.Site))
 		}
 	}

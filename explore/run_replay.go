@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -99,8 +100,8 @@ func (e *exploration) replay(ctx context.Context, t testing.TB, p *corpus.Entry)
 	}
 	r := e.replayWith(ctx, t, e.searcher, p)
 	// The bug may be one that the simulation cannot show, such as a data race.
-	foundInRealRun := p.Failure != "" && !p.IsSimulated()
-	if verdict, _ := r.Verdict(); e.isSimulated() && verdict == judge.Passed && foundInRealRun {
+	needsRealRun := p.Failure != "" && !p.IsSimulated() && e.word != simulation.Only
+	if verdict, _ := r.Verdict(); e.isSimulated() && verdict == judge.Passed && needsRealRun {
 		r = e.replayWith(ctx, t, e.realSearcher(), p)
 	}
 	e.replays[p.Path] = r

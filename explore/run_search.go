@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -24,26 +23,9 @@ func (e *exploration) search(t testing.TB) {
 	t.Helper()
 	ctx, cancel := beforeTimeout(e.test)
 	defer cancel()
-	goal := search.Goal{For: e.settings.search, MayMiss: e.settings.search == 0}
-	if e.isSimulated() && goal.For == 0 && e.settings.seed == 0 {
-		goal.Least = plainSeeds
-	}
-	var (
-		r    = search.NewTally(goal)
-		seed = cmp.Or(e.settings.seed, 1)
-		say  = logf(t)
-	)
-	if e.settings.search > 0 {
-		var stop func()
-		ctx, stop = untilInterrupt(ctx)
-		defer stop()
-		seed, say = cmp.Or(e.settings.seed, search.NewSeed(rand.Uint64())), e.live(t)
-		say("searching for %v with DIST_SEED=%d, up to %s at once", e.settings.search, seed, plural.Of(e.settings.parallel, "trial"))
-		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < e.settings.search {
-			say("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second))
-		}
-	}
-	e.shard.begin(seed, r)
+	ctx, r, say, stop := e.beginSearch(ctx, t)
+	defer stop()
+	e.shard.begin(e.settings.firstSeed, r)
 	defer func() {
 		e.shard.cutShort = ctx.Err() != nil || r.Hurried
 		e.owed = e.owed.With(r.Due()...).With(e.doubtedMarks()...)
@@ -51,7 +33,7 @@ func (e *exploration) search(t testing.TB) {
 
 	defer e.debug(ctx, t, r) // once its plan is saved
 
-	strategy := search.NewRandom(seed)
+	strategy := search.NewRandom(e.settings.firstSeed)
 	var marked finding.Set
 	for _, m := range e.marks {
 		marked = append(marked, m.Mark())
@@ -62,7 +44,7 @@ func (e *exploration) search(t testing.TB) {
 		e.searcher.Run(ctx, strategy, r)
 		stop()
 		verdict, reason := r.Verdict()
-		summary := e.summarize(ctx, r, seed)
+		summary := e.summarize(ctx, r)
 		switch {
 		case verdict == judge.Failed:
 		case verdict != judge.Unusable && e.failures > 0: // the test has already failed, so the verdict on the remaining trials does not matter
@@ -91,7 +73,10 @@ func (e *exploration) search(t testing.TB) {
 			command: fmt.Sprintf("DIST_SEED=%d %s", r.End.Plan.Seed, e.command("search")), // with this seed, the failing trial runs first
 		}
 		e.shard.add(f)
-		if !e.suspectModel(ctx, t, f) {
+		if calm, _ := e.suspectModel(ctx, t, f); f.suspect {
+			f.failure, f.plan = calm, calm.Plan // which is only in its artifacts
+		} else {
+			calm.Discard()
 			e.keep(ctx, t, f)
 		}
 		e.report(ctx, t, *f)
@@ -100,6 +85,25 @@ func (e *exploration) search(t testing.TB) {
 			return
 		}
 	}
+}
+
+// beginSearch returns the context and the empty tally of a series of new trials, and the function for its output. Call stop at its end.
+func (e *exploration) beginSearch(ctx context.Context, t testing.TB) (_ context.Context, _ *search.Tally, say func(string, ...any), stop func()) {
+	s := e.settings
+	if s.search == 0 {
+		goal := search.Goal{MayMiss: true}
+		if e.isSimulated() && s.seed == 0 {
+			goal.Least = plainSeeds
+		}
+		return ctx, search.NewTally(goal), logf(t), func() {}
+	}
+	ctx, stop = untilInterrupt(ctx)
+	say = e.live(t)
+	say("searching for %v with DIST_SEED=%d, up to %s at once", s.search, s.firstSeed, plural.Of(s.parallel, "trial"))
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < s.search {
+		say("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second))
+	}
+	return ctx, search.NewTally(search.Goal{For: s.search}), say, stop
 }
 
 // passOver counts a reported failure, and makes the rest of the search treat it as known. first is the trial in
@@ -128,7 +132,7 @@ func (e *exploration) watch(r *search.Tally, say func(string, ...any)) (stop fun
 	e.searcher.Progress = func(stalled []trial.Phase) {
 		e.shard.write()
 		elapsed := time.Since(began)
-		say("elapsed: %v, %s, %.3g trials/sec%s", elapsed.Round(time.Second), r.Counts(), float64(r.Trials())/elapsed.Seconds(), activities(stalled))
+		say("elapsed: %v, %s, %.3g trials/sec%s", elapsed.Round(time.Second), e.counts(r), float64(r.Trials())/elapsed.Seconds(), activities(stalled))
 	}
 	return func() {
 		e.searcher.Running = nil // a failure has a saved plan from now on, so seeds need no tracking
@@ -136,9 +140,16 @@ func (e *exploration) watch(r *search.Tally, say func(string, ...any)) (stop fun
 	}
 }
 
+func (e *exploration) counts(r *search.Tally) string {
+	if e.isOrdinary { // its own log has its operations
+		return plural.Of(r.Trials(), "trial")
+	}
+	return r.Counts()
+}
+
 // summarize returns the first line of a search's summary.
-func (e *exploration) summarize(ctx context.Context, r *search.Tally, seed uint64) string {
-	summary := fmt.Sprintf("%s in %v with DIST_SEED=%d", r.Counts(), r.Elapsed.Round(100*time.Millisecond), seed)
+func (e *exploration) summarize(ctx context.Context, r *search.Tally) string {
+	summary := fmt.Sprintf("%s in %v with DIST_SEED=%d", e.counts(r), r.Elapsed.Round(100*time.Millisecond), e.settings.firstSeed)
 	if e.isSimulated() {
 		summary += ", simulated"
 	}

@@ -1,20 +1,23 @@
 package explore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"runtime"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -24,13 +27,13 @@ const (
 	envFailures = "DIST_EXPLORE_FAILURES"
 	envParallel = "DIST_EXPLORE_PARALLEL"
 	envShrink   = "DIST_EXPLORE_SHRINK"
-	envSimulate = "DIST_SIMULATE"
 )
 
 // settings holds the configuration of [Run], from the environment and distributed.toml.
 type settings struct {
 	search       time.Duration // how long to search; 0 means one trial
 	seed         uint64        // 0: not set
+	firstSeed    uint64        // that, or else a new one for a search, and 1 for a plain go test
 	failures     int           // the search stops after this many distinct failures
 	artifacts    config.Artifacts
 	parallel     int
@@ -40,7 +43,7 @@ type settings struct {
 	keep         bool          // keep the artifacts of the single trial, even if it passes
 	shrink       time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
 	debug        bool          // DIST_DEBUG is set
-	simulate     string        // "on", "off", "twice", or "" to follow the directive
+	simulate     simulation.Mode
 }
 
 // maxParallel guards against typos. It is far more than a machine can run.
@@ -66,14 +69,16 @@ func readSettings() (settings, error) {
 		errs[2] = fmt.Errorf("%s=%s is not a valid number of concurrent trials: write a number from 1 to %d", envParallel, text, maxParallel)
 	}
 	s.seed, errs[3] = scope.SeedFromEnv()
+	s.firstSeed = cmp.Or(s.seed, 1)
+	if s.seed == 0 && s.search > 0 {
+		s.firstSeed = search.NewSeed(rand.Uint64())
+	}
 	if text := os.Getenv(envFailures); text != "" {
 		if s.failures, errs[4] = strconv.Atoi(text); errs[4] != nil || s.failures < 1 || s.failures > shard.MaxFailures {
 			errs[4] = fmt.Errorf("%s=%s is not a valid number of failures: write a number from 1 to %d", envFailures, text, shard.MaxFailures)
 		}
 	}
-	if s.simulate = os.Getenv(envSimulate); !slices.Contains([]string{"", "on", "off", "twice"}, s.simulate) {
-		errs[5] = fmt.Errorf("%s=%s is not valid: write on, off or twice", envSimulate, s.simulate)
-	}
+	s.simulate, errs[5] = simulation.ReadMode()
 	s.debug, errs[6] = session.IsDebugged()
 	s.keep = s.search == 0 && c != nil && c.Artifacts.Keep == "always"
 	if c != nil {

@@ -10,15 +10,23 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/harness"
+	"github.com/distkit/dist/internal/session/account"
+	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/inputs"
+	"github.com/distkit/dist/internal/text/inert"
 )
 
 // This file decides whether trials are simulated.
 
-// runSimulated replaces Run inside a simulation, and is nil elsewhere.
-var runSimulated func(harness.Test)
+// guest is nil outside a simulation.
+var guest interface {
+	Install(simulation.Session) error
+	Run(harness.Test) // replaces Run
+	BeginSweep()
+}
 
 const (
 	// plainSeeds is the number of simulated trials of a plain go test. Together they cost about as much as a real one.
@@ -27,14 +35,66 @@ const (
 	minSchedules = 20
 )
 
-// simulate switches the search to simulated trials, if the test asks for them. If only its directive does and they are
-// unavailable, that is a gap.
+// simulate switches the search to simulated trials, if the test asks for them.
 func (e *exploration) simulate() error {
-	mode, planned := e.settings.simulate, scope.Planned(e.id.Top)
-	isUnasked := mode == "" && !planned.Simulate
-	if mode == "off" || isUnasked {
+	if !e.harness.Simulable || e.isSwitchedOff() {
 		return nil
 	}
+	onReal := e.searcher
+	if err := e.startSimulator(); err != nil {
+		return e.fallBack(err)
+	}
+	e.real = onReal
+	theSession.Report.Simulated(e.test.Name(), summary.Report{})
+	return nil
+}
+
+// isSwitchedOff reports whether the user wants real processes. It skips a test that must not run on them.
+func (e *exploration) isSwitchedOff() bool {
+	isOff := e.settings.simulate == simulation.Off
+	if isOff && e.word == simulation.Only {
+		e.skipUnsimulated(simulation.Env + " is off")
+	}
+	return isOff
+}
+
+func (e *exploration) skipUnsimulated(reason string) {
+	reason = "the test has simulate=only, but " + reason
+	scope.Skipped(e.test.Name(), reason)
+	e.test.Skip("dist: " + inert.Text(reason))
+}
+
+// fallBack acts on an error of startSimulator. It returns nil if the test is to run on real processes; reportGaps then says so.
+func (e *exploration) fallBack(err error) error {
+	if !errors.As(err, new(sim.Unavailable)) {
+		return err
+	}
+	switch mode := e.settings.simulate; mode.Fallback(e.word) {
+	case simulation.Fail:
+		return fmt.Errorf("%s=%s, but %w", simulation.Env, mode, err)
+	case simulation.SkipWithGap:
+		account.Report(e.test, owed.List{owed.Simulation.Unmet("", "it was skipped: "+err.Error())})
+		e.skipUnsimulated(err.Error())
+	case simulation.RunWithGap:
+		e.owed = e.owed.With(owed.Simulation.Unmet("", "it ran on real processes: "+err.Error()))
+	case simulation.RunAndList:
+		e.listing = simulation.Listing(e.test.Name(), inert.Line(err.Error()))
+	}
+	return nil
+}
+
+// reportGaps reports what the test has not covered. Each subtest has judged its required items.
+func (e *exploration) reportGaps() {
+	e.test.Helper()
+	if e.listing != "" {
+		account.Show(e.test, e.listing)
+	}
+	account.Report(e.test, e.owed.Optional())
+}
+
+// startSimulator builds the simulation, and has the searcher use it.
+func (e *exploration) startSimulator() error {
+	planned := scope.Planned(e.id.Top)
 	c, err := config.Load(scope.ConfigDir, config.Presets(planned.Programs()...))
 	if err != nil {
 		return err
@@ -42,15 +102,11 @@ func (e *exploration) simulate() error {
 	ctx, cancel := beforeTimeout(e.test)
 	defer cancel()
 	s, err := sim.New(ctx, sim.Test{
-		ID: e.id, Package: packagePath(), Config: c, Programs: planned.Programs(), Twice: mode == "twice", Debug: e.settings.debug, Progress: e.live(e.test),
+		ID: e.id, Ordinary: e.isOrdinary, Package: packagePath(), Config: c, Programs: planned.Programs(),
+		Twice: e.settings.simulate.IsTwice(), Debug: e.settings.debug, Progress: e.live(e.test),
+		CoverDir: theSession.CoverDir, ProgramCoverDir: theSession.ProgramCoverDir,
 	})
-	switch unavailable := errors.As(err, new(sim.Unavailable)); {
-	case unavailable && mode == "":
-		e.owed = e.owed.With(owed.Simulation.Unmet("", "the trials ran on real processes: "+err.Error()))
-		return nil
-	case unavailable:
-		return fmt.Errorf("%s=%s, but %w", envSimulate, mode, err)
-	case err != nil:
+	if err != nil {
 		return err
 	}
 	inputs.Uncache() // the cache cannot see what a simulation reads
@@ -61,7 +117,7 @@ func (e *exploration) simulate() error {
 		e.settings.parallel = 1
 	}
 	e.simulator = s
-	e.real, e.searcher = e.searcher, &search.Searcher{Runner: e.observed(s.Run), Parallel: e.settings.parallel}
+	e.searcher = &search.Searcher{Runner: e.observed(s.Run), Parallel: e.settings.parallel}
 	return nil
 }
 

@@ -179,7 +179,7 @@ func (c *projectConfig) unknownProgram(t *analyzer.Test, name string) string {
 
 // cannotSimulate explains why a simulated test cannot use the named program. It returns "" if the test can.
 func (c *projectConfig) cannotSimulate(t *analyzer.Test, name string) string {
-	if !t.Requirement.Simulate {
+	if !t.Requirement.Simulate && !t.Requirement.SimulateOnly {
 		return ""
 	}
 	if c.config.Attach[name] != nil {

@@ -20,6 +20,7 @@ const (
 	runtimePath     = distPath + "/runtime"
 	requirementPath = distPath + "/requirement"
 	diskPath        = distPath + "/disk"
+	explorePath     = distPath + "/explore"
 )
 
 // A rendering is one bootstrap as it should be.
@@ -108,6 +109,9 @@ func (p *bootstrapPlan) renderFile(g guard, tests []requirement.Test, functions 
 	p.nameImports(f)
 	if slices.ContainsFunc(tests, func(t requirement.Test) bool { return t.Disks }) {
 		f.Anon(diskPath) // only here: every node is this binary run again, and pays for what is in it
+	}
+	if slices.ContainsFunc(tests, func(t requirement.Test) bool { return t.Simulated }) {
+		f.Anon(explorePath) // likewise; it has the simulator
 	}
 
 	var statements []jen.Code
@@ -253,6 +257,9 @@ func planLiteral(plan *requirement.Plan) jen.Code {
 			if t.Disks {
 				values = append(values, jen.Id("Disks").Op(":").True())
 			}
+			if t.Simulated {
+				values = append(values, jen.Id("Simulated").Op(":").True())
+			}
 			tests[i] = jen.Values(values...)
 		}
 		fields = append(fields, jen.Id("Tests").Op(":").
@@ -287,7 +294,10 @@ func requirementFields(r *requirement.Requirement) []jen.Code {
 		default:
 			value = jen.Lit(v)
 		}
-		field := strings.ToUpper(w.Name[:1]) + w.Name[1:]
+		field := ""
+		for part := range strings.SplitSeq(w.Name, "=") {
+			field += strings.ToUpper(part[:1]) + part[1:]
+		}
 		fields = append(fields, jen.Id(field).Op(":").Add(value))
 	}
 	var groups []jen.Code

@@ -14,7 +14,10 @@ type Requirement struct {
 	Shared   bool          // a program's cluster may be leased by others at the same time
 	Optional bool          // the test may be skipped if no cluster can be had
 	Timeout  time.Duration // how long to wait for the cluster; 0: as configured
-	Simulate bool          // the trials of the test's explore.Run are simulated
+	Simulate bool          // the test, or the trials of its explore.Run, are simulated
+
+	// SimulateOnly is like Simulate, but the test is skipped rather than run on real processes.
+	SimulateOnly bool
 
 	// Args and Env are added to those of the program. No directive says them, only a call.
 	Args []string
@@ -45,6 +48,7 @@ type Test struct {
 	Requirement Requirement
 	Faults      bool // it may inject network faults: its nodes are reached through links that can
 	Disks       bool // it may take nodes' power, or have their disks fail: each has a disk that can
+	Simulated   bool // its own directive asks for simulation, and it is not known to be a search
 }
 
 // A Plan is what the bootstrap of one package knows: the requirements found in

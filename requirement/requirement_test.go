@@ -18,7 +18,7 @@ func TestString(t *testing.T) {
 		{Requirement{Timeout: 2 * time.Minute, Optional: true}, "optional timeout=2m"},
 		{Requirement{Timeout: 3 * time.Hour}, "timeout=3h"},
 		{Requirement{Timeout: 3*time.Hour + 5*time.Second}, "timeout=3h0m5s"},
-		{Requirement{3, 2, "etcd", []string{"a", "b"}, false, true, true, true, 1500 * time.Millisecond, true, nil, nil, nil},
+		{Requirement{3, 2, "etcd", []string{"a", "b"}, false, true, true, true, 1500 * time.Millisecond, true, false, nil, nil, nil},
 			"nodes=3 min=2 program=etcd ports=a,b reuse shared optional timeout=1.5s simulate"},
 		{Requirement{Optional: true, Groups: []Group{{"broker", 3, 2, "nats", []string{"client"}, false, nil, nil}, {Name: "worker", Nodes: 4, Late: true}}},
 			"nodes=3 min=2 program=nats ports=client group=broker optional; nodes=4 late group=worker"},

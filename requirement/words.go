@@ -22,6 +22,8 @@ const (
 	WordOptional = "optional"
 	WordTimeout  = "timeout"
 	WordSimulate = "simulate"
+
+	WordSimulateOnly = "simulate=only"
 )
 
 // A Word is one word of a directive. The field of [Requirement] that it sets, and
@@ -68,8 +70,11 @@ var Words = []Word{
 		"How long to wait for the cluster. The value is a Go duration, such as 30s or 1m30s.",
 		func(r *Requirement) any { return &r.Timeout }, func(v any) error { return CheckTimeout(v.(time.Duration)) }},
 	{WordSimulate, "simulate",
-		"Simulate the trials of the test's explore.Run. They run deterministically, in virtual time. Programs must be built from Go packages.",
+		"Simulate the test, or the trials of its explore.Run. It runs deterministically, in virtual time. Programs must be built from Go packages.",
 		func(r *Requirement) any { return &r.Simulate }, nil},
+	{WordSimulateOnly, "simulate=only",
+		"Simulate the test, and never run it on real processes. It is skipped where it cannot be simulated, and with DIST_SIMULATE=off.",
+		func(r *Requirement) any { return &r.SimulateOnly }, nil},
 }
 
 // OfNodes reports whether w is about nodes: where there are groups, each says it for itself.
@@ -84,6 +89,14 @@ func Lookup(name string) (Word, bool) {
 		return Word{}, false
 	}
 	return Words[i], true
+}
+
+// Cut splits a word of a directive, such as nodes=3, into its name and its value. The = of simulate=only is a part of the name.
+func Cut(text string) (name, value string, hasValue bool) {
+	if text == WordSimulateOnly {
+		return text, "", false
+	}
+	return strings.Cut(text, "=")
 }
 
 // Value is what r names for w: an int, a string, a []string, true or a

@@ -2,6 +2,8 @@ package runtime
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"testing"
 
 	"github.com/distkit/dist/internal/node"
@@ -23,10 +25,18 @@ func Load(p requirement.Plan) { theSession.Load(p) }
 // Main is what dist.Main does.
 func Main(m interface{ Run() int }) int {
 	node.Divert(m)
+	if err := theSession.LinkSimulator(); err != nil {
+		fmt.Fprintln(os.Stderr, "dist:", err)
+		return 1
+	}
 	_, bare := m.(*testing.M)
 	workdir.Begin(!bare)
 	inputs.Begin()
 	theSession.Begin()
+	if err := theSession.InstallSimulator(); err != nil {
+		fmt.Fprintln(os.Stderr, "dist:", err)
+		return theSession.End(1)
+	}
 	return theSession.End(m.Run())
 }
 

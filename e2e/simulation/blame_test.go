@@ -26,7 +26,7 @@ func TestLimitsAreNotBlamedOnTheSystem(t *testing.T) {
 		"poll":        {differ, `not simulated: the speed of loops`},
 		"date":        {differ, `the simulated date is 2030-01-01`, `!not simulated`},
 		"sleep":       {`not tried on real processes: the trial takes 1h0m0s`, file},
-		"sleep-later": {`not tried on real processes: (a try was cut off|there was no time)`, file},
+		"sleep-later": {`no verdict on real processes: (a try was cut off|there was no time)`, file},
 	} {
 		t.Run(way, func(t *testing.T) {
 			p := newProject(t, searches)

@@ -75,8 +75,8 @@ func TestFallback(t *testing.T) {
 	p := newProject(t, searches)
 	p.run("TestCommand", "DIST_SIMULATE=on", 1, `DIST_SIMULATE=on, but program shell cannot be simulated, because it is a command`)
 	const withInit = `DIST_PROGRAM_SERVER_INIT=[["true"]]`
-	p.run("TestOwnProcess", withInit, 0, `not covered: .*the trials ran on real processes: program server .* has init commands`)
-	p.run("TestOwnProcess", withInit+" DIST_STRICT=1", 1, `the trials ran on real processes`)
+	p.run("TestOwnProcess", withInit, 0, `not covered: .*it ran on real processes: program server .* has init commands`)
+	p.run("TestOwnProcess", withInit+" DIST_STRICT=1", 1, `it ran on real processes`)
 }
 
 func TestKillLeavesNoProcess(t *testing.T) {

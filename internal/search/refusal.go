@@ -24,24 +24,40 @@ func (r *series) blameRefusal(ctx context.Context) {
 	if !needsEvidence {
 		return
 	}
-	faultless := end.Plan.Calm()
-	faultless.Steps = nil
-	started, repeats := 0, 0
-	r.searcher.Each(ctx, false, func() (trial.Spec, bool) {
-		started++
-		return trial.Spec{Plan: faultless, Replay: true, Brief: !end.Waited, Discard: true}, started <= faultlessTries
-	}, func(_ trial.Spec, o Outcome) bool {
-		// A body may inject faults of its own, which show in Hits.
-		same := o.Failure.Refused && o.Failure.Signature == end.Failure.Signature && len(o.Hits) == 0
-		if same {
-			repeats++
-		}
-		return same
+	last, always := r.searcher.WithoutFaults(ctx, *end, faultlessTries, func(o Outcome) bool {
+		return o.Failure.Refused && o.Failure.Signature == end.Failure.Signature
 	})
-	if repeats < faultlessTries {
+	last.Discard()
+	if !always {
 		return
 	}
 	t.Verdicts[judge.Failed.String()]--
 	t.Verdicts[judge.Unusable.String()]++
 	end.Verdict = judge.Unusable
+}
+
+// WithoutFaults runs a failed trial again, without its steps and variations, and reports whether each of so many tries is alike. If so,
+// it returns the last one, with its artifacts.
+func (s *Searcher) WithoutFaults(ctx context.Context, failure Outcome, tries int, isAlike func(Outcome) bool) (last Outcome, always bool) {
+	plan := failure.Plan.Calm()
+	plan.Steps = nil
+	started, repeats := 0, 0
+	s.Each(ctx, false, func() (trial.Spec, bool) {
+		started++
+		return trial.Spec{Plan: plan, Replay: true, Try: started, Brief: !failure.Waited, Discard: started < tries}, started <= tries
+	}, func(spec trial.Spec, o Outcome) bool {
+		if !spec.Discard {
+			last = o
+		}
+		if o.HasFaults() || !isAlike(o) {
+			return false
+		}
+		repeats++
+		return true
+	})
+	if repeats < tries {
+		last.Discard()
+		return Outcome{}, false
+	}
+	return last, true
 }

@@ -23,7 +23,8 @@ func (t *Tally) Details() string {
 	for _, change := range t.adapted.names(true) {
 		lines += line("adapted", change)
 	}
-	if t.Operations == 0 && t.goal.For > 0 && t.With(judge.Passed) > 0 {
+	isSearchOfFaults := t.goal.For > 0 && t.Earliest.Ordinary == nil
+	if isSearchOfFaults && t.Operations == 0 && t.With(judge.Passed) > 0 {
 		lines += line("note", "without a workload or a history, only the test's own checks can show that the faults met any work")
 	}
 	for _, e := range excuse.Table {

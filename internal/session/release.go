@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sys/standby"
 )
@@ -150,6 +151,7 @@ func countHits(h *tenant.Tenant) {
 			a.Hits = 0
 		}
 		if !a.Op.IsRepair() {
+			simulation.NoteFaults()
 			h.Scope.Tally.Hit(a.Op.Kind, a.Hits)
 			h.Scope.Tally.Limit(a.Limits...)
 		}

@@ -96,8 +96,11 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 	if err := s.plans.Outdated(s.dir, plan, r.At); err != nil {
 		return n, r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: r.Top, Err: err})
 	}
+	err := s.noteRealCluster(r, plan)
+	if err != nil {
+		return n, err
+	}
 	s.prepare(testing.Short())
-	var err error
 	if n.config, err = s.configured(ctx, r.Name, slices.Concat(plan.Requirement.Programs(), r.Options.Programs())); err != nil {
 		return n, err
 	}

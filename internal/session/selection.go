@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/requirement"
 )
@@ -73,6 +74,22 @@ func topLevel(pattern string, whole bool) *regexp.Regexp {
 		return nil // m.Run will say so
 	}
 	return re
+}
+
+// Narrow returns what a -run or -skip pattern says about one top-level test, as a pattern that matches no other; "" if nothing.
+func Narrow(pattern, top string) string {
+	if pattern == "" {
+		return ""
+	}
+	var alternatives []string
+	for _, alt := range splitOutside(pattern, '|') {
+		levels := splitOutside(alt, '/')
+		if matches, _ := regexp.MatchString(levels[0], top); matches {
+			levels[0] = rerun.Pattern(top)
+			alternatives = append(alternatives, strings.Join(levels, "/"))
+		}
+	}
+	return strings.Join(alternatives, "|")
 }
 
 // splitOutside splits at a separator that stands outside brackets and

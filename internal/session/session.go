@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/preset"
 	"github.com/distkit/dist/internal/sys/standby"
@@ -44,6 +45,7 @@ type Session struct {
 	shared    outlet // of ordinary tests
 	stalls    stalls
 	inspector inspector
+	onReal    map[string]simulation.Fallback // by top-level test; see noteRealCluster
 
 	usesTempDir func() bool // see UsesTempDir
 
@@ -93,11 +95,7 @@ func (s *Session) Begin() {
 		test, _ := s.plans.Find(top)
 		return test.Requirement
 	}
-	var tests []requirement.Test
-	for _, p := range s.plans.All() {
-		tests = append(tests, p.Tests...)
-	}
-	s.forecast = forecastRun(tests)
+	s.forecast = forecastRun(s.plans.Tests())
 	if len(s.forecast.Tests()) > 0 {
 		short, _ := strconv.ParseBool(testflag.Value("short")) // testing.Short panics before flag.Parse
 		s.prepare(short)
@@ -146,7 +144,7 @@ func (s *Session) warm(c *config.Config, short bool, warm func(n int, c *config.
 	n := s.forecast.Next(func(t requirement.Test) int {
 		return manager.Spares(t, c, short)
 	})
-	if n == 0 || !mayKeepIdle() {
+	if mode, _ := simulation.ReadMode(); n == 0 || !mayKeepIdle() || mode.SelectsSearches() {
 		return false
 	}
 	warm(n, c)
@@ -191,6 +189,9 @@ func (s *Session) End(code int) int {
 		if p.Fails && code == 0 {
 			code = 1
 		}
+	}
+	if s.reportRealClusters() && code == 0 {
+		code = 1
 	}
 	if scope.AfterTests() && code == 0 {
 		code = 1

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/distkit/dist/config"
@@ -19,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sim/toolchain"
@@ -26,20 +29,24 @@ import (
 	"github.com/distkit/dist/internal/sys/workdir"
 )
 
-// A Test describes the call of explore.Run whose trials are to be simulated.
+// A Test describes an ordinary test, or a call of explore.Run, that is to be simulated.
 type Test struct {
 	ID       scope.ID
+	Ordinary bool
 	Package  string // its import path
 	Config   *config.Config
 	Programs []string // those that its directive names; others are linked in when a trial asks for them
 	Twice    bool     // run every trial twice, and end the search if the runs differ
 	Debug    bool     // keep the debug information, for Simulator.Debug
 	Progress func(format string, args ...any)
+
+	CoverDir, ProgramCoverDir string // see simulation.Session
 }
 
 // A Simulator runs the trials of one Test. It is safe for concurrent use.
 type Simulator struct {
-	test Test
+	test    Test
+	covered atomic.Int64 // see saveCoverage
 
 	mu     sync.Mutex // held during a build
 	binary *binary
@@ -55,7 +62,9 @@ type binary struct {
 }
 
 // An Unavailable error says why a test, or this machine, needs real processes.
-type Unavailable struct{ error }
+type Unavailable struct{ Err error }
+
+func (u Unavailable) Error() string { return u.Err.Error() }
 
 // New builds the test binary for simulation. If it cannot, and ctx has not ended, the error is an Unavailable.
 func New(ctx context.Context, t Test) (*Simulator, error) {
@@ -102,6 +111,7 @@ func (s *Simulator) setupSince(began time.Time) time.Duration {
 func (s *Simulator) build(ctx context.Context, programs []string) (*binary, error) {
 	c := s.test.Config
 	what := program.Simulation{Package: s.test.Package, ConfigDir: workdir.Start(), Instrument: c.Instrument, Tool: toolchain.Module(), Debug: s.test.Debug}
+	what.Import = simulation.Package
 	what.MainModule = !s.test.setsInstrument()
 	if c.File != "" {
 		what.ConfigDir = filepath.Dir(c.File)
@@ -141,7 +151,7 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 
 // compile builds a simulation. It clears MainModule if that is in the way: the user has not asked for those sites.
 func compile(ctx context.Context, what *program.Simulation) (*program.Executable, error) {
-	options := program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(""), Root: scope.TempRoot}
+	options := program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(testing.CoverMode()), Root: scope.TempRoot}
 	if err := checkOwnSources(ctx, what.Package, options); err != nil {
 		return nil, err
 	}

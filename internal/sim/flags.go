@@ -3,23 +3,35 @@ package sim
 import (
 	"flag"
 	"os"
+	"slices"
 	"strings"
 )
 
-// testFlags returns the flags of this process that the simulated test gets.
-func testFlags() []string { return ownFlags(flag.CommandLine, os.Args[1:]) }
+// testFlags returns those flags of this process whose names keep accepts.
+func testFlags(keep func(name string) bool) []string {
+	return keptFlags(flag.CommandLine, os.Args[1:], keep)
+}
 
-// ownFlags returns -test.short and the package's own flags among some arguments. The other flags of test frameworks select tests
-// and shape their output, and must not change a run.
-func ownFlags(defined *flag.FlagSet, args []string) (own []string) {
+// isForTrial accepts -test.short and the package's own flags. The other flags of test frameworks select tests and shape their output,
+// and must not change a run.
+func isForTrial(name string) bool {
+	isFrameworkFlag := strings.HasPrefix(name, "test.") || strings.HasPrefix(name, "ginkgo.")
+	return name == "test.short" || !isFrameworkFlag
+}
+
+// isForOrdinaryTest also accepts the flags for subtests and specs, which are a part of such a run.
+func isForOrdinaryTest(name string) bool {
+	return !strings.HasPrefix(name, "test.") || slices.Contains([]string{"test.short", "test.parallel", "test.fullpath"}, name)
+}
+
+func keptFlags(defined *flag.FlagSet, args []string, keep func(name string) bool) (own []string) {
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		name, _, hasValue := strings.Cut(strings.TrimLeft(args[0], "-"), "=")
 		words := 1
 		if f := defined.Lookup(name); f != nil && !hasValue && !isBool(f) {
 			words = min(2, len(args))
 		}
-		isFrameworkFlag := strings.HasPrefix(name, "test.") || strings.HasPrefix(name, "ginkgo.")
-		if name == "test.short" || !isFrameworkFlag {
+		if keep(name) {
 			own = append(own, args[:words]...)
 		}
 		args = args[words:]

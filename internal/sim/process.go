@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,12 +27,24 @@ import (
 
 // newJob leaves out whatever differs between the search that finds a failure and the command that replays it.
 func (s *Simulator) newJob(spec trial.Spec) job.Job {
-	test, flags := s.test.ID.Selector()
 	j := job.Job{
 		Seed:  spec.Plan.Seed + spec.Plan.Schedule*0x9e3779b97f4a7c15,
 		Epoch: s.test.Config.Simulation.Date,
-		Args:  slices.Concat([]string{path.Join(job.BinDir, path.Base(s.test.Package)+".test"), "-test.run=" + rerun.Pattern(test)}, testFlags(), flags),
-		Env:   guestEnv(initialEnv()), Dir: workdir.Start(), Test: s.test.ID.Path, Discard: spec.Discard, Verbose: s.test.Twice,
+		Args:  []string{path.Join(job.BinDir, path.Base(s.test.Package)+".test")},
+		Dir:   workdir.Start(), Test: s.test.ID.Path, Ordinary: s.test.Ordinary, Discard: spec.Discard, Verbose: s.test.Twice,
+	}
+	if j.Ordinary {
+		keep := "failed"
+		if spec.Keep {
+			keep = "always"
+		}
+		j.Args = append(j.Args, s.test.ordinaryArgs()...)
+		j.Env = append(guestEnv(rerun.Env(), keep), fmt.Sprint("DIST_SEED=", spec.Plan.Seed), "DIST_REPORT="+job.SummaryDir)
+		spec = trial.Spec{Plan: spec.Plan} // so the seed alone repeats it
+	} else {
+		test, flags := s.test.ID.Selector()
+		j.Args = slices.Concat(j.Args, []string{"-test.run=" + rerun.Pattern(test)}, testFlags(isForTrial), flags)
+		j.Env = guestEnv(rerun.Env(), "failed")
 	}
 	spec.Name = "trial"
 	spec.Discard = false
@@ -40,9 +53,9 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 	return j
 }
 
-// guestEnv returns the environment of the simulated test, given that of this process.
-func guestEnv(env []string) []string {
-	own := []string{"TMPDIR=" + job.TempDir, "DIST_ARTIFACTS_DIR=" + job.ArtifactsDir, "DIST_ARTIFACTS_KEEP=failed", "DIST_CLUSTER_ENGINE=process"}
+// guestEnv returns the environment of the simulated test, given that of this process, and which artifacts to keep.
+func guestEnv(env []string, keep string) []string {
+	own := []string{"TMPDIR=" + job.TempDir, "DIST_ARTIFACTS_DIR=" + job.ArtifactsDir, "DIST_ARTIFACTS_KEEP=" + keep, "DIST_CLUSTER_ENGINE=process"}
 	// A test may skip itself without these. They are always there, so that a search and a replay have equally many variables.
 	for _, name := range []string{"DIST_EXPLORE", "DIST_SIMULATE"} {
 		own = append(own, name+"="+os.Getenv(name))
@@ -56,21 +69,12 @@ func guestEnv(env []string) []string {
 	})...)
 }
 
-// initialEnv returns the environment before TestMain and the test have changed it. Both run again in the simulation.
-func initialEnv() []string {
-	text, err := os.ReadFile("/proc/self/environ")
-	if err != nil {
-		return os.Environ()
-	}
-	return strings.FieldsFunc(string(text), func(r rune) bool { return r == 0 })
-}
-
 // execute runs a job, and returns a report that has a result.
 func (s *Simulator) execute(ctx context.Context, j job.Job) (r job.Report, err error) {
 	b, err := s.link(ctx)
 	for err == nil {
 		if r, err = b.execute(ctx, j); r.Needs == "" {
-			break
+			return r, cmp.Or(err, s.saveCoverage(b, r.Coverage))
 		}
 		if slices.Contains(b.programs, r.Needs) {
 			return r, fmt.Errorf("program %s has another configuration in the simulation: keep DIST_CONFIG the same for the whole test", r.Needs)
@@ -104,7 +108,7 @@ func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err erro
 		return r, fmt.Errorf("read the result of a simulated trial: %w", err)
 	}
 	if r.Problem != "" {
-		return r, errors.New(r.Problem + callers(r.Stack))
+		return r, errors.New(r.Problem + trial.DenialLines(r.Denied) + callers(r.Stack))
 	}
 	return r, nil
 }

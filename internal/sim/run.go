@@ -45,8 +45,16 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	j := s.newJob(spec)
 	r, report, err := s.result(ctx, j)
 	if err != nil {
-		return s.withoutVerdict(ctx, spec, err)
+		r = s.withoutVerdict(ctx, spec, err)
+		if !r.Aborted {
+			r.Unsupported = err.Error()
+		}
+		return r
 	}
+	if s.test.Ordinary {
+		r.Plan = spec.Plan
+	}
+	r.Date = j.Epoch.Format(time.DateOnly)
 	r.Setup = s.setupSince(began)
 	r.Took = time.Since(began) - r.Setup
 	r.Fingerprint = fmt.Sprintf("%016x", report.Fingerprint)
@@ -58,6 +66,7 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 		r.Plan.Origin = encodeOrigin(spec, r.Plan)
 	}
 	switch failed := verdict == judge.Failed; {
+	case r.IsCostlyHang() && !s.test.Twice:
 	case failed && spec.Discard:
 		r.Diverged = "it has run only once"
 	case failed && !spec.Replay && r.Plan.Origin == "":
@@ -84,7 +93,7 @@ func (s *Simulator) withoutVerdict(ctx context.Context, spec trial.Spec, err err
 		plan.Origin = encodeOrigin(spec, plan)
 	}
 	text := err.Error()
-	if !spec.Discard {
+	if !spec.Discard && !s.test.Ordinary {
 		const name = "unfinished.json"
 		if dir := s.store(map[string][]byte{name: faultplan.File{Plan: plan}.Format()}, ""); dir != "" {
 			text += fmt.Sprintf("\nTo repeat the trial, copy %s to the test's directory in testdata/dist.", filepath.Join(dir, name))
@@ -104,6 +113,9 @@ func (s *Simulator) result(ctx context.Context, j job.Job) (r trial.Result, repo
 
 // unpack returns the result in a report, and stores its artifacts.
 func (s *Simulator) unpack(report job.Report) (r trial.Result, err error) {
+	if report.Ordinary != nil {
+		return s.unpackOrdinary(report)
+	}
 	if err := json.Unmarshal(report.Result, &r); err != nil || r.Artifacts == "" {
 		return r, err
 	}

@@ -19,7 +19,7 @@ func TestOwnFlags(t *testing.T) {
 	defined.Bool("test.v", false, "")
 	defined.Bool("test.short", false, "")
 	defined.Int("keys", 0, "")
-	got := ownFlags(defined, strings.Fields("-test.run X -test.v -keys 3 -ginkgo.v=true -test.short --keys=4 file -keys=5"))
+	got := keptFlags(defined, strings.Fields("-test.run X -test.v -keys 3 -ginkgo.v=true -test.short --keys=4 file -keys=5"), isForTrial)
 	if want := "-keys 3 -test.short --keys=4"; strings.Join(got, " ") != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

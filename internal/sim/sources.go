@@ -8,7 +8,7 @@ import (
 	"hash/crc32"
 	"io"
 	"path"
-	"testing"
+	"sync"
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/engine/program"
@@ -23,10 +23,12 @@ func checkOwnSources(ctx context.Context, pkg string, o program.Options) error {
 	if isFresh := program.IsRunByGoTest() || prebuilt.Filling() || prebuilt.InUse(); isFresh {
 		return nil
 	}
-	o.Flags = program.TestFlags(testing.CoverMode())
 	rebuilt, err := program.Build(ctx, &config.Program{Name: path.Base(pkg) + ".test", Package: pkg}, o)
 	if err != nil {
 		return err
+	}
+	if _, ok := matching.Load(rebuilt.Key); ok {
+		return nil
 	}
 	own, ownErr := codeSum("/proc/self/exe")
 	current, err := codeSum(rebuilt.Path)
@@ -37,8 +39,12 @@ func checkOwnSources(ctx context.Context, pkg string, o program.Options) error {
 		return errors.New("the test binary was built from other sources than those here, or with flags that it has not recorded, " +
 			"so the simulation would run other code: build it again, or use go test without -c")
 	}
+	matching.Store(rebuilt.Key, true)
 	return nil
 }
+
+// matching is the set of the keys of builds that have the code of this process.
+var matching sync.Map
 
 // codeSum returns a checksum of an executable's code and data, without its build ID and its debug information.
 func codeSum(executable string) (uint32, error) {

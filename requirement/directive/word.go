@@ -19,11 +19,13 @@ var wordList = func() string {
 // check reads one word strictly. It returns the word's name, and what is wrong
 // with it if anything is.
 func check(text string) (name, msg string, code Code) {
-	name, value, hasValue := strings.Cut(text, "=")
+	name, value, hasValue := requirement.Cut(text)
 	w, ok := requirement.Lookup(name)
 	switch {
 	case !ok:
 		return "", fmt.Sprintf("%q is not a word of a dist directive", text), UnknownWord
+	case name == requirement.WordSimulate && hasValue:
+		return name, text + ": write simulate, or simulate=only", BadValue
 	case !w.HasValue() && hasValue:
 		return name, fmt.Sprintf("%s: the word %s has no value", text, name), BadValue
 	case w.HasValue() && !hasValue:
@@ -37,7 +39,7 @@ func check(text string) (name, msg string, code Code) {
 
 // set puts a word that check has found right into r.
 func set(r *requirement.Requirement, text string) {
-	name, value, _ := strings.Cut(text, "=")
+	name, value, _ := requirement.Cut(text)
 	w, _ := requirement.Lookup(name)
 	w.Read(r, value)
 }

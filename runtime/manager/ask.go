@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/private"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -109,6 +110,9 @@ func (r *Request) who() string {
 // owner can do.
 func (m *Manager) find(ctx context.Context, s Situation, r Request) (finding, error) {
 	late := slices.ContainsFunc(r.Requirement.Groups, func(g requirement.Group) bool { return g.Late }) // a cluster with late groups belongs to one test
+	if simulated.On {                                                                                   // it can reach no other process
+		return finding{}, nil
+	}
 	if late || r.Config.Cluster.Reuse == "never" || m.spares.EnvChanged() || r.Faults || r.Disks {
 		return finding{}, nil
 	}

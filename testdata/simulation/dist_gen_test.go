@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist"
 	_ "github.com/distkit/dist/disk"
+	_ "github.com/distkit/dist/explore"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -32,6 +33,10 @@ func init() {
 			{Name: "TestDeadMemory", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestStartTimes", Requirement: requirement.Requirement{Nodes: 8, Simulate: true}},
 			{Name: "TestLimit", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestSubtests", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}, Simulated: true},
+			{Name: "TestNemesis", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Simulated: true},
+			{Name: "TestAnHour", Requirement: requirement.Requirement{Nodes: 1, SimulateOnly: true}, Simulated: true},
+			{Name: "TestWay", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"idle"}, Simulate: true}, Faults: true, Simulated: true},
 			{Name: "TestOwnVariables", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
 			{Name: "TestOwnProcess", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}},
 			{Name: "TestVirtualDay", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
@@ -49,10 +54,11 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "fe23284e61fee2e4",
+		Digest: "cf748e5105dacbe2",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/simulation.changeSettings", changeSettings) // undefined? run: go generate
 	dist.RegisterFunc(checkLoaded)                                                             // undefined? run: go generate
+	dist.RegisterFunc(depositTwice)                                                            // undefined? run: go generate
 	dist.RegisterFunc(describeMachine)                                                         // undefined? run: go generate
 	dist.RegisterFunc(escape)                                                                  // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)                 // undefined? run: go generate
@@ -78,6 +84,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpDial", tcpDial)               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpObserve", tcpObserve)         // undefined? run: go generate
 	dist.RegisterFunc(tcpServe)                                                                // undefined? run: go generate
+	dist.RegisterFunc(tick)                                                                    // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

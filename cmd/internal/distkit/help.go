@@ -105,8 +105,8 @@ func wordHelp(w requirement.Word) string {
 		scope = "In a test with several groups, it applies per group."
 	}
 	option := "As an option of dist.Require, it is dist." + strings.ToUpper(w.Name[:1]) + w.Name[1:]
-	if w.Name == requirement.WordSimulate {
-		option = "dist.Require has no such option, because it is called after a trial has started"
+	if strings.HasPrefix(w.Name, requirement.WordSimulate) {
+		option = "dist.Require has no such option, because it is called after the test has started"
 	}
 	return "//dist:" + w.Shape + "\n\n" +
 		wrap("", w.Doc+" "+scope) +

@@ -23,6 +23,7 @@ import (
 type summary struct {
 	Packages   int        `json:"packages"`             // with tests that need clusters
 	Tests      int        `json:"tests"`                // that had a cluster, each run of a test counting
+	Simulated  int        `json:"simulated,omitempty"`  // of those tests
 	Started    int        `json:"started"`              // nodes
 	Reused     int        `json:"reused"`               // nodes
 	Replaced   int        `json:"replaced"`             // nodes
@@ -139,6 +140,9 @@ func summarize(dir string, packages []*generator.Package, content bool) (*summar
 			switch t.Outcome {
 			case "leased":
 				s.Tests++
+				if t.Simulated {
+					s.Simulated++
+				}
 			case "skipped":
 				s.Skipped = count(s.Skipped, t)
 			default:
@@ -250,9 +254,14 @@ func (s *summary) String() string {
 	}
 	var b strings.Builder
 	switch {
+	case s.Tests > 0 && s.Tests == s.Simulated:
+		fmt.Fprintf(&b, "%s on simulated clusters", plural.Of(s.Tests, "test"))
 	case s.Tests > 0:
 		fmt.Fprintf(&b, "%s on clusters: %s started, %d reused, %d replaced, ready in %gms (p50), %gms (p95)",
 			plural.Of(s.Tests, "test"), plural.Of(s.Started, "node"), s.Reused, s.Replaced, s.P50, s.P95)
+		if s.Simulated > 0 {
+			fmt.Fprintf(&b, "; %d simulated", s.Simulated)
+		}
 	case len(s.Unfinished) > 0: // they tell of themselves at their end
 		b.WriteString("tests on clusters were not counted")
 	case s.onlyCached():

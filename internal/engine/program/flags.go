@@ -178,7 +178,7 @@ func (b *build) coverFlags() []string {
 	}
 	patterns := strings.Split(list, ",")
 	for i, pattern := range patterns {
-		if len(b.p.Instrument) > 0 && slices.Contains([]string{"all", "std", "..."}, pattern) {
+		if isEdited := len(b.p.Instrument) > 0 || b.variant != nil; isEdited && slices.Contains([]string{"all", "std", "..."}, pattern) {
 			patterns[i] = "work" // the hook does not link with a covered standard library
 		}
 	}

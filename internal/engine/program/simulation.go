@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -32,6 +33,7 @@ type Simulation struct {
 	Programs   []*config.Program
 	ConfigDir  string            // what their packages and all patterns are relative to
 	Tool       map[string][]byte // the module of the -toolexec program with the edits
+	Import     string            // the package that connects the tests to the simulator
 	Debug      bool              // keep the debug information, which makes the linker much slower
 }
 
@@ -50,7 +52,7 @@ func IsRunByGoTest() bool {
 func BuildSimulation(ctx context.Context, s Simulation, o Options) (*Executable, error) {
 	for _, flag := range []string{"-race", "-msan", "-asan", "-linkshared"} {
 		if o.Flags.Has(flag) {
-			return nil, errors.New(flag + " cannot be simulated: run the search without it")
+			return nil, errors.New(flag + " cannot be simulated: run the test without it")
 		}
 	}
 	if strings.HasPrefix(s.Package, "command-line-arguments") {
@@ -71,7 +73,7 @@ func (s Simulation) key() []string {
 
 // prepare implements variant.prepare.
 func (s Simulation) prepare(ctx context.Context, b *build, env *goEnv, dir string) (inputs []string, err error) {
-	b.o.Flags.Args = goflags.Without(b.o.Flags.Args, append([]string{"buildmode"}, goflags.Coverage...)...)
+	b.o.Flags.Args = goflags.Without(b.o.Flags.Args, "buildmode")
 	l := &linking{build: b, env: env, dir: dir, configDir: s.ConfigDir, mainModule: s.MainModule, user: *b.o, overlay: make(goflags.Overlay)}
 	if l.user.Flags.Args, err = b.withOverlay(filepath.Join(dir, "user.json")); err != nil {
 		return nil, err
@@ -82,15 +84,15 @@ func (s Simulation) prepare(ctx context.Context, b *build, env *goEnv, dir strin
 		return nil, err
 	}
 	// The go command compiles a program against the package under test, with its test files, only if the tests import it.
-	imports := "package " + tests.Name + "_test\n"
+	imports := []string{s.Import}
 	for _, p := range s.Programs {
 		importPath, err := l.addProgram(ctx, p, tests)
 		if err != nil {
 			return l.inputs, err
 		}
-		imports += fmt.Sprintf("import _ %q\n", importPath)
+		imports = append(imports, importPath)
 	}
-	if err := l.addFile(filepath.Join(tests.Dir, "distsim_test.go"), []byte(imports)); err != nil {
+	if err := l.addImports(tests, imports...); err != nil {
 		return nil, err
 	}
 	if len(s.Programs) > 0 && len(tests.TestGoFiles) > 0 {
@@ -100,12 +102,50 @@ func (s Simulation) prepare(ctx context.Context, b *build, env *goEnv, dir strin
 		}
 	}
 	b.overlay = l.overlay
+	l.coverPrograms(tests)
 	if args := b.o.Flags.Args; s.Debug {
 		b.o.Flags.Args = append(args, "-ldflags="+goflags.Value(args, "ldflags")+" -s=false -w=false")
 	} else {
 		b.o.Flags.Args = append([]string{"-ldflags=-w"}, args...)
 	}
 	return l.inputs, b.editToolchain(ctx, env, s.Tool)
+}
+
+// BuildWithImport is like [Build], for the tests of a package with one more import.
+func BuildWithImport(ctx context.Context, pkg, imported string, o Options) (*Executable, error) {
+	prepare := func(ctx context.Context, b *build, _ *goEnv, dir string) ([]string, error) {
+		l := &linking{build: b, dir: dir, overlay: make(goflags.Overlay)}
+		maps.Copy(l.overlay, b.overlay)
+		out, err := b.command(ctx, slices.Concat([]string{"list", "-find", "-json=Name,Dir"}, b.o.Flags.Args, []string{pkg})...).Output()
+		tests := new(listed)
+		if err := cmp.Or(err, json.Unmarshal(out, tests)); err != nil {
+			return nil, b.buildError(said(err), err)
+		}
+		b.overlay = l.overlay
+		return nil, l.addImports(tests, imported)
+	}
+	b := &build{p: &config.Program{Name: path.Base(pkg) + ".test", Package: pkg}, o: &o}
+	b.variant = &variant{key: []string{imported}, prepare: prepare}
+	return b.fromSource(ctx)
+}
+
+// addImports has the tests of a package import some others.
+func (l *linking) addImports(tests *listed, paths ...string) error {
+	text := fmt.Appendf(nil, "package %s_test\n", tests.Name)
+	for _, path := range paths {
+		text = fmt.Appendf(text, "import _ %q\n", path)
+	}
+	return l.addFile(filepath.Join(tests.Dir, "distsim_test.go"), text)
+}
+
+// coverPrograms extends -cover to what real builds of the programs would cover. go test still reports only the packages that it was
+// asked for.
+func (l *linking) coverPrograms(tests *listed) {
+	flags := &l.build.o.Flags
+	if goflags.IsOn(flags.Args, goflags.Coverage...) {
+		patterns := append(l.covered, cmp.Or(goflags.Value(flags.Args, "coverpkg"), tests.path()))
+		flags.Args = append(flags.Args, "-coverpkg="+strings.Join(patterns, ","))
+	}
 }
 
 // firstTestFile hides the test files of a package, and their imports, from the programs that import it. The edited runtime and linker
@@ -133,6 +173,7 @@ type linking struct {
 	user           Options // as for a real build
 	overlay        goflags.Overlay
 	inputs         []string
+	covered        []string // see coverPrograms
 }
 
 // optionalCgo matches the packages that either work without cgo or, like zstd, do not build then. Others may build, and then fail
@@ -174,6 +215,11 @@ func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, in
 	selected, err := b.selectPackages(s.packages)
 	if err != nil && !b.isTestBinary() { // the patterns of [cluster] may be for the tests of other packages
 		return nil, false, err
+	}
+	if !b.isTestBinary() && goflags.Value(l.user.Flags.Args, "coverpkg") == "" {
+		for _, pkg := range ofMainModule(s.packages) {
+			l.covered = append(l.covered, pkg.path())
+		}
 	}
 	var withSites []*listed
 	for _, pattern := range p.Instrument {
@@ -235,6 +281,9 @@ func (l *linking) addProgram(ctx context.Context, p *config.Program, tests *list
 		}
 	}
 	b.markForEdits(importPath, "main", func(pattern string) bool { return b.matches(pattern, main) })
+	if main.local() && !main.vendored() { // toolexec looks for the original beside the copy
+		l.covered = append(l.covered, importPath)
+	}
 	if instrumented {
 		b.p.Instrument = append(b.p.Instrument, importPath)
 	}

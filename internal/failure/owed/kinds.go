@@ -44,7 +44,7 @@ var (
 	}
 	Simulation = &Kind{
 		Name:   "simulation",
-		Missed: "A search with the word `simulate` [has to run on real processes](simulation.md#what-cannot-be-simulated).",
+		Missed: "A test with the word `simulate` [has to run on real processes, or is skipped](simulation.md#what-cannot-be-simulated).",
 		Remedy: "or set DIST_SIMULATE=off",
 	}
 	Outage = &Kind{

@@ -111,10 +111,10 @@ func describeWaits(stacks map[string]string) (lines []string) {
 	return lines
 }
 
-// userLines returns the test's own line for each goroutine in a trace, after a newline. The trace itself may begin with a
+// userLines returns the test's own line for each goroutine, after a newline. A trace may begin with a
 // screenful of a client's frames.
-func userLines(trace string) (lines string) {
-	for _, g := range stack.Parse(trace) {
+func userLines(goroutines []stack.Goroutine) (lines string) {
+	for _, g := range goroutines {
 		frames := stack.OfUser(g.Frames)
 		if len(frames) == 0 {
 			continue
@@ -124,4 +124,18 @@ func userLines(trace string) (lines string) {
 		lines += fmt.Sprintf("\nit is at %s, in %s", f.Place(), stack.ShortName(f.Function))
 	}
 	return lines
+}
+
+// DescribeHang says where the running tests of this process are, and what the nodes with these stacks wait for. Each line begins with
+// a newline.
+func DescribeHang(nodeStacks map[string]string) string {
+	isBystander := func(g stack.Goroutine) bool {
+		return !g.Calls("testing.tRunner") || g.Calls("testing.(*T).Run") || g.Calls("testing.(*T).Parallel")
+	}
+	all := stack.Parse(string(stack.All()))
+	tests := userLines(slices.DeleteFunc(slices.Clone(all), isBystander))
+	if tests == "" { // TestMain hangs
+		tests = userLines(all)
+	}
+	return strings.Join(append([]string{tests}, describeWaits(nodeStacks)...), "\n")
 }

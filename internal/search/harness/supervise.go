@@ -98,7 +98,7 @@ func (t *Trial) abortIfHung(w *hangWatch) {
 		return
 	}
 	trace := t.Stack()
-	t.fail("", fmt.Sprintf("the trial did not finish within %v%s\n%s", time.Duration(w.rounds)*limit, userLines(trace), trace),
+	t.fail("", fmt.Sprintf("the trial did not finish within %v%s\n%s", time.Duration(w.rounds)*limit, userLines(stack.Parse(trace)), trace),
 		finding.Finding{Kind: finding.Timeout, Load: state, Identity: finding.Hang("the trial hangs", trace)}, nil)
 	t.abort(errHung)
 }

@@ -1,6 +1,7 @@
 package shrink
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -48,7 +49,7 @@ func Measure(ctx context.Context, s *search.Searcher, failure search.Outcome, pr
 	}
 
 	if k.leader().plan.Vary != nil {
-		k.measureVariations(ctx)
+		k.measureVariations(ctx, variationTime)
 	}
 
 	c = k.leader()
@@ -57,9 +58,19 @@ func Measure(ctx context.Context, s *search.Searcher, failure search.Outcome, pr
 	return k.result(c, len(c.plan.Steps) == 0 && c.failures > fewRuns)
 }
 
+// Variations only finds out which variations a simulated failure without steps needs. A budget of 0 stands for that of a plain go test.
+func Variations(ctx context.Context, s *search.Searcher, failure search.Outcome, budget time.Duration, progress func(best Result)) Result {
+	k := newShrinker(s, failure)
+	defer k.showProgress(progress)()
+	k.measureVariations(ctx, cmp.Or(budget, variationTime))
+	k.discardLosers(nil)
+	c := k.shortest() // the plan is not saved, so it may fail rarely
+	return Result{Plan: c.plan, Needs: k.needs(k.leader()), Yielded: c.witness.Yielded}
+}
+
 // measureVariations finds out what the leader has to vary. Without that, the output could not explain a failure that has no steps.
-func (k *shrinker) measureVariations(ctx context.Context) {
-	percent := schedule(time.Now().Add(variationTime))
+func (k *shrinker) measureVariations(ctx context.Context, budget time.Duration) {
+	percent := schedule(time.Now().Add(budget))
 	try := func(r round) { k.try(ctx, r) }
 	k.deleteVariations(try, k.leader(), percent(50))
 	k.deleteYields(try, percent(60), percent(80))

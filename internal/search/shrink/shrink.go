@@ -34,6 +34,7 @@ type Result struct {
 	Exact          bool            // a simulation has failed with the plan's schedule, so the first try of a replay fails
 	Broad          bool            // the reruns did not repeat the Detail of the failure's identity
 	Needs          []vary.Kind     // those of the plan's variations without which it has not failed
+	Yielded        []vary.Yielded  // in a failure of the plan; only Variations sets it
 	Recorded       *search.Outcome // a failure of the plan, with artifacts; may be nil
 	Other          *search.Outcome // the first failure of any candidate that differs from the original failure; may be nil
 }

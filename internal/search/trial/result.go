@@ -13,8 +13,11 @@ import (
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/session/recording/summary"
+	"github.com/distkit/dist/internal/sim/transcript"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/testify"
 )
 
@@ -65,9 +68,40 @@ type Result struct {
 	Date        string   // on which it began: "2030-01-01"
 	Denied      []string // what the kernel has denied or ignored only because it is a model
 	Diverged    string   // why a failure is not known to repeat exactly; "" if it is
+	Unsupported string   // why the simulation could not finish it
+
+	// Ordinary is set if the trial is a whole test. The search's own process fills it in.
+	Ordinary *Ordinary `json:"-"`
 
 	Log       string // indented as package testing does
 	Artifacts string // the trial's own directory; "" if nothing was kept
+}
+
+// Ordinary describes one run of a test that has no explore.Run.
+type Ordinary struct {
+	Transcript *transcript.Test
+	Summary    summary.Report
+	Hangs      bool
+	HasFaults  bool
+	IsSearch   bool // it does have one, and was stopped there
+}
+
+// HasFaults reports whether any fault was injected, by a step or by the test's own code.
+func (r Result) HasFaults() bool {
+	return len(r.Hits) > 0 || (r.Ordinary != nil && r.Ordinary.HasFaults)
+}
+
+// IsCostlyHang reports whether an ordinary test has taken so long to hang that it is better reported than run again.
+func (r Result) IsCostlyHang() bool {
+	return r.Ordinary != nil && r.Ordinary.Hangs && r.Took > 2*time.Second
+}
+
+// DenialLines returns a newline and a line for each entry of a Result's Denied.
+func DenialLines(denied []string) (lines string) {
+	for _, denial := range denied {
+		lines += "\nnot simulated: " + inert.Line(denial)
+	}
+	return lines
 }
 
 // MinStuck is how long any trial may have run when it is cut off, without being suspected of hanging.

@@ -45,7 +45,9 @@ func fill(t *testing.T, r *rand.Rand, v reflect.Value) {
 		}
 	case kind == reflect.Struct:
 		for i := range v.NumField() {
-			fill(t, r, v.Field(i))
+			if v.Type().Field(i).Tag.Get("json") != "-" {
+				fill(t, r, v.Field(i))
+			}
 		}
 	default:
 		t.Fatalf("%v is not plain data", v.Type())

@@ -3,7 +3,9 @@ package account
 
 import (
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -60,6 +62,16 @@ func Show(t testing.TB, line string) {
 	shown := t.Failed() || (testing.Verbose() && scope.IsStandard(t))
 	if !shown {
 		fmt.Fprintln(os.Stderr, line)
+	}
+}
+
+// Relay passes on the gaps, by test, that another process has settled. They are in the test's log already.
+func Relay(gaps map[string][]string, failed bool) {
+	for _, test := range slices.Sorted(maps.Keys(gaps)) {
+		scope.NotCovered(test, gaps[test])
+		if !failed && !testing.Verbose() {
+			fmt.Fprintln(os.Stderr, strings.Join(gaps[test], "\n"))
+		}
 	}
 }
 

@@ -158,6 +158,24 @@ func (l *listener) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// CutFraming splits a line of -test.v=test2json into the test's own text, without marks, and the line of package testing that follows
+// it, if any.
+func CutFraming(line string) (text, framing string) {
+	escapes := releases[releaseOf(goVersion)].marksErrors
+	text = line
+	for i := 0; i < len(text); i++ {
+		if escapes && line[i] == markEscape {
+			i++
+		} else if line[i] == markFraming {
+			text, framing = line[:i], line[i+1:]
+		}
+	}
+	if escapes {
+		text = string(unmark([]byte(text)))
+	}
+	return text, framing
+}
+
 // unmark returns a line without the marks around errors, and with its escapes undone.
 func unmark(line []byte) []byte {
 	marks := []byte{markFraming, markErrorBegin, markErrorEnd, markEscape}

@@ -24,11 +24,36 @@ import (
 // looked for in the test's own file, or, where the goroutine that asks is none of
 // the test's functions, in that of the call.
 func (s *Set) Outdated(dir string, test requirement.Test, at string) error {
-	source := fileOf(test.Name)
+	d, file, ok := s.directiveOf(dir, test.Name, at)
+	if !ok {
+		return nil
+	}
+	word := differs(d.lines, test.Requirement)
+	if test.Simulated && !s.SaysSimulate(dir, test.Name, at) {
+		word = "nothing of simulation"
+	}
+	if word == "" || !s.generatedHere(dir) {
+		return nil
+	}
+	has := test.Requirement.String()
+	if has == "" {
+		has = "none of its words"
+	}
+	return fmt.Errorf("%s:%d says %s, and the bootstrap, which was generated before, has %s", filepath.Base(file), d.line, word, has)
+}
+
+// SaysSimulate reports whether a test's own directive, as it stands in the source, asks for simulation.
+func (s *Set) SaysSimulate(dir, test, at string) bool {
+	d, _, _ := s.directiveOf(dir, test, at)
+	return slices.ContainsFunc(slices.Concat(d.lines...), func(word string) bool { return strings.HasPrefix(word, requirement.WordSimulate) })
+}
+
+func (s *Set) directiveOf(dir, test, at string) (d directive, file string, ok bool) {
+	source := fileOf(test)
 	if source == "" {
 		source = at[:max(strings.LastIndexByte(at, ':'), 0)]
 	}
-	file := filepath.Join(dir, filepath.Base(source))
+	file = filepath.Join(dir, filepath.Base(source))
 	if s.directives == nil {
 		s.directives = make(map[string]map[string]directive)
 	}
@@ -38,19 +63,8 @@ func (s *Set) Outdated(dir string, test requirement.Test, at string) error {
 		found = directives(untracked.ReadFile(file))
 		s.directives[file] = found
 	}
-	d, ok := found[test.Name]
-	if !ok {
-		return nil
-	}
-	word := differs(d.lines, test.Requirement)
-	if word == "" || !s.generatedHere(dir) {
-		return nil
-	}
-	has := test.Requirement.String()
-	if has == "" {
-		has = "none of its words"
-	}
-	return fmt.Errorf("%s:%d says %s, and the bootstrap, which was generated before, has %s", filepath.Base(file), d.line, word, has)
+	d, ok = found[test]
+	return d, file, ok
 }
 
 // fileOf is the file of the top-level test that this goroutine runs, or one of its
@@ -142,7 +156,7 @@ func differs(lines [][]string, has requirement.Requirement) string {
 			}
 		}
 		for _, text := range words {
-			name, value, hasValue := strings.Cut(text, "=")
+			name, value, hasValue := requirement.Cut(text)
 			w, ok := requirement.Lookup(name)
 			var says requirement.Requirement
 			if !ok || hasValue != w.HasValue() || w.Read(&says, value) != nil || !w.Same(&says, &part) {

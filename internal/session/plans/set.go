@@ -20,6 +20,14 @@ func (s *Set) Add(p requirement.Plan) { s.plans = append(s.plans, p) }
 // All returns the plans in the order in which they were added.
 func (s *Set) All() []requirement.Plan { return s.plans }
 
+// Tests returns the tests of all plans.
+func (s *Set) Tests() (tests []requirement.Test) {
+	for _, p := range s.plans {
+		tests = append(tests, p.Tests...)
+	}
+	return tests
+}
+
 // ConfigFile returns the distributed.toml that existed when the bootstrap was generated.
 func (s *Set) ConfigFile() string {
 	for _, p := range s.plans {

@@ -97,6 +97,9 @@ func runningTests(stacks string) (tests []string) {
 		if g.Calls("runtime.Goexit") && !g.Calls("testing.(*common).runCleanup") {
 			continue
 		}
+		for runner > 1 && g.Frames[runner-1].IsOwn() { // dist stands in for a test that may be simulated
+			runner--
+		}
 		called := g.Frames[runner-1].Function // kv.TestPut, kv.TestPut.func1
 		if parts := strings.Split(stack.ShortName(called), "."); len(parts) > 1 && strings.HasPrefix(parts[1], "Test") && !slices.Contains(tests, parts[1]) {
 			tests = append(tests, parts[1])

@@ -38,26 +38,26 @@ const (
 	maxHangingCPU = 5 * time.Minute
 )
 
-// simulation implements harness.Simulation.
-type simulation struct{}
+// A Guest is what package explore calls inside a simulation. It also implements harness.Simulation.
+type Guest struct{}
 
-func (simulation) IsExhausted() bool { return machine.CPU() > maxHangingCPU }
-func (simulation) HasForked() bool   { return machine.HasForked() }
+func (Guest) IsExhausted() bool { return machine.CPU() > maxHangingCPU }
+func (Guest) HasForked() bool   { return machine.HasForked() }
 
-func (simulation) NodeStacks() map[string]string { return machine.NodeStacks() }
+func (Guest) NodeStacks() map[string]string { return machine.NodeStacks() }
 
 // Run runs the trial of the job, if that is for this test. A failure ends the simulation. Otherwise the test goes on, since
 // it may have its own checks of what the trial has done, and only this process can run them.
-func Run(test harness.Test) {
+func (g Guest) Run(test harness.Test) {
+	if machine.Job.Ordinary {
+		machine.Finish(job.Report{Ordinary: &job.OrdinaryRun{IsSearch: true}})
+	}
 	if test.Name != machine.Job.Test {
 		return
 	}
-	var spec trial.Spec
-	if err := json.Unmarshal(machine.Job.Spec, &spec); err != nil {
-		machine.Refuse(err.Error())
-	}
+	spec := readSpec()
 	spec.Limit = maxTime
-	test.Simulation = simulation{}
+	test.Simulation = g
 	test.Instrumented = test.Instrumented && !machine.Job.DefaultSites
 	body := test.Body
 	test.Body = func(t *harness.Trial) {
@@ -68,7 +68,6 @@ func Run(test harness.Test) {
 	result := test.Run(context.Background(), spec, func(trial.Phase) {})
 	result.Yielded = machine.Yielded()
 	result.Denied = machine.Denied()
-	result.Date = machine.Job.Epoch.Format(time.DateOnly)
 	switch report, err := pack(result); {
 	case err != nil:
 		machine.Refuse(err.Error())
@@ -77,6 +76,13 @@ func Run(test harness.Test) {
 	default:
 		machine.Finish(report)
 	}
+}
+
+func readSpec() (spec trial.Spec) {
+	if err := json.Unmarshal(machine.Job.Spec, &spec); err != nil {
+		machine.Refuse(err.Error())
+	}
+	return spec
 }
 
 // pack returns the report of a result, with its artifacts.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
@@ -21,6 +22,7 @@ type Job struct {
 	Dir       string
 
 	Test         string            // the name of the test whose explore.Run is meant
+	Ordinary     bool              // instead, the whole test is the trial
 	Spec         json.RawMessage   // a trial.Spec
 	Sites        map[string][]byte // by linked program; see preempt.Describe
 	DefaultSites bool              // they are those of the main module, which the configuration has not asked for
@@ -35,18 +37,40 @@ type Fork struct {
 	Seed uint64
 }
 
-// A Report says how a trial has ended. Exactly one of the first three fields is set.
+// A Report says how a trial has ended. Exactly one of the first four fields is set.
 type Report struct {
-	Result  json.RawMessage `json:",omitempty"` // a trial.Result
-	Needs   string          // a program of the configuration that is not linked in
-	Problem string          // why the simulation could not go on
-	Stack   string          // of the goroutine that has met the Problem
+	Result   json.RawMessage `json:",omitempty"` // a trial.Result
+	Ordinary *OrdinaryRun
+	Needs    string   // a program of the configuration that is not linked in
+	Problem  string   // why the simulation could not go on
+	Denied   []string // beside a Problem; see trial.Result
+	Stack    string   // of the goroutine that has met the Problem
 
 	Files       map[string][]byte // the artifacts, by their paths below the Result's directory
 	Fingerprint uint64
 	Length      time.Duration // in virtual time
 	Trace       []sched.Effect
+	Coverage    *Coverage // nil without -cover
 }
+
+// An OrdinaryRun is what a test binary has done that was to run one ordinary test.
+type OrdinaryRun struct {
+	IsSearch  bool // the test has called explore.Run, and was stopped there
+	HasFaults bool
+
+	Output    []byte // see package transcript
+	Summary   []byte // a summary.Report, as JSON
+	Exit      string // "exit status 2"; "" for the status 0
+	Hang      string // where it hangs, if it has not exited
+	Artifacts string // the directory of Report.Files
+
+	// As in a trial.Result.
+	Yielded []vary.Yielded
+	Denied  []string
+}
+
+// Coverage is what package runtime/coverage writes.
+type Coverage struct{ Meta, Counters []byte }
 
 // TestProgram is the name under which the test itself is linked.
 const TestProgram = "main"
@@ -56,6 +80,7 @@ const (
 	BinDir       = "/simulation/bin"
 	TempDir      = "/simulation/tmp"
 	ArtifactsDir = "/simulation/artifacts"
+	SummaryDir   = "/simulation/summary"
 )
 
 // The limits of a trial.
@@ -63,6 +88,7 @@ const (
 	MaxTurn   = 5 * time.Second  // of CPU time, for a goroutine that does not block
 	MaxCPU    = 10 * time.Minute // for the whole trial
 	MaxMemory = 2 << 30          // resident bytes
+	MaxOutput = 64 << 20         // bytes that an ordinary test prints
 )
 
 // The exit statuses with which the edited runtime gives up. It prints stack traces, and no Report.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel"
+	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 	"github.com/distkit/dist/internal/sim/kernel/yield"
 )
@@ -38,7 +39,10 @@ var checkers = []string{
 	"github.com/distkit/dist/internal/check.", "github.com/distkit/dist/internal/check/isolation.", "github.com/anishathalye/porcupine.",
 }
 
-const testLog = job.TempDir + "/test.log"
+const testLogName = job.TempDir + "/test.log"
+
+// What the test's process writes to.
+var testLog, artifactsDir, summaryDir *memfs.Inode
 
 //lint:ignore U1000 the linker makes it the entry point
 func main() {
@@ -48,7 +52,9 @@ func main() {
 	}
 	syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_PDEATHSIG, uintptr(syscall.SIGKILL), 0) // Delve does not ask for that
 	confine()
-	if err := json.NewEncoder(os.Stdout).Encode(run()); err != nil {
+	report := run()
+	report.Coverage = readCoverage()
+	if err := json.NewEncoder(os.Stdout).Encode(report); err != nil {
 		os.Exit(1)
 	}
 }
@@ -58,7 +64,9 @@ func run() (r job.Report) {
 	Kernel.Denied = noteDenial
 	Kernel.FS.Install(job.TempDir, syscall.S_IFDIR|0o777, nil)
 	Kernel.FS.Install(Job.Args[0], syscall.S_IFREG|0o755, Job.Sites[job.TestProgram])
-	log := Kernel.FS.Install(testLog, syscall.S_IFREG|0o600, nil)
+	testLog = Kernel.FS.Install(testLogName, syscall.S_IFREG|0o600, nil)
+	artifactsDir = Kernel.FS.Install(job.ArtifactsDir, syscall.S_IFDIR|0o700, nil)
+	summaryDir = Kernel.FS.Install(job.SummaryDir, syscall.S_IFDIR|0o700, nil)
 	setKernel((*body).call)
 	setLimits(job.MaxTurn, job.MaxCPU, job.MaxMemory, checkers)
 	spawnBare(runEvents)
@@ -67,7 +75,7 @@ func run() (r job.Report) {
 	}
 
 	var err error
-	command := kernel.Command{Executable: Job.Args[0], Dir: Job.Dir, Stdout: testLog, Stderr: testLog}
+	command := kernel.Command{Executable: Job.Args[0], Dir: Job.Dir, Stdout: testLogName, Stderr: testLogName}
 	if Test, err = Start(Kernel.NewHost("the test", true), job.TestProgram, command, Job.Args, Job.Env); err != nil {
 		return job.Report{Problem: "the test cannot start: " + err.Error()}
 	}
@@ -76,8 +84,10 @@ func run() (r job.Report) {
 		return r
 	case <-Test.Done:
 	}
-	output := log.Tail(8 << 10)
+	output := testLog.Tail(8 << 10)
 	switch {
+	case Job.Ordinary:
+		return withTrace(ordinaryReport(""))
 	case provisional == nil:
 		r.Problem = fmt.Sprintf("the simulated test binary exited before the trial had ended: each trial runs the test again, so its set-up and its name have to be repeatable\n%s", output)
 	case Test.Status != 0 || Test.Killer != 0:
@@ -85,9 +95,7 @@ func run() (r job.Report) {
 	default:
 		return *provisional
 	}
-	for _, denial := range Denied() {
-		r.Problem += "\nnot simulated: " + denial
-	}
+	r.Denied = Denied()
 	return r
 }
 

@@ -73,6 +73,9 @@ func setLimits(turn, cpu time.Duration, memory int64, patient []string)
 //go:linkname usage runtime.simUsage
 func usage() (cpu time.Duration, memory int64)
 
+//go:linkname progress runtime.simProgress
+func progress(horizon time.Duration) (turns uint64, sleep, other time.Duration)
+
 //go:linkname setYields runtime.simSetYields
 func setYields(choose func(*body, *yield.Offer) (turns int, pause time.Duration))
 

@@ -27,7 +27,12 @@ func Vary(odds vary.Odds, sites []string) {
 }
 
 // Yielded returns the lines at which goroutines have yielded since Vary.
-func Yielded() []vary.Yielded { return chooser.Yielded }
+func Yielded() []vary.Yielded {
+	if chooser == nil {
+		return nil
+	}
+	return chooser.Yielded
+}
 
 func dropsItem(o *yield.Offer) (drops bool) {
 	if chooser.IsOfUser(o) {

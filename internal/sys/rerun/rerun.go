@@ -1,8 +1,9 @@
-// Package rerun writes the shell commands that run a test again.
+// Package rerun has the shell commands, and the environment, that run a test again.
 package rerun
 
 import (
 	"cmp"
+	"os"
 	"regexp"
 	"runtime/debug"
 	"strings"
@@ -12,7 +13,10 @@ import (
 )
 
 // Command returns the command that runs only the named test or subtest of this binary. flags are for the binary.
-func Command(test string, flags ...string) string {
+func Command(test string, flags ...string) string { return Matching(Pattern(test), flags...) }
+
+// Matching is like Command, for a value of -run.
+func Matching(pattern string, flags ...string) string {
 	command, pkg := "go test -v", "."
 	if info, ok := debug.ReadBuildInfo(); ok {
 		pkg = cmp.Or(strings.TrimSuffix(info.Path, ".test"), pkg)
@@ -22,7 +26,7 @@ func Command(test string, flags ...string) string {
 			command += " " + flag + "=" + value
 		}
 	}
-	command += " -run " + shellword.Quote(Pattern(test)) + " " + pkg
+	command += " -run " + shellword.Quote(pattern) + " " + pkg
 	for _, flag := range flags {
 		command += " " + shellword.Quote(flag)
 	}
@@ -36,4 +40,13 @@ func Pattern(test string) string {
 		parts[i] = "^" + regexp.QuoteMeta(part) + "$"
 	}
 	return strings.Join(parts, "/")
+}
+
+// Env returns the environment before init functions, TestMain and the test have changed it, as they will again.
+func Env() []string {
+	text, err := os.ReadFile("/proc/self/environ")
+	if err != nil {
+		return os.Environ()
+	}
+	return strings.FieldsFunc(string(text), func(r rune) bool { return r == 0 })
 }

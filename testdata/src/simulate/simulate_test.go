@@ -19,62 +19,64 @@ var table = []func(*testing.T){search}
 
 var suite interface{ Explore(*testing.T) }
 
-//dist:nodes=3 simulate // want `TestOrdinary never calls explore.Run, so nothing is simulated: move its body into explore.Run, or remove the word simulate`
+//dist:nodes=3 simulate
 func TestOrdinary(t *testing.T) {
 	t.Run("sub", start)
 }
 
-//dist:nodes=3 simulate // want `TestSweep never calls explore.Run`
+//dist:nodes=3 simulate // want `TestSweep cannot be simulated, because a sweep`
 func TestSweep(t *testing.T) {
 	explore.Exchanges(t, dist.Require(t), nil, func(context.Context, string, []error) error { return nil })
 }
 
-//dist:nodes=3 simulate
+// The word shared would be reported, if the following tests were not taken for searches.
+
+//dist:nodes=3 program=kv shared simulate
 func TestDirect(t *testing.T) {
 	explore.Run(t, trial)
 }
 
-//dist:nodes=3 simulate
+//dist:nodes=3 program=kv shared simulate
 func TestHelper(t *testing.T) {
 	search(t)
 }
 
-//dist:nodes=3 simulate
+//dist:nodes=3 program=kv shared simulate
 func TestSubtest(t *testing.T) {
 	t.Run("sub", search)
 }
 
-//dist:nodes=3 simulate
+//dist:nodes=3 program=kv shared simulate
 func TestTable(t *testing.T) {
 	dist.Require(t)
 	t.Run("sub", table[0])
 }
 
-//dist:nodes=3 simulate
+//dist:nodes=3 program=kv shared simulate
 func TestValue(t *testing.T) {
 	dist.Require(t)
 	table[0](t)
 }
 
-//dist:nodes=3 simulate
+//dist:nodes=3 program=kv shared simulate
 func TestInterface(t *testing.T) {
 	dist.Require(t)
 	suite.Explore(t)
 }
 
-//dist:nodes=3 simulate
+//dist:nodes=3 program=kv shared simulate
 func TestForeignHelper(t *testing.T) {
 	dist.Require(t)
 	harness.Search(t)
 }
 
-//dist:nodes=3 simulate
+//dist:nodes=3 program=kv shared simulate
 func TestForeignSubtest(t *testing.T) {
 	dist.Require(t)
 	t.Run("sub", harness.Search)
 }
 
-//dist:nodes=3 simulate
+//dist:nodes=3 program=kv shared simulate
 func TestForeignSuite(t *testing.T) {
 	dist.Require(t)
 	harness.RunSuite(t)

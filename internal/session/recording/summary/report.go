@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"os"
@@ -85,6 +86,9 @@ type TestReport struct {
 	Tried   []string      `json:"tried,omitempty"` // starts that failed before, and why
 	Code    string        `json:"code,omitempty"`  // of the diagnosis
 
+	// Simulated says that the test ran in a simulation.
+	Simulated bool `json:"simulated,omitempty"`
+
 	// Whole, whatever the test itself has said: there it is told once for all.
 	Diagnosis *diagnostics.Diagnosis `json:"diagnosis,omitempty"`
 }
@@ -167,6 +171,29 @@ func (r *Writer) Leased(h *manager.Lease) {
 		tried = append(tried, t.String())
 	}
 	r.add(TestReport{Test: h.Test(), Outcome: "leased", Nodes: h.Size(), Reused: h.Reused(), Wait: h.Wait, Reason: h.Decision.Reason, Tried: tried})
+}
+
+// Simulated adds the report of a simulated test binary, which has run one test. If that report has not ended, the test counts as having
+// had one cluster.
+func (r *Writer) Simulated(test string, from Report) {
+	if r == nil {
+		return
+	}
+	if !from.Ended {
+		from.Tests = []TestReport{{Test: test, Outcome: "leased"}}
+	}
+	for _, t := range from.Tests {
+		t.Simulated = true
+		r.add(t)
+		r.Released(t.Test)
+	}
+	for test, text := range from.Idle {
+		r.Idle(test, text)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.r.Failures = append(r.r.Failures, from.Failures...)
+	r.r.Artifacts = cmp.Or(r.r.Artifacts, from.Artifacts)
 }
 
 // Skipped records that a test is skipped for want of a cluster.
@@ -268,7 +295,7 @@ func (r *Writer) Close(m *manager.Manager, artifacts string) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.r.Ended, r.r.Stats, r.r.Waits, r.r.Artifacts = true, m.Stats(), m.Waits(), artifacts
+	r.r.Ended, r.r.Stats, r.r.Waits, r.r.Artifacts = true, m.Stats(), m.Waits(), cmp.Or(artifacts, r.r.Artifacts)
 	r.write()
 	r.event(Event{Kind: "end"})
 }

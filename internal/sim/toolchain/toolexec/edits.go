@@ -45,8 +45,22 @@ var edits = map[string][]edit{
 		onEntry("interfaceAddrTable(ifi *Interface) ([]Addr, error)", "return simInterfaceAddrs(), nil"),
 	},
 
-	// A program is no test, although it is in the test's binary.
-	"testing": {after(`return testBinary == "1"`, ` && !strings.Contains(os.Args[0], "/distsim_")`)},
+	"testing": {
+		// A program is no test, although it is in the test's binary.
+		after(`return testBinary == "1"`, ` && !strings.Contains(os.Args[0], "/distsim_")`),
+		// The test must not notice -cover, or a failure would not repeat without that flag.
+		replace("cover.mode = mode", ""),
+	},
+
+	// All processes share the counters of -cover, but each registers its packages again.
+	"internal/coverage/rtcov": {before("slot := len(Meta.List)", "for i := range Meta.List { if Meta.List[i].P == (*byte)(p) { return uint32(i + 1) } }")},
+	"internal/coverage/cfile": {
+		// No process writes them at its exit. The machine does so at the end, when all packages are known.
+		onEntry("InitHook(istest bool)", "if true { return }"),
+		onEntry("WriteMeta(w io.Writer) error", "prepareForMetaEmit()"),
+		// Nothing runs meanwhile, so they need not be atomic.
+		replaceAll("if cmode != coverage.CtrModeAtomic {", "if false {"),
+	},
 
 	"syscall": {
 		// System calls go to the simulated kernel, before the runtime hands the processor to another thread.

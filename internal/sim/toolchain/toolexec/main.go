@@ -67,8 +67,27 @@ func prepare(args []string) ([]string, error) {
 		command, err = compile(slices.Delete(command, i, i+1), isProgram)
 	} else if filepath.Base(command[0]) == "link" && linker != "-" && slices.Contains(command, "-importcfg") {
 		command[0] = linker
+	} else if filepath.Base(command[0]) == "cover" && slices.Contains(command, "-pkgcfg") {
+		err = coverOriginals(command)
 	}
 	return slices.Concat(wrapper, command), err
+}
+
+// coverOriginals changes the command of the cover tool for the copy of a program's main package. That tool ignores overlays, and
+// the profile has to name the original, which is the copy's parent.
+func coverOriginals(command []string) error {
+	name := filepath.Base(filepath.Dir(command[len(command)-1]))
+	if !strings.HasPrefix(name, "distsim_") {
+		return nil
+	}
+	for i := range command {
+		command[i] = strings.Replace(command[i], "/"+name+"/", "/", 1)
+	}
+	config, err := readFile(command[slices.Index(command, "-pkgcfg")+1])
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(config.path, []byte(strings.Replace(config.text, "/"+name+`"`, `"`, 1)), 0o600)
 }
 
 // compile returns a compiler command that reads edited copies of its files.

@@ -25,3 +25,11 @@ func TestLease(t *testing.T) {
 		t.Faults(c, explore.Only("pause"), explore.Lease(time.Hour))
 	})
 }
+
+// TestSleep would outlast the step with -race.
+//
+//dist:nodes=1 simulate=only
+func TestSleep(t *testing.T) {
+	dist.Require(t)
+	time.Sleep(time.Hour)
+}

@@ -1,0 +1,122 @@
+//go:build linux && (amd64 || arm64)
+
+package simulation
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	verdictLine   = regexp.MustCompile(`--- \w+: \S+`)
+	replayCommand = regexp.MustCompile(`replay: (DIST_SEED=\d+) go test -v -run '(.*)' `)
+)
+
+func TestOrdinaryTestHasTheSameNamesInBothModes(t *testing.T) {
+	p := newProject(t, searches)
+	verdicts := func(out string) []string { return slices.Sorted(slices.Values(verdictLine.FindAllString(out, -1))) }
+	for _, pattern := range []string{"TestSubtests", "TestSubtests/two|TestMissing/same"} {
+		simulated := verdicts(p.run(pattern, "DIST_SIMULATE=twice", 0, `simulated: true`, `5 trials`, `=== ATTR  TestSubtests owner the storage team`, `=== PAUSE TestSubtests\n`))
+		if want := verdicts(p.run(pattern, "DIST_SIMULATE=off", 0, `simulated: false`, `!not covered`)); !slices.Equal(simulated, want) {
+			t.Errorf("-run=%s: simulated %q, real %q", pattern, simulated, want)
+		}
+	}
+	p.run("TestSubtests/last|TestSubtests/two", "WAY=fail", 1, `--- FAIL: TestSubtests/last`, `--- PASS: TestSubtests/two_words`, `only the first seed passes`,
+		`after 2 seeds`, `-run '\^TestSubtests\$/last\|\^TestSubtests\$/two'`)
+}
+
+func TestOrdinaryTestsThatPass(t *testing.T) {
+	p := newProject(t, searches)
+	p.run("TestNemesis", "DIST_SIMULATE=twice DIST_STRICT=1", 0, `nemesis: DIST_SEED=1\n`, `5 trials`)
+	p.run("TestAnHour", "DIST_SEED=7", 0, `1 trial in`, `DIST_SEED=7: 1h0m\S+ of virtual time`)
+	p.run("TestAnHour", "DIST_SIMULATE=off DIST_STRICT=1", 0, `--- SKIP`, `!not covered`)
+	p.run("TestWay", "WAY=skip", 0, `--- SKIP`, `not today`)
+	p.run("TestWay", "WAY=search", 0, `--- PASS: TestWay/search`, `5 trials`)
+	p.run("TestWay", "WAY=gap", 0, `not covered: TestWay: .*\[idle\]`)
+}
+
+func TestOrdinaryTestsThatFail(t *testing.T) {
+	t.Parallel()
+	for way, want := range map[string][]string{
+		"yield":    {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all DIST_SEED=`, `report: `, `!/simulation/artifacts`},
+		"date":     {`failed 0 of 3 times\s+the two modes differ`, `the simulated date is`},
+		"gap":      {`allows no gaps`, `!real processes`},
+		"panic":    {`panic: in the test`, `on real processes it failed 3 of 3 times`},
+		"exit":     {`ended with exit status 0 during TestWay`},
+		"hang":     {`the test hangs.*\s+it is at ordinary_test.go:\d+`, `simulation.tick sleeps at`, `report: `},
+		"sweep":    {`cannot be simulated`, `a sweep needs real processes`},
+		"synctest": {`synctest`},
+	} {
+		t.Run(way, func(t *testing.T) {
+			p := newProject(t, searches)
+			p.run("TestWay", "DIST_STRICT=1 DIST_EXPLORE_SHRINK=5m WAY="+way, 1, append(want, `--- FAIL: TestWay`)...)
+			if p.plans() != nil {
+				t.Error("a plan was saved")
+			}
+		})
+	}
+}
+
+func TestRareFailureOfOrdinaryTestRepeats(t *testing.T) {
+	p := newProject(t, searches)
+	p.run("TestWay", "WAY=rare DIST_SEED=2", 0)
+	found := p.run("TestWay", "WAY=rare DIST_SEED=2 DIST_EXPLORE=10m", 1, `one seed in fifty`, `fails without any variation`, replayCommand.String(), fingerprint.String())
+	command := replayCommand.FindStringSubmatch(found)
+	for range 3 {
+		p.run(command[2], "WAY=rare "+command[1], 1, `after 1 seed`, fingerprint.FindString(found))
+	}
+}
+
+func TestAllWithCoverage(t *testing.T) {
+	p := newProject(t, searches)
+	dir := filepath.Join(searches.Dir(), "../wordless")
+	profile := filepath.Join(p.dir, "cover.out")
+	cmd := exec.Command("go", "test", "-vet=off", "-v", "-coverpkg=./...", "-coverprofile="+profile)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "DIST_SIMULATE=all", "DIST_STRICT=1", "DIST_SEED=", "DIST_EXPLORE=", "DIST_REPORT="+p.dir, "DIST_COVERDIR="+p.dir)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	wantText(t, out, `5 trials`, `TestCommand is not simulated.*is a command`, `TestExec is not simulated.*execve`, `!TestKilled is not`)
+
+	reports, _ := filepath.Glob(filepath.Join(p.dir, "report-*.json"))
+	if len(reports) != 1 {
+		t.Fatalf("reports for distkit test: %q, want one", reports)
+	}
+	summary, _ := os.ReadFile(reports[0])
+	wantText(t, summary, `"test":"TestKilled","outcome":"leased"[^}]*"simulated":true`)
+
+	ofPrograms := filepath.Join(p.dir, "programs.out") // as distkit test makes it
+	if out, err := exec.Command("go", "tool", "covdata", "textfmt", "-i="+p.dir, "-o="+ofPrograms).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for name, profile := range map[string]string{"wordless.go": profile, "server/main.go": ofPrograms} {
+		blocks, _ := os.ReadFile(profile)
+		source, _ := os.ReadFile(filepath.Join(dir, name))
+		for i, line := range strings.Split(string(source), "\n") {
+			if got := isCovered(string(blocks), name, i+1); strings.HasSuffix(line, "covered") && got != strings.HasSuffix(line, "// covered") {
+				t.Errorf("%s:%d: covered: %t\n%s", name, i+1, got, blocks)
+			}
+		}
+	}
+}
+
+// isCovered reports whether a profile has a block that has run, with a line of a file.
+func isCovered(profile, file string, line int) bool {
+	for text := range strings.Lines(profile) {
+		var from, to, count, ignored int
+		_, block, _ := strings.Cut(text, "/"+file+":")
+		fmt.Sscanf(block, "%d.%d,%d.%d %d %d", &from, &ignored, &to, &ignored, &ignored, &count)
+		if from <= line && line <= to && count > 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,94 @@
+// Package simulation is what every test binary knows of simulation: which tests ask for it, and where package explore plugs in
+// the simulator. A binary without that package does not link the simulator.
+package simulation
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/distkit/dist/requirement"
+)
+
+// Env names the environment variable that holds a Mode.
+const Env = "DIST_SIMULATE"
+
+// A Mode is a value of Env. With the zero Mode, the directives decide.
+type Mode string
+
+// The modes.
+const (
+	Off      Mode = "off"
+	On       Mode = "on"
+	Twice    Mode = "twice"
+	All      Mode = "all"
+	AllTwice Mode = "all,twice"
+)
+
+// ReadMode reads Env. During a test, Go's test cache notes that.
+func ReadMode() (Mode, error) {
+	switch m := Mode(os.Getenv(Env)); m {
+	case "", Off, On, Twice, All, AllTwice:
+		return m, nil
+	default:
+		return "", fmt.Errorf("%s=%s is not valid: write on, off, twice, all or all,twice", Env, m)
+	}
+}
+
+// IsAll reports whether the mode selects every distributed test.
+func (m Mode) IsAll() bool { return m == All || m == AllTwice }
+
+// IsTwice reports whether each trial runs twice.
+func (m Mode) IsTwice() bool { return m == Twice || m == AllTwice }
+
+// SelectsSearches reports whether the mode selects even the searches that lack the word.
+func (m Mode) SelectsSearches() bool { return m != "" && m != Off }
+
+// A Word is what a test's directive says about simulation.
+type Word int
+
+// The words.
+const (
+	NoWord Word = iota
+	Simulate
+	Only
+)
+
+// WordOf returns the word of a requirement.
+func WordOf(r requirement.Requirement) Word {
+	switch {
+	case r.SimulateOnly:
+		return Only
+	case r.Simulate:
+		return Simulate
+	}
+	return NoWord
+}
+
+// A Fallback is what becomes of a selected test that cannot be simulated.
+type Fallback int
+
+// The fallbacks.
+const (
+	Fail       Fallback = iota
+	RunAndList          // on real processes
+	RunWithGap          // likewise
+	SkipWithGap
+)
+
+// Fallback returns the fallback of a test that has a word.
+func (m Mode) Fallback(w Word) Fallback {
+	switch {
+	case m == On, m == Twice:
+		return Fail
+	case w == Only:
+		return SkipWithGap
+	case w == Simulate:
+		return RunWithGap
+	}
+	return RunAndList
+}
+
+// Listing returns the line for a test whose fallback is RunAndList.
+func Listing(test, reason string) string {
+	return "dist: " + test + " is not simulated, and runs on real processes: " + reason
+}

@@ -1,0 +1,130 @@
+package sim
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/transcript"
+	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/sys/testflag"
+	"github.com/distkit/dist/internal/sys/workdir"
+	"github.com/distkit/dist/internal/text/excerpt"
+)
+
+// This file makes a trial of one run of an ordinary test.
+
+// selection returns the value of -run, and the other flags, that run the ordinary test alone, but otherwise as this process would.
+func (t Test) selection() (pattern string, flags []string) {
+	pattern = cmp.Or(session.Narrow(testflag.Value("run"), t.ID.Top), rerun.Pattern(t.ID.Top))
+	if skip := session.Narrow(testflag.Value("skip"), t.ID.Top); skip != "" {
+		flags = append(flags, "-test.skip="+skip)
+	}
+	return pattern, append(flags, testFlags(isForOrdinaryTest)...)
+}
+
+// Command returns the go test command that selects the same ordinary test, with the same subtests and flags.
+func (s *Simulator) Command() string {
+	pattern, flags := s.test.selection()
+	return rerun.Matching(pattern, flags...)
+}
+
+// ordinaryArgs returns the arguments of a test binary that runs the ordinary test.
+func (t Test) ordinaryArgs() []string {
+	pattern, flags := t.selection()
+	return append([]string{transcript.Flag, "-test.run=" + pattern}, flags...)
+}
+
+// unpackOrdinary is unpack for an ordinary test.
+func (s *Simulator) unpackOrdinary(report job.Report) (trial.Result, error) {
+	run := *report.Ordinary
+	dir := s.store(report.Files, run.Artifacts)
+	if dir != "" {
+		run.Output = bytes.ReplaceAll(run.Output, []byte(run.Artifacts), []byte(dir))
+	}
+	r, err := resultOf(s.test.ID.Top, run)
+	r.Artifacts = dir
+	return r, err
+}
+
+// resultOf returns the result of a run. It fails if the test has not even begun.
+func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
+	o := &trial.Ordinary{Transcript: transcript.Parse(top, string(run.Output)), IsSearch: run.IsSearch, HasFaults: run.HasFaults, Hangs: run.Hang != ""}
+	json.Unmarshal(run.Summary, &o.Summary) // a crash leaves none
+	r := trial.Result{Ordinary: o, Yielded: run.Yielded, Denied: run.Denied}
+
+	exit := cmp.Or(run.Exit, "exit status 0")
+	failed := o.Transcript.FirstFailure()
+	fail := func(how, text string) {
+		r.Failures = []trial.Failure{trial.NewFailure(finding.New(finding.Assertion, failed.Name+" "+how), text)}
+	}
+	switch verdict := o.Transcript.Verdict; {
+	case run.IsSearch:
+	case o.Hangs:
+		fail("hangs", run.Hang)
+	case !o.Transcript.HasBegun:
+		return r, fmt.Errorf("the test binary ended with %s before the test began: TestMain runs again for each seed\n%s%s",
+			exit, excerpt.Lines(string(run.Output), "  "), trial.DenialLines(run.Denied))
+	case verdict == "":
+		fail("exits", fmt.Sprintf("the test binary ended with %s during %s", exit, failed.Name))
+	case verdict == transcript.Fail:
+		text := failed.Name + " failed"
+		if all := o.Summary.Failures; len(all) > 0 && all[0].Text != "" {
+			text = strings.TrimPrefix(all[0].At+": "+all[0].Text, ": ")
+		}
+		fail("fails "+failed.Attr("dist.code"), trial.Failure{Text: text}.Line()) // the transcript has the rest
+	case run.Exit != "":
+		fail("fails afterwards", "the test binary ended with "+exit+" after the test")
+	case verdict == transcript.Skip:
+		r.Skipped = top + " was skipped"
+	}
+	return r, nil
+}
+
+// RunReal is a trial.Runner that runs the ordinary test on real processes, with the plan's seed. It keeps no artifacts.
+func (s *Simulator) RunReal(ctx context.Context, spec trial.Spec, _ func(trial.Phase)) trial.Result {
+	began := time.Now()
+	limited, cancel := context.WithTimeout(ctx, spec.Limit)
+	defer cancel()
+	var run job.OrdinaryRun
+	output, err := runSelf(limited, s.test.ordinaryArgs(), "DIST_SIMULATE=off", "DIST_ARTIFACTS_KEEP=never", fmt.Sprint("DIST_SEED=", spec.Plan.Seed))
+	run.Output = output
+	if err != nil {
+		run.Exit = err.Error()
+	}
+	r, err := resultOf(s.test.ID.Top, run)
+	if err = errors.Join(err, limited.Err()); err != nil {
+		r.Failures = []trial.Failure{trial.NewFailure(finding.New(finding.Unusable, "not run"), err.Error())}
+	}
+	r.Plan, r.Took = spec.Plan, time.Since(began)
+	return r
+}
+
+// runSelf runs this test binary again, with some more variables, and returns its output.
+func runSelf(ctx context.Context, args []string, env ...string) ([]byte, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	var output bytes.Buffer
+	cmd := exec.CommandContext(ctx, self, args...)
+	cmd.Dir = workdir.Start()
+	cmd.Env = slices.Concat(rerun.Env(), []string{"DIST_REPORT="}, env)
+	cmd.Stdout = &output
+	cmd.Stderr = &output
+	cmd.WaitDelay = time.Second
+	err = runChild(cmd)
+	return output.Bytes(), err
+}

@@ -1,0 +1,36 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/sim/job"
+)
+
+func TestVerdictOnOrdinaryRun(t *testing.T) {
+	const begun, passed = "^=== RUN   TestX\n", "^--- PASS: TestX (0.00s)\n"
+	for _, test := range []struct {
+		output, exit, hang string
+		want               judge.Verdict
+		text               string
+	}{
+		{output: begun + passed, want: judge.Passed},
+		{output: begun + "no newline" + passed, want: judge.Passed},
+		{output: begun + "^--- SKIP: TestX (0.00s)\n", want: judge.Skipped},
+		{output: begun + passed, exit: "exit status 1", want: judge.Failed, text: "after the test"},
+		{output: begun + passed, hang: "in TestMain", want: judge.Failed, text: "in TestMain"},
+		{output: begun + "--- PASS: TestX (0.00s)\n", want: judge.Failed, text: "exit status 0 during TestX"},
+		{output: begun + "^--- FAIL: TestX (0.00s)\n", want: judge.Failed, text: "TestX failed"}, // TestMain has dropped the status
+		{output: begun + "^=== RUN   TestX/a\n^--- PASS: TestX/a (0s)\n^=== RUN   TestX/a/b\n", exit: "exit status 2", want: judge.Failed, text: "during TestX/a/b"},
+	} {
+		output := strings.ReplaceAll(test.output, "^", "\x16")
+		r, err := resultOf("TestX", job.OrdinaryRun{Output: []byte(output), Exit: test.exit, Hang: test.hang})
+		if j := judge.Trial(r, nil); err != nil || j.Verdict != test.want || !strings.Contains(j.Failure.Text, test.text) {
+			t.Errorf("%+v: %v, %q, %v", test, j.Verdict, j.Failure.Text, err)
+		}
+	}
+	if _, err := resultOf("TestX", job.OrdinaryRun{Output: []byte("\x16PASS\n")}); err == nil {
+		t.Error("a test that has never begun has a verdict")
+	}
+}

@@ -1,0 +1,105 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/nemesis"
+	"github.com/distkit/dist/workload"
+)
+
+// This file has the simulated tests that are not searches.
+
+//dist:nodes=2 simulate
+func TestSubtests(t *testing.T) {
+	t.Parallel()
+	fmt.Println("simulated:", isSimulated())
+	t.Attr("owner", "the storage team")
+	for _, name := range []string{"same", "same", "", "same/deeper", "two words"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dist.Require(t).Node(0).Kill()
+			t.Run("skipped", func(t *testing.T) { t.Skip("not today") })
+		})
+	}
+	t.Run("last", func(t *testing.T) {
+		if os.Getenv("WAY") == "fail" && os.Getenv("DIST_SEED") != "1" {
+			t.Error("only the first seed passes")
+		}
+	})
+}
+
+//dist:nodes=1 simulate
+func TestNemesis(t *testing.T) {
+	c := dist.Require(t)
+	w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return register{n}, nil })
+	nemesis.Run(t, c, nemesis.Options{Rounds: 2}, nemesis.Pause(nemesis.Any))
+	w.Check()
+}
+
+//dist:nodes=1 simulate=only
+func TestAnHour(t *testing.T) {
+	c := dist.Require(t)
+	before := must(dist.Call(t.Context(), c.Node(0), sleep, 0))
+	time.Sleep(time.Hour)
+	if passed := must(dist.Call(t.Context(), c.Node(0), sleep, 0)).Sub(before); passed < time.Hour {
+		t.Errorf("only %v have passed on the node", passed)
+	}
+}
+
+func tick(ctx context.Context) error {
+	for ctx.Err() == nil {
+		time.Sleep(5 * time.Millisecond)
+	}
+	return nil
+}
+
+// hidden has what distgen would report, or would recognize as a search.
+var hidden = map[string]func(*testing.T){}
+
+func init() {
+	hidden["synctest"] = func(t *testing.T) { synctest.Test(t, func(*testing.T) {}) }
+	hidden["sweep"] = func(t *testing.T) { explore.Crashes(t, nil, nil, nil) }
+	hidden["search"] = func(t *testing.T) {
+		t.Parallel()
+		explore.Run(t, func(t *explore.T) { dist.Require(t) })
+	}
+}
+
+//dist:nodes=2 ports=idle simulate
+func TestWay(t *testing.T) {
+	way := os.Getenv("WAY")
+	if hidden[way] != nil {
+		hidden[way](t)
+		return
+	}
+	c, ctx := dist.Require(t), t.Context()
+	switch way {
+	case "rare":
+		if rand.N(50) == 0 {
+			t.Error("one seed in fifty")
+		}
+	case "yield":
+		c.Node(0).Do(ctx, depositTwice)
+	case "date":
+		c.Node(0).Do(ctx, meetLimit)
+	case "gap":
+		c.Isolate(c.Node(0))
+	case "skip":
+		t.Skip("not today")
+	case "panic":
+		panic("in the test")
+	case "exit":
+		os.Exit(0)
+	case "hang":
+		c.Serve(ctx, tick)
+		select {}
+	}
+}
