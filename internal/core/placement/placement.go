@@ -107,8 +107,8 @@ func (p *Placement) connect(ctx context.Context, h *Host, c Cluster) error {
 			}
 		}
 		return p.containers.wire(ctx, r, p.network, nodes)
-	case linked && p.simulated != nil:
-		p.network = backend.Of(h.Engine.(Simulator).Network(p.simulated, nodes), nodes)
+	case p.simulated != nil:
+		p.connectSimulated(nodes, linked)
 	case linked:
 		return p.link(nodes)
 	}

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -59,8 +60,11 @@ func (s *simulator) WriteFile(ctx context.Context, d engine.Directory, name stri
 	return s.files.WriteFile(ctx, d, name, data, perm)
 }
 
-func (s *simulator) Node(name string) placement.Simulator {
-	return &simulator{s.files, s.dir, machine.Kernel.NewHost(name, false)}
+func (s *simulator) Nodes(names []string) (nodes []placement.Simulator) {
+	for _, host := range machine.Kernel.NewCluster(names...) {
+		nodes = append(nodes, &simulator{s.files, s.dir, host})
+	}
+	return nodes
 }
 
 func (s *simulator) Disk(dir string) *volume.Volume {
@@ -102,6 +106,9 @@ func (s *simulator) spawn(ctx context.Context, name string, c engine.Command) (_
 	n.logFrom = engine.LogSize(n.log)
 	command := kernel.Command{Executable: c.Path, Dir: c.Dir, Stdout: n.log, Stderr: cmp.Or(c.Stderr, n.log)}
 	env := (&exec.Cmd{Env: c.Env}).Environ() // without duplicates
+	if inherited := slices.Index(env, "HOSTNAME="+os.Getenv("HOSTNAME")); inherited >= 0 {
+		env[inherited] = "HOSTNAME=" + s.host.Net.Hostname
+	}
 	if n.process, err = machine.Start(s.host, name, command, append([]string{c.Path}, c.Args...), env); err != nil {
 		return nil, &engine.Error{Failure: diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "start " + path.Base(c.Path), Path: c.Path, Dir: c.Dir, Err: err}}
 	}

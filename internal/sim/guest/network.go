@@ -10,7 +10,6 @@ import (
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/network"
-	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/network/links"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 	"github.com/distkit/dist/internal/sim/machine"
@@ -31,15 +30,15 @@ type link struct {
 	meter  *fault.Meter
 }
 
-func (s *simulator) Network(engines []placement.Simulator, nodes backend.Nodes) network.Faults {
+func (s *simulator) Declare(addr, listen string) {
+	s.host.Net.Declare(netip.MustParseAddrPort(addr), netip.MustParseAddrPort(listen))
+}
+
+func (s *simulator) Network(engines []placement.Simulator) network.Faults {
 	n := &simulatedNetwork{net: machine.Kernel.Net}
 	n.hosts = []*netstack.Host{machine.Test.Host.Net}
-	for i, e := range engines {
-		host := e.(*simulator).host.Net
-		n.hosts = append(n.hosts, host)
-		for _, port := range nodes.Ports {
-			n.net.Route(netip.MustParseAddrPort(nodes.Addr(i, port)), netip.MustParseAddrPort(nodes.Behind(i, port)), host)
-		}
+	for _, e := range engines {
+		n.hosts = append(n.hosts, e.(*simulator).host.Net)
 	}
 	for i, from := range n.hosts {
 		for j, to := range n.hosts {
@@ -94,11 +93,17 @@ func (n *simulatedNetwork) Reset(pairs []network.Pair) (int, error) {
 	return n.reset(func(_ *netstack.Conn, t fault.Target) bool { return slices.Contains(pairs, network.Pair(t)) }), nil
 }
 
+// has reports whether a link belongs to this cluster's network.
+func (n *simulatedNetwork) has(l *netstack.Link) bool {
+	observer, ok := l.Observer.(*link)
+	return ok && observer.meter == &n.meter
+}
+
 // reset resets the connections of which either direction is selected, and returns their number.
 func (n *simulatedNetwork) reset(selects func(*netstack.Conn, fault.Target) bool) (count int) {
 	for _, c := range n.net.Conns() {
 		there, back := c.Links()
-		if there.Observer == nil { // a probe's
+		if !n.has(there) { // a probe's, or another cluster's
 			continue
 		}
 		up, down := there.Observer.(*link).target, back.Observer.(*link).target
@@ -111,10 +116,10 @@ func (n *simulatedNetwork) reset(selects func(*netstack.Conn, fault.Target) bool
 	return count
 }
 
-// eachHalfOpen calls f for each half-open connection.
+// eachHalfOpen calls f for each half-open connection of the cluster's nodes.
 func (n *simulatedNetwork) eachHalfOpen(f func(*netstack.Conn)) (count int) {
 	for _, c := range n.net.Conns() {
-		if c.IsHalfOpen() {
+		if c.IsHalfOpen() && slices.ContainsFunc(n.hosts[1:], c.EndsAt) {
 			f(c)
 			count++
 		}
@@ -149,7 +154,7 @@ func (n *simulatedNetwork) Proxy() fault.Proxy {
 
 func (n *simulatedNetwork) identify() {
 	for _, c := range n.net.Conns() {
-		if up, _ := c.Links(); up.Observer != nil {
+		if up, _ := c.Links(); n.has(up) {
 			up.Observer.Dialed()
 		}
 	}

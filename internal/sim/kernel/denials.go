@@ -17,7 +17,7 @@ import (
 
 // This file notes what the kernel denies or ignores only because it is a model. If a correct program fails, that is a likely cause.
 
-// deny reports something that Linux might have granted: "IPv6".
+// deny reports something that Linux might have granted: "netlink".
 func (p *Process) deny(what string) { p.kernel.Denied(p.Host.Net.Name, what) }
 
 // hiddenDirs would differ from run to run, or from machine to machine. They start out empty.

@@ -28,6 +28,7 @@ type Kernel struct {
 	processes  []*Process // those that live
 	pids       int
 	hosts      []*Host
+	clusters   int
 	starts     map[int64]bool  // the microseconds in which processes have started
 	logs       map[string]*log // by path
 	lastLogged time.Duration
@@ -46,12 +47,11 @@ func New(q *sched.Queue, bypass func(func())) *Kernel {
 		k.FS.Install("/dev/"+name, syscall.S_IFCHR|0o666, nil).Target = name
 	}
 	// These would differ from machine to machine.
-	k.FS.Install("/etc/hosts", syscall.S_IFREG|0o644, []byte("127.0.0.1 localhost\n"))
-	k.FS.Install("/etc/nsswitch.conf", syscall.S_IFREG|0o644, []byte("hosts: files\n"))
-	k.FS.Install("/etc/resolv.conf", syscall.S_IFREG|0o644, nil)
+	k.configureResolver()
 	k.FS.Install("/etc/hostname", syscall.S_IFREG|0o644, []byte("localhost\n"))
 	k.FS.Install("/etc/machine-id", syscall.S_IFREG|0o444, []byte("0123456789abcdef0123456789abcdef\n"))
 	k.FS.Install("/etc/localtime", syscall.S_IFREG|0o644, nil) // for which package time takes UTC
+	k.Net.Denied = func(h *netstack.Host, what string) { k.Denied(h.Name, what) }
 	return k
 }
 
@@ -88,13 +88,13 @@ type Host struct {
 	lives  int
 }
 
-// NewHost adds a host with a unique name. The test's host is the client.
+// NewHost adds a host outside any cluster. The test's host is the client.
 func (k *Kernel) NewHost(name string, isClient bool) *Host {
 	h := &Host{Net: k.Net.NewHost(name, isClient), kernel: k, clock: k.trueClock()}
 	h.skewBy(firstSkew(len(k.hosts)))
 	k.hosts = append(k.hosts, h)
 	if !isClient {
-		h.Quantum = sched.Magnitude(k.Queue.Stream("speed of "+name), 10*time.Microsecond, 500*time.Microsecond)
+		h.Quantum = sched.Magnitude(k.Queue.Stream("speed of "+h.Net.Name), 10*time.Microsecond, 500*time.Microsecond)
 	}
 	return h
 }

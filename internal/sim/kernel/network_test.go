@@ -186,8 +186,8 @@ func TestPowerOffIsSilent(t *testing.T) {
 
 func TestEphemeralPortsAvoidRoutes(t *testing.T) {
 	p := newPair()
-	next := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.2"), binary.BigEndian.Uint16(p.addr[2:])+1)
-	p.Net.Route(next, netip.MustParseAddrPort("127.0.0.3:1"), p.a.process.Host.Net)
+	next := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), binary.BigEndian.Uint16(p.addr[2:])+1)
+	p.a.process.Host.Net.Declare(next, netip.MustParseAddrPort("127.0.0.1:1"))
 	expect(t, "listen", p.b.call(unix.SYS_LISTEN, p.b.socket(unix.AF_INET, unix.SOCK_STREAM)), 0)
 }
 

@@ -123,7 +123,7 @@ func TestProcessesStartInDifferentMicroseconds(t *testing.T) {
 }
 
 func TestRefusalsNameTheCall(t *testing.T) {
-	expect(t, "a missing call", Refusal(unix.SYS_RECVMMSG), "made the system call recvmmsg, which the simulated kernel lacks")
+	expect(t, "a missing call", Refusal(unix.SYS_PTRACE), "made the system call ptrace, which the simulated kernel lacks")
 	expect(t, "its arguments", Refusal(unix.SYS_MUNMAP), "made the system call munmap with arguments that the simulated kernel does not support")
 	expect(t, "the first", CallName(unix.SYS_READ), "read")
 	expect(t, "no name", CallName(9999), "9999")
@@ -135,10 +135,10 @@ func TestDenials(t *testing.T) {
 	p.Denied = func(host, what string) { denied = append(denied, host+": "+what) }
 	p.a.call(unix.SYS_OPENAT, unix.AT_FDCWD, "missing", 0)
 	p.a.call(unix.SYS_OPENAT, p.a.open("/proc", 0), "meminfo", 0)
-	p.a.call(unix.SYS_SOCKET, unix.AF_INET6, unix.SOCK_STREAM)
+	p.a.call(unix.SYS_SOCKET, unix.AF_NETLINK, unix.SOCK_RAW)
 	p.a.keepAlive(p.client)
 	p.b.setOption(p.server, unix.IPPROTO_TCP, unix.TCP_CORK, 1)
-	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/meminfo; a: IPv6; b: the socket option 3 of level 6")
+	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/meminfo; a: netlink; b: the socket option 3 of level 6")
 }
 
 func TestVariationsKeepPromises(t *testing.T) {

@@ -14,11 +14,14 @@ import (
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 )
 
+// This file has the calls that create and connect sockets.
+
 var socketCalls = table{
 	unix.SYS_SOCKET:      socket,
 	unix.SYS_SOCKETPAIR:  socketpair,
 	unix.SYS_BIND:        onSocket(bind),
 	unix.SYS_LISTEN:      onSocket(listen),
+	unix.SYS_ACCEPT:      onSocket(accept),
 	unix.SYS_ACCEPT4:     onSocket(accept4),
 	unix.SYS_CONNECT:     onSocket(connect),
 	unix.SYS_SHUTDOWN:    onSocket(shutdown),
@@ -30,9 +33,9 @@ var socketCalls = table{
 	unix.SYS_RECVFROM:    onSocket(recvfrom),
 	unix.SYS_SENDMSG:     onSocket(sendmsg),
 	unix.SYS_RECVMSG:     onSocket(recvmsg),
+	unix.SYS_SENDMMSG:    onSocket(sendmmsg),
+	unix.SYS_RECVMMSG:    onSocket(recvmmsg),
 }
-
-// This file has the calls on sockets.
 
 func onSocket(f func(target, Args) (int, syscall.Errno)) call {
 	return onDescriptor(func(t target, a Args) (int, syscall.Errno) {
@@ -55,22 +58,19 @@ func socket(p *Process, a Args) (int, syscall.Errno) {
 	kind := a[1].int() &^ socketFlags
 	protocol := a[2].int()
 	switch {
-	case family == unix.AF_INET6: // libraries probe these three
-		p.deny("IPv6")
-		return 0, unix.EAFNOSUPPORT
-	case family == unix.AF_NETLINK:
+	case family == unix.AF_NETLINK: // libraries probe these two
 		p.deny("netlink")
 		return 0, unix.EAFNOSUPPORT
 	case protocol == unix.IPPROTO_MPTCP:
 		return 0, unix.EPROTONOSUPPORT
-	case family != unix.AF_INET && family != unix.AF_UNIX,
+	case family != unix.AF_INET && family != unix.AF_INET6 && family != unix.AF_UNIX,
 		kind != unix.SOCK_STREAM && kind != unix.SOCK_DGRAM,
 		protocol != 0 && protocol != unix.IPPROTO_TCP && protocol != unix.IPPROTO_UDP:
 		return 0, Unsupported
 	default:
 		s := p.Host.Net.NewSocket(family, kind)
 		capacity := socketCapacity
-		if family == unix.AF_INET && kind == unix.SOCK_STREAM {
+		if s.IsInternet() && kind == unix.SOCK_STREAM {
 			capacity = tcpCapacity
 		}
 		p.kernel.sizeBuffers(capacity, s)
@@ -93,16 +93,16 @@ func (t target) decodeAddr(b []byte, binds bool) (a netstack.Addr, errno syscall
 	switch {
 	case len(b) == 2 && binds && t.socket.Family == unix.AF_UNIX: // Bind chooses a name
 		return a, 0
-	case len(b) < 3, t.socket.Family == unix.AF_INET && len(b) < unix.SizeofSockaddrInet4:
+	case len(b) < 3:
 		return a, unix.EINVAL
-	case int(binary.LittleEndian.Uint16(b)) != t.socket.Family:
-		return a, unix.EAFNOSUPPORT
-	case t.socket.Family == unix.AF_INET:
-		a.IP = netip.AddrPortFrom(netip.AddrFrom4([4]byte(b[4:])), binary.BigEndian.Uint16(b[2:]))
-		if !binds && t.socket.IsOutside(a.IP) {
+	case t.socket.IsInternet():
+		a.IP, errno = t.decodeIP(b, binds)
+		if errno == 0 && !binds && t.socket.IsOutside(a.IP) {
 			t.process.deny("the address " + a.IP.String())
 		}
-		return a, 0
+		return a, errno
+	case binary.LittleEndian.Uint16(b) != unix.AF_UNIX:
+		return a, unix.EAFNOSUPPORT
 	case b[2] == 0:
 		return netstack.Addr{Name: "@" + string(b[3:])}, 0
 	}
@@ -124,6 +124,28 @@ func (t target) decodeAddr(b []byte, binds bool) (a netstack.Addr, errno syscall
 	return a, 0
 }
 
+// decodeIP reads a struct sockaddr_in or sockaddr_in6. A UDP socket of IPv6 can send to either.
+func (t target) decodeIP(b []byte, binds bool) (netip.AddrPort, syscall.Errno) {
+	const minSize6 = 24 // the scope is optional
+	family := int(binary.LittleEndian.Uint16(b))
+	expected := t.socket.Family
+	if family == unix.AF_INET && t.socket.Type == unix.SOCK_DGRAM && !binds {
+		expected = family
+	}
+	var ip netip.Addr
+	switch {
+	case len(b) < unix.SizeofSockaddrInet4, expected == unix.AF_INET6 && len(b) < minSize6:
+		return netip.AddrPort{}, unix.EINVAL
+	case family != expected:
+		return netip.AddrPort{}, unix.EAFNOSUPPORT
+	case family == unix.AF_INET:
+		ip = netip.AddrFrom4([4]byte(b[4:]))
+	default:
+		ip = netip.AddrFrom16([16]byte(b[8:])).Unmap()
+	}
+	return netip.AddrPortFrom(ip, binary.BigEndian.Uint16(b[2:])), 0
+}
+
 // encodeAddr writes a struct sockaddr and its length, unless to is nil.
 func (t target) encodeAddr(a netstack.Addr, to *byte, length *uint32) {
 	if to == nil {
@@ -131,9 +153,12 @@ func (t target) encodeAddr(a netstack.Addr, to *byte, length *uint32) {
 	}
 	b := binary.LittleEndian.AppendUint16(make([]byte, 0, unix.SizeofSockaddrAny), uint16(t.socket.Family))
 	switch {
+	case a.IP.IsValid() && t.socket.Family == unix.AF_INET6:
+		b = binary.BigEndian.AppendUint16(b, a.IP.Port())[:unix.SizeofSockaddrInet6]
+		*(*[16]byte)(b[8:]) = a.IP.Addr().As16()
 	case a.IP.IsValid():
 		b = append(binary.BigEndian.AppendUint16(b, a.IP.Port()), a.IP.Addr().AsSlice()...)[:unix.SizeofSockaddrInet4]
-	case t.socket.Family == unix.AF_INET: // the source of a read from a stream
+	case t.socket.IsInternet(): // the source of a read from a stream
 		b = nil
 	case a.Inode != 0:
 		b = append(b, a.Name+"\x00"...)
@@ -159,6 +184,8 @@ func bind(t target, a Args) (int, syscall.Errno) {
 func listen(t target, _ Args) (int, syscall.Errno)   { return 0, t.socket.Listen() }
 func shutdown(t target, a Args) (int, syscall.Errno) { return 0, t.socket.Shutdown(a[1].int()) }
 
+func accept(t target, a Args) (int, syscall.Errno) { return accept4(t, Args{a[0], a[1], a[2]}) }
+
 func accept4(t target, a Args) (int, syscall.Errno) {
 	for {
 		s, from, errno := t.socket.Accept()
@@ -179,7 +206,7 @@ func connect(t target, a Args) (int, syscall.Errno) {
 	}
 	for errno == unix.EINPROGRESS && t.retries(unix.EAGAIN, 0, &t.socket.Writable) {
 		if t.socket.CanWrite() {
-			errno = syscall.Errno(t.socket.Option(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_ERROR}))
+			errno = syscall.Errno(t.socket.Option(option(unix.SOL_SOCKET, unix.SO_ERROR)))
 		}
 	}
 	return 0, errno
@@ -196,121 +223,4 @@ func getpeername(t target, a Args) (int, syscall.Errno) {
 		t.encodeAddr(addr, at[byte](a[1]), at[uint32](a[2]))
 	}
 	return 0, errno
-}
-
-var linger = netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_LINGER}
-
-// setsockopt stores any option that is an integer. Most only tune what is not simulated.
-func setsockopt(t target, a Args) (int, syscall.Errno) {
-	switch o := (netstack.Option{Level: a[1].int(), Name: a[2].int()}); {
-	case o == linger && at[unix.Linger](a[3]).Onoff == 0:
-		t.socket.SetOption(o, -1)
-	case o == linger:
-		t.socket.SetOption(o, int(at[unix.Linger](a[3]).Linger))
-	case a[4].int() == 4:
-		t.socket.SetOption(o, int(*at[int32](a[3])))
-		if t.socket.Ignores(o) {
-			t.process.denyOption(o)
-		}
-	default:
-		return 0, Unsupported
-	}
-	return 0, 0
-}
-
-func getsockopt(t target, a Args) (int, syscall.Errno) {
-	switch o := (netstack.Option{Level: a[1].int(), Name: a[2].int()}); {
-	case o == linger:
-		seconds := int32(t.socket.Option(o))
-		*at[unix.Linger](a[3]) = unix.Linger{Onoff: min(seconds+1, 1), Linger: max(seconds, 0)}
-	case *at[uint32](a[4]) == 4:
-		*at[int32](a[3]) = int32(t.socket.Option(o))
-	default: // statistics, which libraries probe
-		t.process.denyOption(o)
-		return 0, unix.ENOPROTOOPT
-	}
-	return 0, 0
-}
-
-// send sends to a struct sockaddr, or to the peer if that is empty. A blocking socket sends all of b.
-func (t target) send(b, sockaddr []byte, flags int) (sent int, errno syscall.Errno) {
-	if flags&^(unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL|unix.MSG_MORE) != 0 {
-		return 0, Unsupported
-	}
-	var to *netstack.Addr
-	if len(sockaddr) > 0 {
-		addr, errno := t.decodeAddr(sockaddr, false)
-		if errno != 0 {
-			return 0, errno
-		}
-		to = &addr
-	}
-	for {
-		n, errno := t.socket.Send(b[sent:], to)
-		switch {
-		case errno == 0:
-			if sent += n; sent == len(b) {
-				return sent, 0
-			}
-		case t.retries(errno, flags, &t.socket.Writable):
-		case sent > 0:
-			return sent, 0
-		default:
-			return 0, errno
-		}
-	}
-}
-
-// receive returns the whole size of a datagram, even if b is shorter.
-func (t target) receive(b []byte, flags int) (int, netstack.Addr, syscall.Errno) {
-	if flags&^(unix.MSG_DONTWAIT|unix.MSG_PEEK|unix.MSG_CMSG_CLOEXEC) != 0 {
-		return 0, netstack.Addr{}, Unsupported
-	}
-	peek := flags&unix.MSG_PEEK != 0
-	t.hasPeeked = t.hasPeeked || peek
-	for {
-		n, from, errno := t.socket.Receive(t.shortened(b), peek)
-		if !t.retries(errno, flags, &t.socket.Readable) {
-			return n, from, errno
-		}
-	}
-}
-
-func sendto(t target, a Args) (int, syscall.Errno) {
-	return t.send(array[byte](a[1], a[2]), array[byte](a[4], a[5]), a[3].int())
-}
-
-func recvfrom(t target, a Args) (int, syscall.Errno) {
-	b := array[byte](a[1], a[2])
-	n, from, errno := t.receive(b, a[3].int())
-	if errno == 0 {
-		t.encodeAddr(from, at[byte](a[4]), at[uint32](a[5]))
-	}
-	return min(n, len(b)), errno
-}
-
-func sendmsg(t target, a Args) (int, syscall.Errno) {
-	m := at[unix.Msghdr](a[1])
-	if m.Controllen > 0 {
-		return 0, Unsupported
-	}
-	return t.send(gather(unsafe.Slice(m.Iov, m.Iovlen)), unsafe.Slice(m.Name, m.Namelen), a[2].int())
-}
-
-func recvmsg(t target, a Args) (int, syscall.Errno) {
-	m := at[unix.Msghdr](a[1])
-	vectors := unsafe.Slice(m.Iov, m.Iovlen)
-	b := gather(vectors)
-	n, from, errno := t.receive(b, a[2].int())
-	if errno != 0 {
-		return 0, errno
-	}
-	m.Controllen = 0
-	m.Flags = 0
-	if n > len(b) {
-		n, m.Flags = len(b), unix.MSG_TRUNC
-	}
-	scatter(vectors, b[:n])
-	t.encodeAddr(from, m.Name, &m.Namelen)
-	return n, 0
 }

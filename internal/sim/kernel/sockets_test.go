@@ -16,7 +16,7 @@ import (
 
 func (s system) socket(family, kind int) result {
 	fd := s.must(unix.SYS_SOCKET, family, kind|unix.SOCK_NONBLOCK, 0)
-	if family == unix.AF_INET && kind == unix.SOCK_STREAM {
+	if family != unix.AF_UNIX && kind == unix.SOCK_STREAM {
 		s.setOption(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1)
 	}
 	return fd
@@ -26,10 +26,13 @@ func (s system) setOption(fd result, level, name int, value int32) {
 	s.must(unix.SYS_SETSOCKOPT, fd, level, name, &value, 4)
 }
 
-// bound returns a socket and its struct sockaddr: a free port of 127.0.0.1, or a path.
+// bound returns a socket and its struct sockaddr: a free port of localhost, or a path.
 func (s system) bound(family, kind int, path string) (result, []byte) {
 	fd, addr := s.socket(family, kind), []byte{unix.AF_INET, 4: 127, 7: 1, 15: 0}
-	if family == unix.AF_UNIX {
+	switch family {
+	case unix.AF_INET6:
+		addr = []byte{unix.AF_INET6, 23: 1, 27: 0}
+	case unix.AF_UNIX:
 		addr = append([]byte{unix.AF_UNIX, 0}, path+"\x00"...)
 	}
 	s.must(unix.SYS_BIND, fd, addr)
@@ -78,7 +81,7 @@ func newSocketProgram(s system, family, kind int, seed uint64) *socketProgram {
 		}
 	case unix.SOCK_DGRAM:
 		p.verbs = strings.Fields("write sendto sendto read recvmsg recvmsg peek error peer")
-		if family == unix.AF_INET {
+		if family != unix.AF_UNIX {
 			p.verbs = append(p.verbs, "connect")
 		}
 		for i := range p.fds {
@@ -174,11 +177,16 @@ func TestSocketsAgainstLinux(t *testing.T) {
 	}{
 		{"tcp", unix.AF_INET, unix.SOCK_STREAM, 150},
 		{"udp", unix.AF_INET, unix.SOCK_DGRAM, 30},
+		{"tcp6", unix.AF_INET6, unix.SOCK_STREAM, 20},
+		{"udp6", unix.AF_INET6, unix.SOCK_DGRAM, 10},
 		{"unix", unix.AF_UNIX, unix.SOCK_STREAM, 80},
 		{"unixgram", unix.AF_UNIX, unix.SOCK_DGRAM, 20},
 		{"pipe", 0, 0, 20},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.family == unix.AF_INET6 {
+				needIPv6(t)
+			}
 			eachSeed(t, c.seeds, func(t *testing.T, seed uint64) {
 				if c.family == unix.AF_UNIX {
 					t.Chdir(t.TempDir()) // an absolute path may be too long

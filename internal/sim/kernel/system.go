@@ -45,16 +45,6 @@ func exitGroup(p *Process, a Args) (int, syscall.Errno) {
 	return 0, 0
 }
 
-func uname(_ *Process, a Args) (int, syscall.Errno) {
-	var u unix.Utsname
-	copy(u.Sysname[:], "Linux")
-	copy(u.Nodename[:], "localhost")
-	copy(u.Release[:], "4.9.0") // older than the calls that fail with ENOSYS
-	copy(u.Machine[:], machineName)
-	*at[unix.Utsname](a[0]) = u
-	return 0, 0
-}
-
 func sysinfo(p *Process, a Args) (int, syscall.Errno) {
 	const memory = 8 << 30
 	*at[unix.Sysinfo_t](a[0]) = unix.Sysinfo_t{Uptime: int64((uptime + p.kernel.Queue.Now()) / time.Second), Totalram: memory, Freeram: memory, Unit: 1}

@@ -188,13 +188,13 @@ func TestAddressesOutside(t *testing.T) {
 	parse := netip.MustParseAddrPort
 	k := newKernel(1)
 	h := k.Net.NewHost("a", false)
-	k.Net.Route(parse("127.0.0.1:1"), parse("127.0.0.1:2"), h)
+	h.Declare(parse("127.0.0.1:1"), parse("127.0.0.1:2"))
 	gone := h.NewSocket(unix.AF_INET, unix.SOCK_STREAM)
 	gone.Bind(netstack.Addr{IP: parse("0.0.0.0:3")})
 	gone.Close()
 	for to, want := range map[string]bool{
 		"127.0.0.1:1": false, "127.0.0.1:2": false, "127.0.0.1:3": false, "127.0.0.2:4": false,
-		"127.0.0.1:4": true, "0.0.0.0:4": true, "192.0.2.1:3": true,
+		"127.0.0.1:4": true, "0.0.0.0:4": true, "192.0.2.1:3": true, "[::1]:4": true, "[2001:db8::1]:3": true,
 	} {
 		expect(t, to, h.NewSocket(unix.AF_INET, unix.SOCK_STREAM).IsOutside(parse(to)), want)
 	}
@@ -208,7 +208,7 @@ func TestIgnoredOptions(t *testing.T) {
 		{Level: unix.IPPROTO_TCP, Name: unix.TCP_USER_TIMEOUT}: false,
 		{Level: unix.SOL_SOCKET, Name: unix.SO_RCVLOWAT}:       true,
 		{Level: unix.IPPROTO_TCP, Name: unix.TCP_CORK}:         true,
-		{Level: unix.IPPROTO_IP, Name: unix.IP_PKTINFO}:        true,
+		{Level: unix.IPPROTO_IP, Name: unix.IP_RECVERR}:        true,
 	} {
 		expect(t, fmt.Sprintf("%+v", o), s.Ignores(o), want)
 	}

@@ -18,7 +18,7 @@ import (
 // shortened returns the part of a buffer that a read of TCP fills, as if the rest of the data were still on its way. What is
 // written to a pipe or a Unix socket has no way to go.
 func (t target) shortened(b []byte) []byte {
-	isTCP := t.socket.Family == unix.AF_INET && t.socket.Type == unix.SOCK_STREAM
+	isTCP := t.socket.IsInternet() && t.socket.Type == unix.SOCK_STREAM
 	cuts := min(len(b), t.socket.Unread()) - 1
 	if !isTCP || t.hasPeeked || cuts <= 0 {
 		return b

@@ -3,56 +3,117 @@
 package netstack
 
 import (
+	"net/netip"
 	"syscall"
 )
 
 // Sizes in bytes.
 const (
 	maxDatagram      = 65507
+	maxDatagram6     = 65527
 	datagramOverhead = 512 // of the buffer, for each datagram
 )
 
 type datagrams struct {
-	queue []datagram
-	used  int // of the buffer
+	queue []*datagram
+	used  int                     // of the buffer
+	flows map[netip.AddrPort]flow // by the address of the peer
+
+	hasHeaderOptions bool // few sockets do, and the others need not look them up
+}
+
+// A flow is how a peer has last reached a socket that has several addresses. Replies take the same way back, as through a NAT:
+// the peer would not accept them from another address.
+type flow struct {
+	dialed      netip.AddrPort
+	meetsFaults bool
 }
 
 type datagram struct {
+	Header
 	data []byte
-	from Addr
 }
 
-func (s *Socket) sendDatagram(b []byte, to *Addr) syscall.Errno {
-	switch {
-	case to != nil:
-	case s.state == connected:
-		to = &s.remote
-	case s.Family == syscall.AF_UNIX:
-		return syscall.ENOTCONN
-	default:
-		return syscall.EDESTADDRREQ
+// A Header is what a datagram carries besides its data.
+type Header struct {
+	From  Addr // a sender may choose the IP address, or leave it zero
+	To    Addr
+	Class uint8 // the type of service or traffic class, which includes ECN
+	Hops  uint8 // the time to live or hop limit
+}
+
+// HeaderTo returns the header that the socket's options give to a datagram.
+func (s *Socket) HeaderTo(to Addr) Header {
+	if !s.datagrams.hasHeaderOptions {
+		return Header{To: to, Hops: defaultHops}
 	}
-	if errno := s.autobind(anyAddr); errno != 0 {
+	class, hops := class4, hops4
+	if to.IP.Addr().Is6() {
+		class, hops = class6, hops6
+	}
+	return Header{To: to, Class: uint8(s.Option(class)), Hops: uint8(s.Option(hops))}
+}
+
+func (s *Socket) sendDatagram(b []byte, h *Header) syscall.Errno {
+	if h == nil {
+		h = new(s.HeaderTo(s.remote))
+	}
+	switch {
+	case h.To != Addr{}:
+	case s.IsInternet():
+		return syscall.EDESTADDRREQ
+	default:
+		return syscall.ENOTCONN
+	}
+	if errno := s.autobind(); errno != 0 {
 		return errno
 	}
-	p, errno := s.pathTo(*to)
+	limit := maxDatagram
+	if h.To.IP.Addr().Is6() {
+		limit = maxDatagram6
+	}
+	p, errno := s.pathTo(h.To)
 	switch {
 	case errno != 0:
 		return errno
-	case len(b) > maxDatagram:
+	case len(b) > limit:
 		return syscall.EMSGSIZE
-	case s.Family == syscall.AF_UNIX && s.receiverAt(p.to) == nil:
-		return syscall.ECONNREFUSED
-	case s.Family == syscall.AF_UNIX && !s.receiverAt(p.to).accepts(s.Local):
+	case h.From.IP.IsValid() && !s.host.canBind(h.From.IP.Addr()):
+		return syscall.EINVAL
+	case !s.IsInternet() && !s.receiverAt(p.host, p.to).accepts(s.Local):
 		return syscall.EPERM
+	case p.dialed == NameServer && s.host.net.owners[s.endpointOf(NameServer)] == nil:
+		if reply := s.host.answer(b); reply != nil {
+			s.queueDatagram(&datagram{Header{From: p.to, To: s.source(&p), Hops: defaultHops}, reply})
+		}
+		return 0
 	}
+	d := &datagram{*h, append([]byte{}, b...)}
+	f, isReply := s.datagrams.flows[p.dialed]
+	switch {
+	case isReply:
+		d.From.IP = f.dialed
+	case h.From.IP.IsValid():
+		d.From.IP = netip.AddrPortFrom(h.From.IP.Addr(), s.Local.IP.Port())
+	default:
+		d.From = s.source(&p)
+	}
+	if p.host.isClient && (f.meetsFaults || s.host.net.fronts[d.From.IP].IsValid()) {
+		p.exposeToFaults(s.host)
+	}
+	s.transmitDatagram(d, p)
+	return 0
+}
+
+func (s *Socket) transmitDatagram(d *datagram, p path) {
 	n := s.host.net
 	l := p.there
-	d := datagram{append([]byte{}, b...), s.source()}
-	n.queue.Record(s.host.Name, "sends a datagram to", p.host.Name, b)
-	if p.routed {
-		n.routedDatagrams = true
-		l.dialed()
+	n.queue.Record(s.host.Name, "sends a datagram to", p.host.Name, d.data)
+	if p.meetsFaults() {
+		n.carriesDatagrams = true
+		if p.isRouted() || p.host.declared[p.dialed.Port()].IsValid() || s.isToFixedPort(&p) {
+			l.dialed()
+		}
 	}
 	switch {
 	case l.Cut:
@@ -63,10 +124,9 @@ func (s *Socket) sendDatagram(b []byte, to *Addr) syscall.Errno {
 		if !l.isSlow() { // do not queue behind what an earlier fault has delayed
 			l.lastDatagram = min(l.lastDatagram, n.queue.Now()+2*n.latency)
 		}
-		l.lastDatagram = l.arrival(len(b), l.lastDatagram, nil)
+		l.lastDatagram = l.arrival(len(d.data), l.lastDatagram, nil)
 		n.queue.At(l.lastDatagram, func() { s.deliverDatagram(d, p) })
 	}
-	return 0
 }
 
 // accepts reports whether the socket takes datagrams from an address.
@@ -75,42 +135,59 @@ func (s *Socket) accepts(from Addr) bool {
 	return s.state != connected || s.remote == from || sameFile
 }
 
-func (s *Socket) deliverDatagram(d datagram, p path) {
-	r := s.receiverAt(p.to)
-	if front, ok := s.host.net.fronts[d.from.IP]; ok && r != nil && r.remote != d.from {
-		d.from.IP = front
+func (s *Socket) deliverDatagram(d *datagram, p path) {
+	r := s.receiverAt(p.host, p.to)
+	if front, ok := s.host.net.fronts[d.From.IP]; ok && r != nil && r.remote != d.From {
+		d.From.IP = front
 	}
 	switch {
 	case p.there.Cut:
 		p.there.hit(Held, nil)
 	case r == nil && p.there.lacksPower(): // nobody sends an ICMP error
-	case r == nil, !r.accepts(d.from):
+	case r == nil, !r.accepts(d.From):
 		if s.state == connected && s.remote == p.to { // by ICMP, which no route passes on
 			s.err = syscall.ECONNREFUSED
 			s.wake()
 		}
 	case r.datagrams.used <= r.option(syscall.SO_RCVBUF):
+		d.To = r.localFor(p.to)
+		r.trackFlow(d.From.IP, &p, s.host)
 		r.queueDatagram(d)
 	}
 }
 
-// Post gives the socket a datagram from the kernel itself, and takes ownership of data.
-func (s *Socket) Post(data []byte) { s.queueDatagram(datagram{data: data}) }
+// trackFlow follows the arrival of a datagram.
+func (s *Socket) trackFlow(peer netip.AddrPort, p *path, from *Host) {
+	isPlainLoopback := from == s.host && p.dialed.Addr() != from.public
+	switch {
+	case !s.IsInternet():
+	case !p.isByName() && (s.isLeased || isPlainLoopback): // replies have the source that Linux would choose
+		delete(s.datagrams.flows, peer)
+	default:
+		if s.datagrams.flows == nil {
+			s.datagrams.flows = make(map[netip.AddrPort]flow)
+		}
+		s.datagrams.flows[peer] = flow{p.dialed, p.meetsFaults()}
+	}
+}
 
-func (s *Socket) queueDatagram(d datagram) {
+// Post gives the socket a datagram from the kernel itself, and takes ownership of data.
+func (s *Socket) Post(data []byte) { s.queueDatagram(&datagram{data: data}) }
+
+func (s *Socket) queueDatagram(d *datagram) {
 	s.datagrams.queue = append(s.datagrams.queue, d)
 	s.datagrams.used += len(d.data) + datagramOverhead
 	s.Readable.Broadcast()
 }
 
-func (s *Socket) receiveDatagram(b []byte, peek bool) (int, Addr, syscall.Errno) {
+func (s *Socket) receiveDatagram(b []byte, peek bool) (int, *Header, syscall.Errno) {
 	switch {
 	case s.err != 0:
-		return 0, Addr{}, s.takeError()
+		return 0, nil, s.takeError()
 	case len(s.datagrams.queue) == 0 && s.readShut:
-		return 0, Addr{}, 0
+		return 0, nil, 0
 	case len(s.datagrams.queue) == 0:
-		return 0, Addr{}, syscall.EAGAIN
+		return 0, nil, syscall.EAGAIN
 	}
 	d := s.datagrams.queue[0]
 	if !peek {
@@ -118,5 +195,5 @@ func (s *Socket) receiveDatagram(b []byte, peek bool) (int, Addr, syscall.Errno)
 		s.datagrams.used -= len(d.data) + datagramOverhead
 	}
 	copy(b, d.data)
-	return len(d.data), d.from, 0
+	return len(d.data), &d.Header, 0
 }

@@ -1,13 +1,15 @@
 //go:build linux && (amd64 || arm64)
 
-// Package netstack is the network of a simulation: TCP and UDP on IPv4's loopback addresses, and Unix sockets.
+// Package netstack is the network of a simulation: TCP and UDP on IPv4 and IPv6, and Unix sockets.
 //
-// All hosts share one space of addresses, as real nodes do. What a socket sends crosses the [Link] from its host to that of the
-// receiver. No method blocks: it returns EAGAIN, and the socket signals when to try again. None keeps a slice that it is given.
+// An IP address is of one of three kinds. A leased one is from [Host.Declare], and exists once, as for real nodes. That of a name
+// stands for all addresses of its host. Each host has all other loopback addresses for itself.
+//
+// What a socket sends crosses the [Link] from its host to that of the receiver. No method blocks: it returns EAGAIN, and the
+// socket signals when to try again. None keeps a slice that it is given.
 package netstack
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -18,86 +20,48 @@ import (
 
 // A Net has the sockets of all hosts.
 type Net struct {
+	// Denied is told, during the call, what a host has asked for and the model lacks.
+	Denied func(h *Host, what string)
+
 	queue   *sched.Queue
 	latency time.Duration // the least between two hosts
-	bound   map[binding][]*Socket
-	owners  map[endpoint]*Host       // the last to bind each
-	routes  map[netip.AddrPort]route // by the address that is dialed
-	fronts  map[netip.AddrPort]netip.AddrPort
-	conns   []*Conn // of TCP, the oldest first
-	pruneAt int     // a length of conns
+	conns   []*Conn       // of TCP, the oldest first
+	pruneAt int           // a length of conns
 
-	routedDatagrams bool
+	names       map[string]int         // numbers from 1, by host names in lower case
+	named       map[netip.Addr][]*Host // by the addresses of their names, the oldest first
+	leased      map[netip.Addr]*Host
+	leasedPorts map[netip.AddrPort]*Host // of localhost, for nodes without addresses of their own
+	routes      map[netip.AddrPort]route // by the address that is dialed
+	fronts      map[netip.AddrPort]netip.AddrPort
+
+	bound  map[binding][]*Socket
+	owners map[endpoint]*Host   // the last to bind each
+	fixed  map[endpoint][]*Host // the nodes that have ever bound each by its port's number
+
+	carriesDatagrams bool
 }
 
 // New returns a Net without hosts.
 func New(q *sched.Queue) *Net {
 	return &Net{
-		queue:   q,
-		latency: sched.Between(q.Stream("latency"), 200*time.Microsecond, 800*time.Microsecond),
-		bound:   make(map[binding][]*Socket),
-		owners:  make(map[endpoint]*Host),
-		routes:  make(map[netip.AddrPort]route),
-		fronts:  make(map[netip.AddrPort]netip.AddrPort),
+		Denied:      func(*Host, string) {},
+		queue:       q,
+		latency:     sched.Between(q.Stream("latency"), 200*time.Microsecond, 800*time.Microsecond),
+		names:       make(map[string]int),
+		named:       make(map[netip.Addr][]*Host),
+		leased:      make(map[netip.Addr]*Host),
+		leasedPorts: make(map[netip.AddrPort]*Host),
+		routes:      make(map[netip.AddrPort]route),
+		fronts:      make(map[netip.AddrPort]netip.AddrPort),
+		bound:       make(map[binding][]*Socket),
+		owners:      make(map[endpoint]*Host),
+		fixed:       make(map[endpoint][]*Host),
 	}
 }
 
-// A Host is a node, or the test.
-type Host struct {
-	Name string
-
-	net      *Net
-	isClient bool
-	isOff    bool
-	port     uint16 // the last ephemeral one
-	links    map[*Host]*Link
-	own      *Link // for traffic that no fault affects
-}
-
-// NewHost adds a host. A client's traffic meets faults only on the way to a routed address, so that its probes do not.
-func (n *Net) NewHost(name string, isClient bool) *Host {
-	h := &Host{Name: name, net: n, isClient: isClient, links: make(map[*Host]*Link), own: n.newLink(name)}
-	h.port = uint16(firstPort + h.own.random.IntN(ports))
-	return h
-}
-
-type route struct {
-	behind netip.AddrPort
-	host   *Host
-}
-
-// Route makes an address lead to another that a host binds, as the proxy in front of a real node does.
-func (n *Net) Route(front, behind netip.AddrPort, h *Host) {
-	n.routes[front] = route{behind, h}
-	n.fronts[behind] = front
-}
-
-// An endpoint is an address of TCP or UDP.
-type endpoint struct {
-	kind int
-	addr netip.AddrPort
-}
-
-// lastOwner returns the host that has last bound an address for a type of socket, or nil.
-func (n *Net) lastOwner(kind int, a netip.AddrPort) *Host {
-	wildcard := netip.AddrPortFrom(anyAddr, a.Port())
-	return cmp.Or(n.owners[endpoint{kind, a}], n.owners[endpoint{kind, wildcard}])
-}
-
-// IsOutside reports whether a real socket might have reached something at an address that the simulation does not have: another
-// machine, or a server of this one. Nodes have other loopback addresses, which they may not have bound yet.
-func (s *Socket) IsOutside(to netip.AddrPort) bool {
-	n := s.host.net
-	if ip := to.Addr(); ip != loopback && ip != anyAddr {
-		return ip.IsValid() && !ip.IsLoopback()
-	}
-	to = netip.AddrPortFrom(loopback, to.Port())
-	isRouted := n.routes[to].host != nil || n.fronts[to].IsValid()
-	return !isRouted && n.lastOwner(s.Type, to) == nil
-}
-
-// CarriesDatagrams reports whether UDP is in use at a routed address.
-func (n *Net) CarriesDatagrams() bool { return n.routedDatagrams }
+// CarriesDatagrams reports whether UDP is in use where a fault can affect it.
+func (n *Net) CarriesDatagrams() bool { return n.carriesDatagrams }
 
 // A Condition is the state of a link. The zero Condition has no faults.
 type Condition struct {
@@ -121,7 +85,7 @@ const (
 
 // An Observer is told of the traffic on a link. It is called in any process, and must not block.
 type Observer interface {
-	// Dialed is called for a new connection, and for a datagram to a routed address.
+	// Dialed is called for a new connection, and for a datagram to a declared or fixed port.
 	Dialed()
 	// Hit is called with a nil Conn for a datagram.
 	Hit(Effect, *Conn)

@@ -3,7 +3,6 @@
 package netstack
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"syscall"
@@ -13,14 +12,14 @@ import (
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
-// An Addr is the address of a socket of either family.
+// An Addr is the address of a socket of any family.
 type Addr struct {
-	IP    netip.AddrPort
-	Name  string // of a Unix socket: its path, or "@" and its abstract name
-	Inode uint64 // of that path
+	IP    netip.AddrPort // never IPv4-mapped
+	Name  string         // of a Unix socket: its path, or "@" and its abstract name
+	Inode uint64         // of that path
 }
 
-// A Socket is a socket of AF_INET or AF_UNIX, and of SOCK_STREAM or SOCK_DGRAM.
+// A Socket is a socket of AF_INET, AF_INET6 or AF_UNIX, and of SOCK_STREAM or SOCK_DGRAM.
 type Socket struct {
 	Family, Type       int
 	Local              Addr
@@ -30,9 +29,12 @@ type Socket struct {
 	remote  Addr
 	options map[Option]int
 	state   state
-	isBound bool
 	closed  bool
 	err     syscall.Errno // for the next call
+
+	isBound  bool
+	isFixed  bool // its port is not ephemeral
+	isLeased bool // it is bound to an address from Host.Declare
 
 	readShut, writeShut bool
 	backlog             []*Socket
@@ -51,164 +53,25 @@ const (
 	ended // by a reset or a timeout
 )
 
-var (
-	anyAddr  = netip.IPv4Unspecified()
-	loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
-)
-
 // NewSocket returns a socket that is not bound.
 func (h *Host) NewSocket(family, kind int) *Socket {
 	s := &Socket{Family: family, Type: kind, host: h}
-	if family == syscall.AF_INET {
-		s.Local.IP = netip.AddrPortFrom(anyAddr, 0)
+	switch family {
+	case syscall.AF_INET:
+		s.Local.IP = netip.AddrPortFrom(any4, 0)
+	case syscall.AF_INET6:
+		s.Local.IP = netip.AddrPortFrom(any6, 0)
 	}
 	return s
 }
+
+// IsInternet reports whether the socket is of TCP or UDP.
+func (s *Socket) IsInternet() bool { return s.Family != syscall.AF_UNIX }
 
 func (s *Socket) takeError() syscall.Errno {
 	errno := s.err
 	s.err = 0
 	return errno
-}
-
-// A binding is what sockets compete for.
-type binding struct {
-	kind  int
-	port  uint16
-	name  string
-	inode uint64
-}
-
-func (s *Socket) bindingOf(a Addr) binding {
-	if a.Inode != 0 {
-		a.Name = ""
-	}
-	return binding{s.Type, a.IP.Port(), a.Name, a.Inode}
-}
-
-// The ephemeral ports of Linux.
-const (
-	firstPort = 32768
-	ports     = 28232
-)
-
-// Bind is bind(2).
-func (s *Socket) Bind(a Addr) syscall.Errno {
-	n := s.host.net
-	ip := a.IP.Addr()
-	switch {
-	case s.Family == syscall.AF_INET && !ip.IsLoopback() && ip != anyAddr:
-		return syscall.EADDRNOTAVAIL
-	case s.isBound, s.conn != nil:
-		return syscall.EINVAL
-	}
-	for tries := 0; s.Family == syscall.AF_INET && a.IP.Port() == 0; tries++ {
-		if tries == ports {
-			return syscall.EADDRINUSE
-		}
-		s.host.port = firstPort + (s.host.port+1-firstPort)%ports
-		if free := (Addr{IP: netip.AddrPortFrom(ip, s.host.port)}); n.bound[s.bindingOf(free)] == nil && !s.conflicts(free) {
-			a = free
-		}
-	}
-	for i := 0; s.Family == syscall.AF_UNIX && a.Name == ""; i++ { // see "Autobind feature" in unix(7)
-		if free := (Addr{Name: fmt.Sprintf("@%05x", i)}); !s.conflicts(free) {
-			a = free
-		}
-	}
-	if s.conflicts(a) {
-		return syscall.EADDRINUSE
-	}
-	s.Local = a
-	s.isBound = true
-	if s.Family == syscall.AF_INET {
-		n.owners[endpoint{s.Type, a.IP}] = s.host
-	}
-	n.bound[s.bindingOf(a)] = append(n.bound[s.bindingOf(a)], s)
-	if s.Type == syscall.SOCK_DGRAM && !s.host.isClient && n.fronts[a.IP].IsValid() {
-		n.routedDatagrams = true
-	}
-	return 0
-}
-
-// autobind gives an Internet socket a port, unless it has one.
-func (s *Socket) autobind(ip netip.Addr) syscall.Errno {
-	if s.isBound || s.Family != syscall.AF_INET {
-		return 0
-	}
-	return s.Bind(Addr{IP: netip.AddrPortFrom(ip, 0)})
-}
-
-// conflicts reports whether another socket, or a route, keeps s from using an address.
-func (s *Socket) conflicts(a Addr) bool {
-	n := s.host.net
-	overlaps := func(other netip.AddrPort) bool {
-		hasWildcard := other.Addr() == anyAddr || a.IP.Addr() == anyAddr
-		return other.Port() == a.IP.Port() && (other == a.IP || hasWildcard)
-	}
-	if a.IP.Addr() == anyAddr {
-		for front := range n.routes {
-			if overlaps(front) {
-				return true
-			}
-		}
-	}
-	return n.routes[a.IP].host != nil || slices.ContainsFunc(n.bound[s.bindingOf(a)], func(other *Socket) bool {
-		both := func(name int) bool {
-			return s.Family == syscall.AF_INET && s.option(name) != 0 && other.option(name) != 0
-		}
-		mayShare := both(unix.SO_REUSEPORT) || (both(syscall.SO_REUSEADDR) && other.state != listening)
-		return other != s && overlaps(other.Local.IP) && !mayShare
-	})
-}
-
-// receiverAt returns the socket that gets what s sends to an address, or nil.
-func (s *Socket) receiverAt(a Addr) (found *Socket) {
-	for _, other := range s.host.net.bound[s.bindingOf(a)] {
-		switch {
-		case s.Type == syscall.SOCK_STREAM && other.state != listening:
-		case other.Local.IP == a.IP:
-			return other
-		case other.Local.IP.Addr() == anyAddr:
-			found = other
-		}
-	}
-	return found
-}
-
-// A path leads from a socket to an address.
-type path struct {
-	to          Addr // behind any route
-	host        *Host
-	routed      bool
-	there, back *Link
-}
-
-func (s *Socket) pathTo(a Addr) (path, syscall.Errno) {
-	if a.IP.Addr() == anyAddr {
-		a.IP = netip.AddrPortFrom(loopback, a.IP.Port())
-	}
-	if s.Family == syscall.AF_INET && !a.IP.Addr().IsLoopback() {
-		return path{}, syscall.ENETUNREACH
-	}
-	p := path{to: a, host: s.host}
-	if r, ok := s.host.net.routes[a.IP]; ok {
-		p.to.IP = r.behind
-		p.host = r.host
-		p.routed = true
-	} else if receiver := s.receiverAt(a); receiver != nil {
-		p.host = receiver.host
-	} else if owner := s.host.net.lastOwner(s.Type, a.IP); owner != nil && owner.isOff {
-		p.host = owner
-	}
-	p.there, p.back = s.host.own, p.host.own
-	isReply := s.Type == syscall.SOCK_DGRAM && s.host.net.fronts[s.Local.IP].IsValid()
-	betweenNodes := !s.host.isClient && !p.host.isClient
-	meetsFaults := p.routed || isReply || betweenNodes
-	if s.Family == syscall.AF_INET && p.host != s.host && meetsFaults {
-		p.there, p.back = s.host.To(p.host), p.host.To(s.host)
-	}
-	return p, 0
 }
 
 // Connect is connect(2). A TCP socket becomes writable when EINPROGRESS is over.
@@ -223,33 +86,22 @@ func (s *Socket) Connect(a Addr) syscall.Errno {
 		return syscall.EISCONN
 	}
 	p, errno := s.pathTo(a)
-	if errno == 0 && s.Family == syscall.AF_UNIX && s.receiverAt(a) == nil {
-		errno = syscall.ECONNREFUSED
-	}
 	if errno == 0 {
-		errno = s.autobind(loopback)
+		errno = s.autobind()
 	}
 	if errno != 0 {
 		return errno
 	}
-	s.remote = p.to
-	if p.routed {
-		s.remote = a
+	s.remote = a
+	s.remote.IP = p.dialed
+	if s.Local.IP.Addr().IsUnspecified() {
+		s.Local = s.source(&p)
 	}
-	s.Local = s.source()
 	if s.Type == syscall.SOCK_DGRAM {
 		s.state = connected
 		return 0
 	}
 	return s.dial(p)
-}
-
-// source returns the address that a socket sends from.
-func (s *Socket) source() Addr {
-	if s.Local.IP.Addr() == anyAddr {
-		return Addr{IP: netip.AddrPortFrom(loopback, s.Local.IP.Port())}
-	}
-	return s.Local
 }
 
 // isConnected reports whether the socket has a peer. TCP has none after a FIN in each direction.
@@ -266,8 +118,8 @@ func (s *Socket) Peer() (Addr, syscall.Errno) {
 	return s.remote, 0
 }
 
-// Send sends some of b. to is nil for the socket's peer.
-func (s *Socket) Send(b []byte, to *Addr) (int, syscall.Errno) {
+// Send sends some of b. A stream ignores h, and a datagram without it goes to the socket's peer.
+func (s *Socket) Send(b []byte, h *Header) (int, syscall.Errno) {
 	switch {
 	case s.isUnixStream() && s.conn == nil:
 		return 0, syscall.ENOTCONN
@@ -276,18 +128,18 @@ func (s *Socket) Send(b []byte, to *Addr) (int, syscall.Errno) {
 	case s.cannotSend():
 		return 0, syscall.EPIPE
 	case s.Type == syscall.SOCK_DGRAM:
-		return len(b), s.sendDatagram(b, to)
+		return len(b), s.sendDatagram(b, h)
 	}
 	return s.write(b)
 }
 
-// Receive receives into b. For a datagram, n is its whole size. With peek, the data stays.
-func (s *Socket) Receive(b []byte, peek bool) (n int, from Addr, errno syscall.Errno) {
+// Receive receives into b. For a datagram, n is its whole size; otherwise h is nil. With peek, the data stays.
+func (s *Socket) Receive(b []byte, peek bool) (n int, h *Header, errno syscall.Errno) {
 	if s.Type == syscall.SOCK_DGRAM {
 		return s.receiveDatagram(b, peek)
 	}
 	n, errno = s.read(b, peek)
-	return n, Addr{}, errno
+	return n, nil, errno
 }
 
 // Unread returns how many bytes the next Receive can get.
@@ -357,7 +209,7 @@ func (s *Socket) Shutdown(how int) syscall.Errno {
 	switch {
 	case how < syscall.SHUT_RD || how > syscall.SHUT_RDWR:
 		return syscall.EINVAL
-	case s.Family == syscall.AF_INET && !s.isConnected():
+	case s.IsInternet() && !s.isConnected():
 		return syscall.ENOTCONN
 	}
 	s.readShut = s.readShut || how != syscall.SHUT_WR

@@ -63,7 +63,7 @@ const (
 
 // Listen is listen(2). The backlog has no limit.
 func (s *Socket) Listen() syscall.Errno {
-	errno := s.autobind(anyAddr)
+	errno := s.autobind()
 	switch {
 	case s.Type != syscall.SOCK_STREAM:
 		return syscall.EOPNOTSUPP
@@ -128,12 +128,14 @@ func (s *Socket) dial(p path) syscall.Errno {
 
 // enqueue passes the server's end of a new connection to its listener, and reports whether there is one.
 func (s *Socket) enqueue() bool {
-	listener := s.receiverAt(s.Local)
+	listener := s.receiverAt(s.host, s.Local)
 	if listener == nil {
 		return false
 	}
 	s.state = connected
 	s.host = listener.host
+	s.Family = listener.Family
+	s.Local = listener.localFor(s.Local)
 	s.options = maps.Clone(listener.options)
 	listener.backlog = append(listener.backlog, s)
 	listener.Readable.Broadcast()
@@ -395,6 +397,9 @@ func (s *Socket) isFinished() bool { return (s.closed || s.state == ended) && le
 
 // Links returns the link from the dialer to the server, and the one back.
 func (c *Conn) Links() (up, down *Link) { return c.ends[0].link, c.ends[1].link }
+
+// EndsAt reports whether either end is on a host.
+func (c *Conn) EndsAt(h *Host) bool { return c.ends[0].host == h || c.ends[1].host == h }
 
 // HoldsReply reports whether something from the server has not arrived yet.
 func (c *Conn) HoldsReply() bool { return len(c.ends[1].out) > 0 }

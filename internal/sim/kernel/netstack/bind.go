@@ -1,0 +1,185 @@
+//go:build linux && (amd64 || arm64)
+
+package netstack
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// This file gives sockets their addresses.
+
+// A binding is what sockets compete for.
+type binding struct {
+	kind  int
+	port  uint16
+	name  string
+	inode uint64
+}
+
+func (s *Socket) bindingOf(a Addr) binding {
+	if a.Inode != 0 {
+		a.Name = ""
+	}
+	return binding{s.Type, a.IP.Port(), a.Name, a.Inode}
+}
+
+// An endpoint is an address of TCP or UDP, by which the Net remembers who has bound it.
+type endpoint struct {
+	kind int
+	port uint16
+	ip   netip.Addr // zero for all addresses at which a host receives from its localhost
+}
+
+func (s *Socket) endpointOf(a netip.AddrPort) endpoint {
+	e := endpoint{kind: s.Type, port: a.Port()}
+	if ip := a.Addr(); !ip.IsUnspecified() && !isLocalhost(ip) && !s.host.isNamed(ip) {
+		e.ip = ip
+	}
+	return e
+}
+
+// fixedOn returns the nodes that have ever asked for a port of their localhost by its number.
+func (s *Socket) fixedOn(port uint16) []*Host {
+	return s.host.net.fixed[endpoint{kind: s.Type, port: port}]
+}
+
+// The ephemeral ports of Linux.
+const (
+	firstPort = 32768
+	ports     = 28232
+)
+
+// Bind is bind(2).
+func (s *Socket) Bind(a Addr) syscall.Errno {
+	ip := a.IP.Addr()
+	switch {
+	case s.IsInternet() && !s.host.canBind(ip):
+		return syscall.EADDRNOTAVAIL
+	case s.isBound, s.conn != nil, ip.Is4() && s.isV6Only():
+		return syscall.EINVAL
+	}
+	isFixed := a.IP.Port() != 0
+	var isFree bool
+	switch {
+	case s.IsInternet() && !isFixed:
+		a, isFree = s.freePort(ip)
+	case !s.IsInternet() && a.Name == "":
+		a, isFree = s.freeName(), true
+	default:
+		isFree = !s.conflicts(a)
+	}
+	if !isFree {
+		return syscall.EADDRINUSE
+	}
+	s.Local = a
+	s.isBound = true
+	s.isFixed = isFixed
+	n := s.host.net
+	n.bound[s.bindingOf(a)] = append(n.bound[s.bindingOf(a)], s)
+	if s.IsInternet() {
+		s.recordBind()
+	}
+	return 0
+}
+
+func (h *Host) canBind(ip netip.Addr) bool {
+	if h.net.named[ip] != nil {
+		return h.isNamed(ip)
+	}
+	return ip.IsLoopback() || ip.IsUnspecified()
+}
+
+// freePort returns an ephemeral port that no host uses, so that all can reach it at localhost.
+func (s *Socket) freePort(ip netip.Addr) (Addr, bool) {
+	h := s.host
+	for range ports {
+		h.port = firstPort + (h.port+1-firstPort)%ports
+		a := Addr{IP: netip.AddrPortFrom(ip, h.port)}
+		if h.net.bound[s.bindingOf(a)] == nil && s.fixedOn(h.port) == nil && !s.overlapsRoute(a.IP) {
+			return a, true
+		}
+	}
+	return Addr{}, false
+}
+
+// freeName is the "Autobind feature" of unix(7).
+func (s *Socket) freeName() Addr {
+	for i := 0; ; i++ {
+		if a := (Addr{Name: fmt.Sprintf("@%05x", i)}); !s.conflicts(a) {
+			return a
+		}
+	}
+}
+
+// recordBind notes what still decides paths when the socket has been closed.
+func (s *Socket) recordBind() {
+	n := s.host.net
+	e := s.endpointOf(s.Local.IP)
+	n.owners[e] = s.host
+	s.isLeased = n.lessee(s.Local.IP) != nil
+	// To find a port for another host, a program binds port 0, or a test tries a number. It must then reach that host.
+	if !s.isFixed || s.host.isClient {
+		return
+	}
+	if !slices.Contains(n.fixed[e], s.host) {
+		n.fixed[e] = append(n.fixed[e], s.host)
+	}
+	if s.Type == syscall.SOCK_DGRAM {
+		n.carriesDatagrams = true
+	}
+}
+
+// autobind gives an Internet socket a port, unless it has one.
+func (s *Socket) autobind() syscall.Errno {
+	if s.isBound || !s.IsInternet() {
+		return 0
+	}
+	return s.Bind(s.Local)
+}
+
+// covers reports whether the socket, if it is bound to one address, thereby has another.
+func (s *Socket) covers(bound, ip netip.Addr) bool {
+	switch bound {
+	case any4:
+		return ip.Is4()
+	case any6:
+		return ip.Is6() || !s.isV6Only()
+	}
+	return bound == ip
+}
+
+// overlapsRoute reports whether a route would take traffic away from the socket at an address.
+func (s *Socket) overlapsRoute(a netip.AddrPort) bool {
+	if s.covers(a.Addr(), loopback4) {
+		a = netip.AddrPortFrom(loopback4, a.Port())
+	}
+	return s.host.net.routes[a].host != nil
+}
+
+// conflicts reports whether another socket, or a route, keeps s from using an address.
+func (s *Socket) conflicts(a Addr) bool {
+	n := s.host.net
+	isLeased := n.lessee(a.IP) != nil
+	return s.overlapsRoute(a.IP) || slices.ContainsFunc(n.bound[s.bindingOf(a)], func(other *Socket) bool {
+		ours, theirs := a.IP.Addr(), other.Local.IP.Addr()
+		switch {
+		case other == s:
+			return false
+		case !s.IsInternet():
+			return true
+		case other.host != s.host:
+			return isLeased && ours == theirs && !s.mayShare(other)
+		}
+		return (s.covers(ours, theirs) || other.covers(theirs, ours)) && !s.mayShare(other)
+	})
+}
+
+func (s *Socket) mayShare(other *Socket) bool {
+	both := func(name int) bool { return s.option(name) != 0 && other.option(name) != 0 }
+	return both(unix.SO_REUSEPORT) || (both(syscall.SO_REUSEADDR) && other.state != listening)
+}
