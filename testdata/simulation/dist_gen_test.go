@@ -27,6 +27,8 @@ func init() {
 			{Name: "TestRare", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestCheckAfterRun", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestForeignProgram", Requirement: requirement.Requirement{Nodes: 1, Program: "server", Simulate: true}},
+			{Name: "TestHosts", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}, Simulate: true}, Faults: true},
+			{Name: "TestOwnNameServer", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestMachine", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestOwnSettings", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
 			{Name: "TestDeadMemory", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
@@ -49,8 +51,9 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "fe23284e61fee2e4",
+		Digest: "be3dacce39c18705",
 	})
+	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.changeSettings", changeSettings) // undefined? run: go generate
 	dist.RegisterFunc(checkLoaded)                                                             // undefined? run: go generate
 	dist.RegisterFunc(describeMachine)                                                         // undefined? run: go generate
@@ -78,6 +81,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpDial", tcpDial)               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpObserve", tcpObserve)         // undefined? run: go generate
 	dist.RegisterFunc(tcpServe)                                                                // undefined? run: go generate
+	dist.RegisterFunc(tellHostname)                                                            // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of
