@@ -101,17 +101,17 @@ func (s *Socket) sendDatagram(b []byte, h *Header) syscall.Errno {
 	if p.host.isClient && (f.meetsFaults || s.host.net.fronts[d.From.IP].IsValid()) {
 		p.exposeToFaults(s.host)
 	}
-	s.transmitDatagram(d, p)
+	s.transmitDatagram(d, &p)
 	return 0
 }
 
-func (s *Socket) transmitDatagram(d *datagram, p path) {
+func (s *Socket) transmitDatagram(d *datagram, p *path) {
 	n := s.host.net
 	l := p.there
 	n.queue.Record(s.host.Name, "sends a datagram to", p.host.Name, d.data)
 	if p.meetsFaults() {
 		n.carriesDatagrams = true
-		if p.isRouted() || p.host.declared[p.dialed.Port()].IsValid() || s.isToFixedPort(&p) {
+		if p.isRouted() || p.host.declared[p.dialed.Port()].IsValid() || s.isToFixedPort(p) {
 			l.dialed()
 		}
 	}
@@ -125,7 +125,8 @@ func (s *Socket) transmitDatagram(d *datagram, p path) {
 			l.lastDatagram = min(l.lastDatagram, n.queue.Now()+2*n.latency)
 		}
 		l.lastDatagram = l.arrival(len(d.data), l.lastDatagram, nil)
-		n.queue.At(l.lastDatagram, func() { s.deliverDatagram(d, p) })
+		taken := *p // a copy in the closure saves an allocation
+		n.queue.At(l.lastDatagram, func() { s.deliverDatagram(d, taken) })
 	}
 }
 

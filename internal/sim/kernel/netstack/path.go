@@ -93,6 +93,9 @@ func (s *Socket) resolve(a netip.AddrPort) (*Host, netip.AddrPort) {
 	if r, ok := n.routes[a]; ok {
 		return r.host, r.behind
 	}
+	if isLocalhost(a.Addr()) && n.leasedPorts[a] == nil { // a shortcut for most replies
+		return s.loopbackHost(a), a
+	}
 	if h := n.lessee(a); h != nil {
 		if receiver := s.receiverAt(h, Addr{IP: a}); receiver != nil {
 			return receiver.host, a
@@ -123,6 +126,9 @@ func (s *Socket) resolveName(h *Host, a netip.AddrPort) (*Host, netip.AddrPort) 
 // no use for a port reaches the only one that has. If there is none, the result is the caller's host, which refuses.
 func (s *Socket) loopbackHost(a netip.AddrPort) *Host {
 	n := s.host.net
+	if all := n.bound[s.bindingOf(Addr{IP: a})]; len(all) == 1 && !all[0].isFixed && all[0].match(a.Addr()) != noMatch {
+		return all[0].host // an ephemeral port exists once
+	}
 	receivers := s.receivingHosts(a)
 	if slices.Contains(receivers, s.host) || slices.Contains(n.fixed[s.endpointOf(a)], s.host) {
 		return s.host
