@@ -28,6 +28,8 @@ func init() {
 			{Name: "TestRare", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestCheckAfterRun", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestForeignProgram", Requirement: requirement.Requirement{Nodes: 1, Program: "server", Simulate: true}},
+			{Name: "TestHosts", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}, Simulate: true}, Faults: true},
+			{Name: "TestOwnNameServer", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestMachine", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestOwnSettings", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
 			{Name: "TestDeadMemory", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
@@ -54,8 +56,9 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "cf748e5105dacbe2",
+		Digest: "21f6ca36b0cf87b6",
 	})
+	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.changeSettings", changeSettings) // undefined? run: go generate
 	dist.RegisterFunc(checkLoaded)                                                             // undefined? run: go generate
 	dist.RegisterFunc(depositTwice)                                                            // undefined? run: go generate
@@ -84,6 +87,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpDial", tcpDial)               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpObserve", tcpObserve)         // undefined? run: go generate
 	dist.RegisterFunc(tcpServe)                                                                // undefined? run: go generate
+	dist.RegisterFunc(tellHostname)                                                            // undefined? run: go generate
 	dist.RegisterFunc(tick)                                                                    // undefined? run: go generate
 }
 
