@@ -1,8 +1,10 @@
 package analyzer
 
 import (
+	"go/ast"
 	"go/types"
 	"slices"
+	"strings"
 
 	"github.com/distkit/dist/requirement"
 )
@@ -53,9 +55,28 @@ func (p *planPass) obstacleToSimulation(fn *function, r requirement.Requirement)
 
 func isSweep(fn *types.Func) bool { return isCrashes(fn) || exploreName(fn) == "Exchanges" }
 
-// reaches reports whether a function, or one of this package that it leads to, refers to a function that satisfies is.
-func (s *source) reaches(from *function, is func(callee *types.Func) bool) bool {
-	return s.leadingTo(func(fn *function) bool {
+// reaches reports whether a test leads to a function that satisfies is, within this package. It may do so through the methods of a suite.
+func (s *source) reaches(test *function, is func(callee *types.Func) bool) bool {
+	leading := s.leadingTo(func(fn *function) bool {
 		return slices.ContainsFunc(fn.edges, func(e edge) bool { return e.callee != nil && is(e.callee) })
-	})[from]
+	})
+	return leading[test] || slices.ContainsFunc(s.suiteMethods(test), func(method *function) bool { return leading[method] })
+}
+
+// suiteMethods returns the methods TestXxx of the types of this package that a test names. A framework calls them by reflection.
+func (s *source) suiteMethods(test *function) (methods []*function) {
+	for n := range ast.Preorder(test.decl) {
+		id, _ := n.(*ast.Ident)
+		name, ok := s.pass.TypesInfo.Uses[id].(*types.TypeName)
+		if !ok || name.Pkg() != s.pass.Pkg {
+			continue
+		}
+		for selection := range types.NewMethodSet(types.NewPointer(name.Type())).Methods() {
+			method := selection.Obj().(*types.Func).Origin()
+			if fn := s.byObj[method]; fn != nil && strings.HasPrefix(method.Name(), "Test") {
+				methods = append(methods, fn)
+			}
+		}
+	}
+	return methods
 }

@@ -23,7 +23,6 @@ import (
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/prebuilt"
-	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/requirement"
 )
@@ -57,9 +56,7 @@ func (o ordinaryTest) simulate(t *testing.T) (done bool) {
 	if interrupted.Load() {
 		e.test.Skip("explore: interrupted")
 	}
-	ctx, cancel := beforeTimeout(t)
-	defer cancel()
-	first, err := e.probe(ctx, o.planned.Requirement)
+	first, err := e.beginOrdinary(o.planned.Requirement)
 	if err != nil {
 		return !e.runsOnReal(err)
 	}
@@ -68,7 +65,7 @@ func (o ordinaryTest) simulate(t *testing.T) (done bool) {
 	} else if run != nil && run.Transcript.IsParallel && e.settings.search == 0 { // a search has all cores to itself
 		t.Parallel()
 	}
-	e.runSeeds(ctx, t, first)
+	e.runSeeds(t, first)
 	return true
 }
 
@@ -86,25 +83,20 @@ func (o ordinaryTest) newExploration(t *testing.T) (*exploration, error) {
 	return e, err
 }
 
-// probe builds the simulation, and runs the first seed. Only that shows whether the test is parallel, is a search, or needs something
+// beginOrdinary builds the simulation, and runs the first seed. Only that shows whether the test is parallel, is a search, or needs something
 // that the simulation lacks.
-func (e *exploration) probe(ctx context.Context, r requirement.Requirement) (trial.Result, error) {
-	if r.Shared && e.word == simulation.NoWord {
+func (e *exploration) beginOrdinary(r requirement.Requirement) (trial.Result, error) {
+	if r.Shared && e.mayGiveUp() {
 		return trial.Result{}, sim.Unavailable{Err: errors.New("it shares its cluster with other tests")}
 	}
 	if err := e.startSimulator(); err != nil {
 		return trial.Result{}, err
 	}
 	e.real = &search.Searcher{Runner: e.simulator.RunReal, Parallel: 1}
-	spec, _ := search.NewRandom(e.settings.firstSeed).Next()
-	first := e.searcher.Runner(ctx, spec, func(trial.Phase) {})
-	if first.Unsupported != "" && e.word == simulation.NoWord {
-		return first, sim.Unavailable{Err: errors.New(excerpt.FirstLine(first.Unsupported))}
-	}
-	return first, nil
+	return e.probe()
 }
 
-// runsOnReal acts on the error of probe.
+// runsOnReal acts on the error of beginOrdinary.
 func (e *exploration) runsOnReal(err error) bool {
 	if err := e.fallBack(err); err != nil {
 		e.test.Errorf("dist: %v", err)
@@ -119,7 +111,9 @@ func (e *exploration) runsOnReal(err error) bool {
 }
 
 // runSeeds runs the series that begins with a result, and acts out its failure, or else its first pass.
-func (e *exploration) runSeeds(ctx context.Context, t *testing.T, first trial.Result) {
+func (e *exploration) runSeeds(t *testing.T, first trial.Result) {
+	ctx, cancel := beforeTimeout(t)
+	defer cancel()
 	ctx, r, say, stop := e.beginSearch(ctx, e.test)
 	defer stop()
 	seeds := &ordinarySeeds{Strategy: search.NewRandom(e.settings.firstSeed)}

@@ -10,12 +10,14 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/harness"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/inputs"
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
 )
 
@@ -40,13 +42,37 @@ func (e *exploration) simulate() error {
 	if !e.harness.Simulable || e.isSwitchedOff() {
 		return nil
 	}
-	onReal := e.searcher
-	if err := e.startSimulator(); err != nil {
+	onReal, parallel := e.searcher, e.settings.parallel
+	err := e.startSimulator()
+	if err == nil && e.mayGiveUp() {
+		var first trial.Result
+		first, err = e.probe()
+		search.Outcome{Result: first}.Discard()
+	}
+	if err != nil {
+		e.searcher, e.settings.parallel = onReal, parallel
 		return e.fallBack(err)
 	}
 	e.real = onReal
 	theSession.Report.Simulated(e.test.Name(), summary.Report{})
 	return nil
+}
+
+// mayGiveUp reports whether the test is simulated only because all are.
+func (e *exploration) mayGiveUp() bool {
+	return e.settings.simulate.Fallback(e.word) == simulation.RunAndList
+}
+
+// probe runs the first seed. The error is for a test that may give up, and needs something that the simulation lacks.
+func (e *exploration) probe() (trial.Result, error) {
+	ctx, cancel := beforeTimeout(e.test)
+	defer cancel()
+	spec, _ := search.NewRandom(e.settings.firstSeed).Next()
+	first := e.searcher.Runner(ctx, spec, func(trial.Phase) {})
+	if first.Unsupported != "" && e.mayGiveUp() {
+		return first, sim.Unavailable{Err: errors.New(excerpt.FirstLine(first.Unsupported))}
+	}
+	return first, nil
 }
 
 // isSwitchedOff reports whether the user wants real processes. It skips a test that must not run on them.

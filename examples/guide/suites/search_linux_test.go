@@ -9,9 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/onsi/ginkgo/v2"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
-	"github.com/onsi/ginkgo/v2"
 )
 
 var _ = ginkgo.Describe("a node", func() {
@@ -37,7 +38,7 @@ func TestSearchInSpec(t *testing.T) {
 		binary, _ := os.Executable()
 		cmd := exec.Command(binary, append(flags, "-ginkgo.no-color", "-ginkgo.v")...)
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "PLANTED_BUG=the bug", "DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_DIR="+dir, "DIST_EXPLORE=", "DIST_EXPLORE_SHRINK=")
+		cmd.Env = append(os.Environ(), "PLANTED_BUG=the bug", "DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_DIR="+dir, "DIST_EXPLORE=", "DIST_EXPLORE_SHRINK=", "DIST_SIMULATE=")
 		out, _ := cmd.CombinedOutput()
 		m := regexp.MustCompile("(?s)" + want).FindStringSubmatch(string(out))
 		if m == nil {

@@ -59,7 +59,10 @@ func Show(t testing.TB, line string) {
 	t.Helper()
 	capture.Notef(t, "%s", line)
 	// Ginkgo hides the log of a spec that passes, even with -v.
-	shown := t.Failed() || (testing.Verbose() && scope.IsStandard(t))
+	_, embedsT := t.(interface {
+		Run(string, func(*testing.T)) bool
+	})
+	shown := t.Failed() || (testing.Verbose() && (scope.IsStandard(t) || embedsT))
 	if !shown {
 		fmt.Fprintln(os.Stderr, line)
 	}

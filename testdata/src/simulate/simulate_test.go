@@ -4,9 +4,10 @@ import (
 	"context"
 	"testing"
 
+	"simulate/harness"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
-	"simulate/harness"
 )
 
 func trial(t *explore.T) { dist.Require(t) } // want trial:"requires"
@@ -80,4 +81,14 @@ func TestForeignSubtest(t *testing.T) {
 func TestForeignSuite(t *testing.T) {
 	dist.Require(t)
 	harness.RunSuite(t)
+}
+
+type sweeps struct{ t *testing.T }
+
+func (s *sweeps) TestOrders() { explore.Exchanges(s.t, nil, nil, nil) }
+
+//dist:nodes=3 simulate // want `TestSweepInSuite cannot be simulated, because a sweep`
+func TestSweepInSuite(t *testing.T) {
+	dist.Require(t)
+	_ = &sweeps{t}
 }
