@@ -19,7 +19,8 @@
 // written, builds are in the directory of the run. If several processes want
 // the same build, one builds and the others wait. If neither the sources
 // nor the environment of the go command have changed, go build does not run. A
-// build that nobody has used for a week is removed.
+// build that nobody has used for a week is removed. Beyond 4 GiB, so are the least recently
+// used ones, unless they were used in the last hour or by a process that still runs.
 //
 // A package that names a version is built from sources that are only there meanwhile:
 //

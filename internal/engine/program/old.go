@@ -50,7 +50,7 @@ func oldBuilds(all string, now time.Time) (paths []string) {
 			}
 			continue
 		}
-		outputs, _ := filepath.Glob(filepath.Join(glob(dir), strings.Repeat("[0-9a-f]", 32)))
+		outputs := executableDirs(dir)
 		newest := time.Time{}
 		for _, o := range outputs {
 			if info, err := os.Stat(o); err == nil && info.ModTime().After(newest) {
@@ -74,7 +74,7 @@ func removeOld(path string) bool {
 		}
 		defer release()
 	}
-	return os.RemoveAll(path) == nil
+	return !isPinned(path) && os.RemoveAll(path) == nil
 }
 
 // claimBuild locks the directory of a build. It returns nil if another process has the lock.
