@@ -54,7 +54,7 @@ func (s *Simulator) Debug(ctx context.Context, r trial.Result, tell func(string)
 		return err
 	}
 	cmd := exec.CommandContext(ctx, dlv, "exec", b.path, "--headless", "--api-version=2", "--listen=127.0.0.1:0", "-r", "stdin:"+input, "-r", "stdout:"+output)
-	cmd.Env = append(runtimeEnv(), "XDG_CONFIG_HOME="+dir)
+	cmd.Env = append(runtimeEnv(), "XDG_CONFIG_HOME="+dir, "DIST_DEBUG=all") // see simIsDebugged in the runtime
 	err = serveDelve(cmd, func(addr string) { tell(fmt.Sprintf(debugInstructions, r.Fingerprint, addr)) })
 	if ctx.Err() != nil {
 		return fmt.Errorf("stay in Delve: %w: pass -timeout=0", context.Cause(ctx))

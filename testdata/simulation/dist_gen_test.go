@@ -27,6 +27,7 @@ func init() {
 			{Name: "TestRare", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestCheckAfterRun", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestForeignProgram", Requirement: requirement.Requirement{Nodes: 1, Program: "server", Simulate: true}},
+			{Name: "TestLargeVariables", Requirement: requirement.Requirement{Nodes: 3, Simulate: true}},
 			{Name: "TestMachine", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestOwnSettings", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
 			{Name: "TestDeadMemory", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
@@ -49,12 +50,15 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "fe23284e61fee2e4",
+		Digest: "2cf145369d958540",
 	})
+	runtime.Func("github.com/distkit/dist/testdata/simulation.awaitLargeLock", awaitLargeLock) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.changeSettings", changeSettings) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.checkLarge", checkLarge)         // undefined? run: go generate
 	dist.RegisterFunc(checkLoaded)                                                             // undefined? run: go generate
 	dist.RegisterFunc(describeMachine)                                                         // undefined? run: go generate
 	dist.RegisterFunc(escape)                                                                  // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.fillLarge", fillLarge)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)                       // undefined? run: go generate
 	dist.RegisterFunc(heartbeat)                                                               // undefined? run: go generate

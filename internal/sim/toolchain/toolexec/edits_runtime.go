@@ -48,6 +48,8 @@ var threadEdits = []edit{
 var bubbleEdits = []edit{
 	// synctest's count of blocked goroutines would wake a root goroutine, which these bubbles lack.
 	onEntry("(bubble *synctestBubble) changegstatus(gp *g, oldval, newval uint32)", "if simEnabled { return }"),
+	// Bubbles do not nest. Go's panic would look like a failure of the program.
+	onEntry("synctestRun(f func())", `if simEnabled { throw("unsupported: testing/synctest inside a simulated process") }`),
 	// A WaitGroup or a channel would be tied to one bubble, but the kernel wakes goroutines of all.
 	onEntry("synctest_isInBubble() bool", "if simEnabled { return false }"),
 	after("if b := getg().bubble; b != nil", " && !simEnabled"),
@@ -65,10 +67,18 @@ var processEdits = []edit{
 	// Each process has its own environment and arguments.
 	onEntry("syscall_runtime_envs() []string", "if p := simSelf(); p != nil { return p.env }"),
 	onEntry("os_runtime_args() []string", "if p := simSelf(); p != nil { return p.args }"),
+	// Large package variables are put in place when they are used, and are elsewhere until then: see sim_pages.go.
+	onEntry("sighandler(sig uint32, info *siginfo, ctxt unsafe.Pointer, gp *g)", "if sig == _SIGSEGV && simHandleFault(uintptr(info.si_addr)) { return }"),
+	after("case i == fixedRootFreeGStacks:", " simMarkMappings(gcw);"),
 	// A program skips the initialization of test files: see sim_init.go.
 	replace("(unsafe.Pointer(&p))\n\t\t\tf()", "(unsafe.Pointer(&p))\n\t\t\tif !simInit(f) { break }"),
+	// A process lists its goroutines, or each dump and each kill would cost as much as the whole cluster has.
+	before("\tgcAssistBytes int64", "simIndex int"),
+	after("newg.bubble = callergp.bubble", "; simAddGoroutine(newg)"),
+	onEntry("gdestroy(gp *g)", "simRemoveGoroutine(gp)"),
+	replace("forEachGRace(func(gp *g) {\n\t\tif gp == me", "simForEachPeer(me, func(gp *g) {\n\t\tif gp == me"),
 	// Checks for leaks must not count the goroutines of other processes.
-	onEntry("NumGoroutine() int", "if p := simSelf(); p != nil { return p.goroutines() }"),
+	onEntry("NumGoroutine() int", "if p := simSelf(); p != nil { return len(p.goroutines) }"),
 	// An exit, a panic or a fatal error ends one process, and not the simulation.
 	onEntry("syscall_Exit(code int)", "if simGuest() != nil { simExit(code) }"),
 	onEntry("fatalpanic(msgs *_panic)", "simMayCrash(msgs, \"\", sys.GetCallerPC(), sys.GetCallerSP())"),
@@ -167,9 +177,26 @@ var memoryEdits = []edit{
 	// A weak pointer is a strong one. When it would be cleared depends on how the collector's threads were scheduled.
 	onEntry("internal_weak_runtime_registerWeakPointer(p unsafe.Pointer) unsafe.Pointer", "if simEnabled { return p }"),
 	onEntry("internal_weak_runtime_makeStrongFromWeak(u unsafe.Pointer) unsafe.Pointer", "if simEnabled { return u }"),
+}
 
-	// Page faults would take a tenth of a trial.
+// speedEdits only make trials cheaper.
+var speedEdits = []edit{
+	// Page faults would take a tenth of a trial, in the heap and in the collector's own tables.
 	after("\tsysMapOS(v, n, vmaName)", "; sysHugePageOS(v, n)"),
+	replace("const persistentChunkSize = 256 << 10", "const persistentChunkSize = 2 << 20"),
+	before("// Add the new chunk to the persistentChunks list.", "sysHugePageOS(unsafe.Pointer(persistent.base), persistentChunkSize)"),
+	// The scavenger would split huge pages, to return memory that the heap is about to need again.
+	onEntry("(s *scavengerState) wake()", "if simEnabled { return }"),
+	// Growing stacks would take a twentieth of a trial.
+	replace("malg(stackMin)", "malg(simNewStackSize())"),
+	replace("if newsize < fixedStack {", "if newsize < uintptr(startingStackSize) {"),
+	// sysmon would wake up as often as every 20 µs. Only simWatch needs it, which runs at every other wakeup.
+	replace("\t\tusleep(delay)", "\t\tusleep(50_000)"),
+	// Nodes dump their goroutines as they start and stop. Go keeps a copy of each word for a core file.
+	onEntry("recordForPanic(b []byte)", "if simEnabled { return }"),
+	// No program sees these samples of allocations and of the scheduler's latency: see statisticEdits.
+	onEntry("mProf_Malloc(mp *m, p unsafe.Pointer, size uintptr)", "if simEnabled { return }"),
+	replace("\t\t\tgp.tracking = true", ""),
 }
 
 // portableHash replaces the start of the function that chooses the hash of maps. That would depend on whether the processor has AES.
