@@ -31,7 +31,7 @@ func TestFirstDifference(t *testing.T) {
 		for message := range strings.FieldsSeq(messages) {
 			q.Record("node-1", "sends to", "node-2", []byte(message))
 		}
-		return q.Trace.Effects
+		return q.Trace.Effects()
 	}
 	padding := strings.Repeat("-", 1000)
 	for _, test := range []struct{ a, b, want string }{

@@ -5,7 +5,11 @@ package durable
 import (
 	"cmp"
 	"math"
+	"sync"
 )
+
+// scratch has buffers for a block. Each append to a synced log needs one.
+var scratch = sync.Pool{New: func() any { return new([BlockSize]byte) }}
 
 // A Medium is the current state of one file, and the disk that it is on.
 type Medium interface {
@@ -119,10 +123,12 @@ func (f *File) save(m Medium, i int64, s Span, write bool) error {
 	a, start := &f.data, i*BlockSize
 	b, saved := a.blocks[i]
 	if durable := min(BlockSize, a.size-start); !saved && durable > 0 {
-		var old [BlockSize]byte
+		old := scratch.Get().(*[BlockSize]byte)
+		defer scratch.Put(old)
+		clear(old[:])
 		_, err := m.Read(old[:durable], start)
 		if err == nil {
-			b.old, err = m.Save(&old)
+			b.old, err = m.Save(old)
 		}
 		if err != nil {
 			return err

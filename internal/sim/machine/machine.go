@@ -94,7 +94,7 @@ func run() (r job.Report) {
 func withTrace(r job.Report) job.Report {
 	r.Fingerprint, r.Length = Kernel.Queue.Trace.Sum, now()
 	if Job.Verbose || r.Files != nil {
-		r.Trace = Kernel.Queue.Trace.Effects
+		r.Trace = Kernel.Queue.Trace.Effects()
 	}
 	return r
 }

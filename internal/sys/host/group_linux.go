@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sys/procfs"
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // A Group is a control group that this process is in, and that has a limit.
@@ -41,6 +42,9 @@ func Groups(controller string) (limited []Group) {
 // OOMKills returns how many processes the kernel has killed for lack of memory, in this process's control group if kills are
 // counted there, and otherwise on the machine. It returns nil if kills are not counted at all.
 func OOMKills() *uint64 {
+	if simulated.On {
+		return nil
+	}
 	for _, g := range groups("memory") {
 		name := "/memory.events"
 		if g.v1 {

@@ -3,16 +3,24 @@ package sched
 import (
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"time"
 )
 
 // A Trace sums up what the processes of a simulation have done to each other and to their disks.
 type Trace struct {
-	Sum     uint64   // the fingerprint
-	Effects []Effect // the first; kept in every run, since a run that differs from the others may not recur
+	Sum uint64 // the fingerprint
 
-	kept int // the bytes of their Data
+	// The effects are in chunks, because a slice that grows leaves four times its size as garbage.
+	chunks [][]Effect
+	count  int
+	kept   int // the bytes of their Data
 }
+
+const effectsPerChunk = 256
+
+// Effects returns the first effects. They are kept in every run, since a run that differs from the others may not recur.
+func (t *Trace) Effects() []Effect { return slices.Concat(t.chunks...) }
 
 // An Effect is one entry of a Trace.
 type Effect struct {
@@ -38,7 +46,7 @@ func (q *Queue) Record(who, verb, object string, data []byte) {
 			t.mix(uint64(word[i]))
 		}
 	}
-	if len(t.Effects) == maxEffects {
+	if t.count == maxEffects {
 		return
 	}
 	e := Effect{At: q.Now(), Who: who, Verb: verb, Object: object, Size: uint32(len(data)), Checksum: checksum}
@@ -46,7 +54,12 @@ func (q *Queue) Record(who, verb, object string, data []byte) {
 		e.Data = make([]byte, len(data))
 		t.kept += copy(e.Data, data)
 	}
-	t.Effects = append(t.Effects, e)
+	if t.count%effectsPerChunk == 0 {
+		t.chunks = append(t.chunks, make([]Effect, 0, effectsPerChunk))
+	}
+	last := &t.chunks[len(t.chunks)-1]
+	*last = append(*last, e)
+	t.count++
 }
 
 // String describes the effect, without its data.

@@ -72,15 +72,16 @@ type caller struct {
 	pc          uintptr
 	call        *call // the user's; may be nil
 	isOpaque    bool
-	isOnlyForIO bool // it has a conduit
+	isOnlyForIO bool    // it has a conduit
+	next        *caller // in its bucket
 }
 
 // userCall returns the call in the user's code that has led to an offer, or nil.
 func (c *Chooser) userCall(o *Offer) *call {
 	for _, pc := range o.Callers {
-		from := &c.recent[pc%uintptr(len(c.recent))]
-		if from.pc != pc {
-			*from = c.callerAt(pc)
+		from := *c.bucket(pc)
+		if from == nil || from.pc != pc {
+			from = c.callerAt(pc)
 		}
 		switch {
 		case from.isOpaque, from.isOnlyForIO && !o.IsIO:
@@ -92,17 +93,27 @@ func (c *Chooser) userCall(o *Offer) *call {
 	return nil
 }
 
-func (c *Chooser) callerAt(pc uintptr) caller {
-	known, ok := c.callers[pc]
-	if !ok {
-		known = newCaller(pc, c.expand(pc))
-		c.callers[pc] = known
-	}
-	return known
+const callerBits = 12
+
+func (c *Chooser) bucket(pc uintptr) **caller {
+	return &c.callers[uint64(pc)*0x9e3779b97f4a7c15>>(64-callerBits)]
 }
 
-func newCaller(pc uintptr, frames []stack.Frame) caller {
-	c := caller{pc: pc}
+func (c *Chooser) callerAt(pc uintptr) *caller {
+	first := c.bucket(pc)
+	for known := *first; known != nil; known = known.next {
+		if known.pc == pc {
+			return known
+		}
+	}
+	added := newCaller(pc, c.expand(pc))
+	added.next = *first
+	*first = added
+	return added
+}
+
+func newCaller(pc uintptr, frames []stack.Frame) *caller {
+	c := &caller{pc: pc}
 	for _, f := range frames {
 		switch roleOf(f) {
 		case conduit:

@@ -33,15 +33,14 @@ type Chooser struct {
 	odds      int
 	only      []string
 	expand    func(pc uintptr) []stack.Frame
-	callers   map[uintptr]caller
-	recent    [4093]caller   // in front of callers, whose lookups are slow; its length is prime, because code is aligned
-	namesakes map[string]int // how many sites have each name
+	callers   [1 << callerBits]*caller // a hash table with chaining; the lookups of a map would cost more than all else here
+	namesakes map[string]int           // how many sites have each name
 }
 
 // New returns a Chooser that takes one offer in odds. Unless only is empty, it has the sites and functions
 // that may yield. expand returns the frames at a return address, with those that were inlined, the innermost first.
 func New(q *sched.Queue, odds int, only []string, expand func(pc uintptr) []stack.Frame) *Chooser {
-	return &Chooser{queue: q, odds: odds, only: only, expand: expand, callers: make(map[uintptr]caller), namesakes: make(map[string]int)}
+	return &Chooser{queue: q, odds: odds, only: only, expand: expand, namesakes: make(map[string]int)}
 }
 
 // A site is an operation below one call in the user's code.
