@@ -30,6 +30,7 @@ func init() {
 			{Name: "TestForeignProgram", Requirement: requirement.Requirement{Nodes: 1, Program: "server", Simulate: true}},
 			{Name: "TestHosts", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}, Simulate: true}, Faults: true},
 			{Name: "TestOwnNameServer", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestLargeVariables", Requirement: requirement.Requirement{Nodes: 3, Simulate: true}},
 			{Name: "TestMachine", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestOwnSettings", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
 			{Name: "TestDeadMemory", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
@@ -56,14 +57,17 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "21f6ca36b0cf87b6",
+		Digest: "2391334848c3f31a",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.awaitLargeLock", awaitLargeLock) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.changeSettings", changeSettings) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.checkLarge", checkLarge)         // undefined? run: go generate
 	dist.RegisterFunc(checkLoaded)                                                             // undefined? run: go generate
 	dist.RegisterFunc(depositTwice)                                                            // undefined? run: go generate
 	dist.RegisterFunc(describeMachine)                                                         // undefined? run: go generate
 	dist.RegisterFunc(escape)                                                                  // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.fillLarge", fillLarge)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)                       // undefined? run: go generate
 	dist.RegisterFunc(heartbeat)                                                               // undefined? run: go generate
