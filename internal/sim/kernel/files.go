@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"io"
 	"math"
-	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -15,7 +14,7 @@ import (
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 )
 
-// This file has the calls on open files, and on their mappings.
+// This file has the calls on open files.
 
 // onFile is like onDescriptor. For a socket, the call fails with an error.
 func onFile(f func(target, Args) (int, syscall.Errno), errno syscall.Errno) call {
@@ -43,7 +42,7 @@ func fallocate(t target, a Args) (int, syscall.Errno) {
 	return 0, t.file.Allocate(uint32(a[1].Word), a[2].int64(), a[3].int64())
 }
 
-func syncDisk(p *Process, _ Args) (int, syscall.Errno) { return 0, p.files.SyncDisk(p.mappings) }
+func syncDisk(p *Process, _ Args) (int, syscall.Errno) { return 0, p.files.SyncDisk() }
 
 func getdents(t target, a Args) (int, syscall.Errno) {
 	const header = 19 // of struct linux_dirent64
@@ -117,67 +116,4 @@ func (t target) lockRange(kind memfs.LockKind, command int, request *unix.Flock_
 		}
 	}
 	return 0
-}
-
-func mmap(p *Process, a Args) (int, syscall.Errno) {
-	var file *memfs.File
-	switch flags, d := a[3].int(), p.descriptor(a[4].int()); {
-	case flags&(unix.MAP_FIXED|unix.MAP_FIXED_NOREPLACE) != 0:
-		return 0, Unsupported
-	case flags&unix.MAP_ANONYMOUS != 0:
-	case d == nil, d.isPath():
-		return 0, unix.EBADF
-	case d.file == nil:
-		return 0, unix.ENODEV
-	default:
-		file = d.file
-	}
-	m, errno := p.kernel.FS.Map(file, a[1].Word, a[2].int(), a[3].int(), a[5].int64())
-	if errno != 0 {
-		return 0, errno
-	}
-	p.mappings = append(p.mappings, m)
-	return int(m.Addr), 0
-}
-
-// wholeMapping returns the index of the mapping that an address and a length describe, or -1. Mappings cannot be split.
-func (p *Process) wholeMapping(addr, length Arg) int {
-	return slices.IndexFunc(p.mappings, func(m *memfs.Mapping) bool {
-		return m.Addr == addr.Word && int64(m.Length) == durable.RoundUp(length.int64())
-	})
-}
-
-func munmap(p *Process, a Args) (int, syscall.Errno) {
-	i := p.wholeMapping(a[0], a[1])
-	if i < 0 {
-		return 0, Unsupported
-	}
-	p.mappings[i].Unmap()
-	p.mappings = slices.Delete(p.mappings, i, i+1)
-	return 0, 0
-}
-
-func mremap(p *Process, a Args) (int, syscall.Errno) {
-	i := p.wholeMapping(a[0], a[1])
-	if i < 0 || a[3].int() != unix.MREMAP_MAYMOVE {
-		return 0, Unsupported
-	}
-	errno := p.mappings[i].Resize(a[2].Word)
-	return int(p.mappings[i].Addr), errno
-}
-
-func msync(p *Process, a Args) (int, syscall.Errno) {
-	addr := a[0].Word
-	switch i := slices.IndexFunc(p.mappings, func(m *memfs.Mapping) bool { return addr-m.Addr < m.Length }); {
-	case addr%durable.BlockSize != 0:
-		return 0, unix.EINVAL
-	case a[1].Word == 0:
-		return 0, 0
-	case i < 0:
-		return 0, unix.ENOMEM
-	case a[2].int()&unix.MS_SYNC == 0:
-		return 0, 0
-	default:
-		return 0, p.mappings[i].Sync(addr, a[1].Word)
-	}
 }

@@ -196,7 +196,7 @@ func (p *fileProgram) useMapping(fd result, size int, isDir bool) []any {
 	details := []any{flags, off, size}
 	switch b := make([]byte, size); r.IntN(4) {
 	case 0, 1:
-		details = append(details, "msync", p.call(unix.SYS_MSYNC, int(addr)+off&^4095, 1, unix.MS_SYNC))
+		details = append(details, "msync", p.call(unix.SYS_MSYNC, int(addr)+off&^(pageSize-1), 1, unix.MS_SYNC))
 	case 2:
 		if !p.onDisk { // Linux decides when the stores are written back
 			details = append(details, p.call(unix.SYS_PWRITE64, fd, []byte("x"), r.IntN(size)), p.call(unix.SYS_PREAD64, fd, b, 0), crc32.ChecksumIEEE(b))

@@ -39,7 +39,6 @@ type Process struct {
 	dir         *memfs.Inode
 	umask       uint32
 	descriptors []*descriptor
-	mappings    []*memfs.Mapping
 	entropy     *rand.Rand
 	pending     []syscall.Signal // while it is stopped
 	stopped     bool
@@ -63,7 +62,7 @@ func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Proces
 		Host: h, Done: make(chan struct{}), kernel: k, executable: c.Executable, umask: 0o022,
 		entropy: k.Queue.Stream(fmt.Sprint("process ", h.lives, " of ", h.Net.Name)),
 	}
-	p.files = memfs.Caller{PID: k.pids, Disk: h.disk, Kill: func() { p.Signal(syscall.SIGKILL) }}
+	p.files = memfs.Caller{PID: k.pids, Disk: h.disk, Memory: k.FS.NewMemory(), Kill: func() { p.Signal(syscall.SIGKILL) }}
 	if h.disk != nil {
 		h.disk.Remount()
 	}
@@ -141,9 +140,7 @@ func (p *Process) exit(status int, killer syscall.Signal) {
 	p.Status = status
 	p.Killer = killer
 	p.Body.Kill()
-	for _, m := range p.mappings {
-		m.Unmap()
-	}
+	p.files.Memory.Free()
 	for fd := range p.descriptors {
 		p.close(fd)
 	}

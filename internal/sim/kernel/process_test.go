@@ -124,7 +124,7 @@ func TestProcessesStartInDifferentMicroseconds(t *testing.T) {
 
 func TestRefusalsNameTheCall(t *testing.T) {
 	expect(t, "a missing call", Refusal(unix.SYS_PTRACE), "made the system call ptrace, which the simulated kernel lacks")
-	expect(t, "its arguments", Refusal(unix.SYS_MUNMAP), "made the system call munmap with arguments that the simulated kernel does not support")
+	expect(t, "its arguments", Refusal(unix.SYS_MPROTECT), "made the system call mprotect with arguments that the simulated kernel does not support")
 	expect(t, "the first", CallName(unix.SYS_READ), "read")
 	expect(t, "no name", CallName(9999), "9999")
 }

@@ -82,10 +82,15 @@ var commonCalls = table{
 	unix.SYS_FLOCK:      onFile(flock, unix.EINVAL),
 	unix.SYS_SYNC:       syncDisk,
 	unix.SYS_SYNCFS:     syncDisk,
-	unix.SYS_MMAP:       mmap,
-	unix.SYS_MUNMAP:     munmap,
-	unix.SYS_MREMAP:     mremap,
-	unix.SYS_MSYNC:      msync,
+
+	// Mappings.
+	unix.SYS_MMAP:     mmap,
+	unix.SYS_MUNMAP:   onPages(munmap),
+	unix.SYS_MREMAP:   onPages(mremap),
+	unix.SYS_MPROTECT: onPages(mprotect),
+	unix.SYS_MSYNC:    onPages(msync),
+	unix.SYS_MADVISE:  onPages(madvise),
+	unix.SYS_MINCORE:  onPages(mincore),
 
 	// Names.
 	unix.SYS_OPENAT:     openat,
@@ -146,7 +151,6 @@ var commonCalls = table{
 	unix.SYS_FADVISE64:       returns(0),
 	unix.SYS_READAHEAD:       returns(0),
 	unix.SYS_SYNC_FILE_RANGE: returns(0),
-	unix.SYS_MADVISE:         returns(0),
 	unix.SYS_MLOCK:           returns(0),
 	unix.SYS_MUNLOCK:         returns(0),
 	unix.SYS_MLOCKALL:        returns(0),

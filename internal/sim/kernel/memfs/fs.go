@@ -28,6 +28,7 @@ type FS struct {
 	bypass      func(func())
 	inodes      uint64          // how many the simulation has created
 	realNumbers map[uint64]bool // see realNumber
+	mapped      uintptr         // how many bytes have ever been mapped; see firstAddress
 }
 
 // New returns a copy of the machine's tree. bypass calls a function whose system calls have to reach Linux.

@@ -81,13 +81,13 @@ func (d *Disk) sync(n *Inode, s durable.Span, dataOnly bool) {
 	}
 }
 
-// SyncDisk is syncfs(2), for a process that has some mappings.
-func (c *Caller) SyncDisk(mappings []*Mapping) syscall.Errno {
+// SyncDisk is syncfs(2).
+func (c *Caller) SyncDisk() syscall.Errno {
 	d := c.Disk
 	if d == nil {
 		return 0
 	}
-	for _, m := range mappings {
+	for _, m := range c.Memory.mappings {
 		if m.stores {
 			m.file.Inode.writeBack(durable.WholeFile)
 		}

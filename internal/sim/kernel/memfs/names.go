@@ -15,9 +15,10 @@ import (
 
 // A Caller is a process that uses the file system.
 type Caller struct {
-	PID  int
-	Disk *Disk  // its own, whose faults it meets; may be nil. Its changes to any other disk count as synced.
-	Kill func() // ends the process, for a trigger
+	PID    int
+	Disk   *Disk  // its own, whose faults it meets; may be nil. Its changes to any other disk count as synced.
+	Kill   func() // ends the process, for a trigger
+	Memory *Memory
 
 	points point.Namer
 }

@@ -18,7 +18,7 @@ import (
 type mirror struct {
 	fs       *FS
 	fd       int
-	mappings []*Mapping
+	mappings []*mapping
 }
 
 // do changes the mirror, if there is one.
@@ -47,46 +47,6 @@ func (m *mirror) punch(s durable.Span) {
 	m.do(func() error { return syscall.Fallocate(m.fd, durable.PunchHole|durable.KeepSize, s.Off, s.End-s.Off) })
 }
 
-// A Mapping is a range of memory that a process has mapped.
-type Mapping struct {
-	Addr, Length uintptr
-
-	fs     *FS
-	file   *File // nil if it is anonymous
-	offset int64
-	stores bool // they would change the file
-	syncs  bool // msync is not a no-op
-}
-
-// Map is mmap(2) without an address. f is nil for anonymous memory.
-func (fs *FS) Map(f *File, length uintptr, prot, flags int, offset int64) (*Mapping, syscall.Errno) {
-	m := &Mapping{Length: uintptr(durable.RoundUp(int64(length))), fs: fs, file: f, offset: offset}
-	fd := -1
-	if f != nil {
-		m.stores = prot&syscall.PROT_WRITE != 0 && flags&syscall.MAP_SHARED != 0
-		m.syncs = flags&syscall.MAP_SHARED != 0 && f.writable()
-		writeDenied := m.stores && !f.writable()
-		if !f.readable() || writeDenied {
-			return nil, syscall.EACCES
-		}
-		if !f.Inode.Is(syscall.S_IFREG) {
-			return nil, syscall.ENODEV
-		}
-		mirror := f.Inode.openMirror()
-		fd, mirror.mappings = mirror.fd, append(mirror.mappings, m)
-	}
-	flags &= syscall.MAP_SHARED | syscall.MAP_PRIVATE | syscall.MAP_ANONYMOUS | syscall.MAP_NORESERVE
-	var errno syscall.Errno
-	fs.bypass(func() {
-		m.Addr, _, errno = syscall.RawSyscall6(syscall.SYS_MMAP, 0, length, uintptr(prot), uintptr(flags), uintptr(fd), uintptr(offset))
-	})
-	if errno != 0 {
-		m.release()
-		return nil, errno
-	}
-	return m, 0
-}
-
 func (n *Inode) openMirror() *mirror {
 	if n.mirror == nil {
 		m := &mirror{fs: n.fs}
@@ -103,43 +63,22 @@ func (n *Inode) openMirror() *mirror {
 	return n.mirror
 }
 
-// Resize is mremap(2) with MREMAP_MAYMOVE.
-func (m *Mapping) Resize(length uintptr) (errno syscall.Errno) {
-	m.fs.bypass(func() {
-		var addr uintptr
-		if addr, _, errno = syscall.RawSyscall6(syscall.SYS_MREMAP, m.Addr, m.Length, length, unix.MREMAP_MAYMOVE, 0, 0); errno == 0 {
-			m.Addr, m.Length = addr, uintptr(durable.RoundUp(int64(length)))
-		}
-	})
-	return errno
-}
-
-// Sync is msync(2) with MS_SYNC, for a part of the mapping.
-func (m *Mapping) Sync(addr, length uintptr) syscall.Errno {
-	if !m.syncs {
-		return 0
+// attach adds a mapping to the mirror of its file, if it has a file.
+func (m *mapping) attach() {
+	if m.file != nil {
+		mirror := m.file.Inode.openMirror()
+		mirror.mappings = append(mirror.mappings, m)
 	}
-	off := m.offset + int64(addr-m.Addr)
-	s := durable.Span{Off: off, End: min(durable.RoundUp(off+int64(length)), m.file.Inode.size)}
-	if s == (durable.Span{End: m.file.Inode.size}) {
-		s = durable.WholeFile
-	}
-	return m.file.sync(s, true)
 }
 
-// Unmap removes the mapping. Its stores stay in the file.
-func (m *Mapping) Unmap() {
-	m.fs.bypass(func() { syscall.RawSyscall(syscall.SYS_MUNMAP, m.Addr, m.Length, 0) })
-	m.release()
-}
-
-func (m *Mapping) release() {
+// detach undoes attach. The mapping's stores stay in the file.
+func (m *mapping) detach() {
 	if m.file == nil {
 		return
 	}
 	n := m.file.Inode
 	n.writeBack(durable.WholeFile)
-	n.mirror.mappings = slices.DeleteFunc(n.mirror.mappings, func(other *Mapping) bool { return other == m })
+	n.mirror.mappings = slices.DeleteFunc(n.mirror.mappings, func(other *mapping) bool { return other == m })
 	if len(n.mirror.mappings) == 0 {
 		n.mirror.do(func() error { return syscall.Close(n.mirror.fd) })
 		n.mirror = nil
@@ -153,7 +92,7 @@ func (n *Inode) writeBack(s durable.Span) (wrote, neededSpace bool) {
 	if m == nil {
 		return false, false
 	}
-	writer := slices.IndexFunc(m.mappings, func(m *Mapping) bool { return m.stores })
+	writer := slices.IndexFunc(m.mappings, func(m *mapping) bool { return m.stores })
 	if writer < 0 {
 		return false, false
 	}
@@ -167,6 +106,9 @@ func (n *Inode) writeBack(s durable.Span) (wrote, neededSpace bool) {
 			_, err = syscall.Pread(m.fd, mapped, off)
 			return err
 		})
+		if off >= s.End { // where a hole ends depends on the machine's page size
+			break
+		}
 		if size := n.read(known, off); !bytes.Equal(mapped[:size], known[:size]) {
 			f := m.mappings[writer].file
 			wrote, neededSpace = true, neededSpace || f.needsSpace(spanOf(mapped[:size], off))
