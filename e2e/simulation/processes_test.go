@@ -48,7 +48,7 @@ func TestDiagnoses(t *testing.T) {
 	const caller = `(?s:.*)misbehave.func1 at .*failures_test.go:\d+`
 	for way, want := range map[string]string{
 		"exec":     `unsupported: node-1 started another program` + caller,
-		"call":     `unsupported: node-1 made the system call epoll_create1, which(?s:.*)syscall.EpollCreate1` + caller,
+		"call":     `unsupported: node-1 made the system call ptrace, which(?s:.*)syscall.PtraceDetach` + caller,
 		"spin":     `a goroutine is spinning` + caller,
 		"memory":   `outgrown the limit of 2 GiB`,
 		"deadlock": `all simulated processes are deadlocked(?s:.*)TestMisbehave`,

@@ -56,7 +56,7 @@ func misbehave(_ context.Context, way string) error {
 		case "exec":
 			exec.Command("/bin/true").Run()
 		case "call":
-			syscall.EpollCreate1(0)
+			syscall.PtraceDetach(0)
 		case "spin":
 			for flag := new(atomic.Bool); !flag.Load(); {
 			}
@@ -105,7 +105,7 @@ func TestRare(t *testing.T) {
 		t.Faults(dist.Require(t), explore.Only("kill", "pause"))
 		if rand.New(rand.NewPCG(uint64(time.Now().UnixMicro()), 0)).IntN(5) == 0 {
 			if os.Getenv("WAY") == "call" {
-				syscall.EpollCreate1(0)
+				syscall.PtraceDetach(0)
 			}
 			t.Error("bad luck")
 		}

@@ -15,15 +15,18 @@ import (
 
 // This file has the calls that work on any descriptor.
 
-// A description is an open file, a socket or one end of a pipe. Duplicated descriptors share it.
+// A description is an open file, a socket, one end of a pipe, a counter or an epoll. Duplicated descriptors share it.
 type description struct {
 	file      *memfs.File
 	socket    *netstack.Socket
+	counter   *counter
+	epoll     *epoll
 	isPipe    bool     // it is made of a socket, but is none
 	inotify   *inotify // nil for anything else
 	flags     int
 	hasPeeked bool // the program knows what has arrived, so a read must not be short
 	users     int
+	interests []*interest // of the epolls that watch it
 }
 
 // isPath reports whether the description only names a file, and cannot be used to access it.
@@ -70,16 +73,29 @@ func (p *Process) close(fd int) {
 		return
 	}
 	p.descriptors[fd] = nil
-	d.users--
 	if d.file != nil && !d.isPath() {
 		d.file.CloseDescriptor()
 	}
+	d.release()
+}
+
+// release removes one user of a description, and closes it after the last.
+func (d *description) release() {
+	if d.users--; d.users > 0 {
+		return
+	}
+	for len(d.interests) > 0 {
+		d.interests[0].remove()
+	}
 	switch {
-	case d.users > 0:
 	case d.file != nil:
 		d.file.Close()
 	case d.inotify != nil:
 		d.inotify.close()
+	case d.counter != nil:
+		d.counter.timer.cancel()
+	case d.epoll != nil:
+		d.epoll.close()
 	default:
 		d.socket.Close()
 	}
@@ -151,6 +167,8 @@ func (t target) read(b []byte) (int, syscall.Errno) {
 	case t.socket != nil:
 		n, _, errno := t.receive(b, 0)
 		return min(n, len(b)), errno
+	case t.file == nil:
+		return t.readCounter(b)
 	case !t.file.Inode.Is(unix.S_IFCHR):
 		return t.file.Read(b, t.offset)
 	case t.file.Inode.Target == "null":
@@ -171,13 +189,15 @@ func (t target) write(b []byte) (int, syscall.Errno) {
 		return 0, 0
 	case t.socket != nil:
 		return t.send(b, nil, 0)
+	case t.file == nil:
+		return t.writeCounter(b)
 	case t.file.Inode.Is(unix.S_IFCHR):
 		return len(b), 0
 	}
 	return t.file.Write(b, t.offset)
 }
 
-// retries reports whether a call on a socket has to be made again, after it has waited for a signal. flags are those of recv(2).
+// retries reports whether a call has to be made again, after it has waited for a signal. flags are those of recv(2).
 func (t target) retries(errno syscall.Errno, flags int, s *sched.Signal) bool {
 	if errno != unix.EAGAIN || t.flags&unix.O_NONBLOCK != 0 || flags&unix.MSG_DONTWAIT != 0 {
 		return false
@@ -267,6 +287,8 @@ func fstat(t target, a Args) (int, syscall.Errno) {
 	st := unix.Stat_t{Mode: unix.S_IFSOCK | 0o777, Nlink: 1}
 	if t.isPipe {
 		st.Mode = unix.S_IFIFO | 0o600
+	} else if t.socket == nil {
+		st.Mode = 0o600
 	}
 	*at[unix.Stat_t](a[1]) = st
 	return 0, 0

@@ -5,6 +5,7 @@ package kernel
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,6 +18,9 @@ import (
 )
 
 // This file has the calls that take a path.
+
+// cwd is the argument AT_FDCWD.
+var cwd = Arg{Word: unix.AT_FDCWD & math.MaxUint32}
 
 // base returns the directory that a path is relative to.
 func (p *Process) base(dirfd Arg, name string) (*memfs.Inode, syscall.Errno) {
@@ -212,8 +216,8 @@ func byName(f inodeCall, flagsAt int) call {
 }
 
 func byPath(f inodeCall) call {
-	named, cwd := byName(f, noFlags), unix.AT_FDCWD
-	return func(p *Process, a Args) (int, syscall.Errno) { return named(p, Args{{Word: uintptr(cwd)}, a[0], a[1]}) }
+	named := byName(f, noFlags)
+	return func(p *Process, a Args) (int, syscall.Errno) { return named(p, Args{cwd, a[0], a[1]}) }
 }
 
 func byDescriptor(f inodeCall) call {

@@ -27,49 +27,59 @@ const (
 )
 
 func pollOpen(t target, _ Args) (int, syscall.Errno) {
-	if t.socket == nil {
+	if t.file != nil {
 		return 0, unix.EPERM // as epoll says of a file
 	}
 	return 0, 0
 }
 
-func (d *descriptor) wake() {
-	if d != nil && d.socket != nil {
-		d.socket.Readable.Broadcast()
-		d.socket.Writable.Broadcast()
+// wake lets those who wait for a description look at their deadlines again.
+func (d *description) wake(mode int) {
+	if d.file != nil {
+		return
+	}
+	readable, writable := d.signals()
+	if mode != 'w' {
+		readable.Wake()
+	}
+	if mode != 'r' {
+		writable.Wake()
 	}
 }
 
-// wakePollers lets the process's waits convert their deadlines again.
+// wakePollers lets the process's waits and timers convert their deadlines again.
 func (p *Process) wakePollers() {
+	p.polled.Wake()
 	for _, d := range p.descriptors {
-		d.wake()
+		if d == nil {
+			continue
+		}
+		d.wake('r' + 'w')
+		if d.counter != nil {
+			d.counter.timer.update()
+		}
 	}
 }
 
 func pollUnblock(t target, _ Args) (int, syscall.Errno) {
 	t.poller.closing = true
-	t.wake()
+	t.wake('r' + 'w')
 	return 0, 0
 }
 
 func pollSetDeadline(t target, a Args) (int, syscall.Errno) {
 	mode, deadline := a[1].int(), time.Duration(a[2].int64())
-	if t.socket == nil { // dup2 has replaced it
-		return 0, 0
-	}
 	if deadline > 0 {
 		// The program's clock is up to a microsecond ahead of the kernel's, and must have passed the deadline too.
-		deadline = t.process.Host.clock.monotonic(t.process.kernel.Queue.Now()) + min(deadline, sched.Never).Round(time.Microsecond) + time.Microsecond
+		deadline = t.process.Host.monotonic() + min(deadline, sched.Never).Round(time.Microsecond) + time.Microsecond
 	}
 	if mode != 'w' {
 		t.poller.read = deadline
-		t.socket.Readable.Broadcast()
 	}
 	if mode != 'r' {
 		t.poller.write = deadline
-		t.socket.Writable.Broadcast()
 	}
+	t.wake(mode)
 	return 0, 0
 }
 
@@ -99,66 +109,18 @@ func pollReset(t target, a Args) (int, syscall.Errno) {
 }
 
 func pollWait(t target, a Args) (int, syscall.Errno) {
-	if t.socket == nil { // dup2 has replaced it
+	if t.file != nil { // dup2 has replaced it
 		return pollReady, 0
 	}
+	readable, writable := t.signals()
 	for mode := a[1].int(); ; {
-		signal, event := &t.socket.Readable, int16(unix.POLLIN)
+		signal, event := readable, int16(unix.POLLIN)
 		if mode == 'w' {
-			signal, event = &t.socket.Writable, unix.POLLOUT
+			signal, event = writable, unix.POLLOUT
 		}
 		if result, _ := pollReset(t, a); result != pollReady || t.ready(event) != 0 {
 			return result, 0
 		}
 		t.process.kernel.Queue.Await(signal, t.deadline(mode))
-	}
-}
-
-// ready returns those of some events of poll(2) that have occurred. Errors and hangups are always included.
-func (d *descriptor) ready(events int16) int16 {
-	switch {
-	case d == nil:
-		return unix.POLLNVAL
-	case d.socket == nil:
-		return events & (unix.POLLIN | unix.POLLOUT)
-	}
-	ready := d.socket.Events()
-	switch {
-	case !d.isPipe:
-	case d.flags&unix.O_ACCMODE == unix.O_RDONLY:
-		ready &= unix.POLLHUP
-		if d.socket.Unread() > 0 {
-			ready |= unix.POLLIN
-		}
-	case ready&unix.POLLHUP != 0: // the reader is gone
-		ready = unix.POLLOUT | unix.POLLERR
-	}
-	return ready & (events | unix.POLLERR | unix.POLLHUP)
-}
-
-// ppoll looks once a millisecond. Go programs rarely wait in it.
-func ppoll(p *Process, a Args) (count int, errno syscall.Errno) {
-	q := p.kernel.Queue
-	fds := array[unix.PollFd](a[0], a[1])
-	deadline := sched.Never
-	if timeout := at[unix.Timespec](a[2]); timeout != nil {
-		deadline = q.Now() + time.Duration(timeout.Nano())
-	}
-	for began := q.Now(); ; q.Sleep(time.Millisecond) {
-		for i := range fds {
-			fds[i].Revents = 0
-			if fds[i].Fd >= 0 {
-				fds[i].Revents = p.descriptor(int(fds[i].Fd)).ready(fds[i].Events)
-			}
-			if fds[i].Revents != 0 {
-				count++
-			}
-		}
-		if count > 0 || q.Now() >= deadline {
-			return count, 0
-		}
-		if q.Now() == began && p.kernel.isInterrupted() {
-			return 0, unix.EINTR
-		}
 	}
 }

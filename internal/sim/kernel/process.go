@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
+	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 // A Body runs the goroutines of a process.
@@ -41,6 +42,8 @@ type Process struct {
 	descriptors []*descriptor
 	entropy     *rand.Rand
 	pending     []syscall.Signal // while it is stopped
+	polled      sched.Signal     // when a descriptor changes that poll or select waits for
+	spins       spins
 	stopped     bool
 	exited      bool
 }

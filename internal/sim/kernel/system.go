@@ -7,11 +7,17 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/distkit/dist/internal/fault/clock/vdso"
 )
 
 // This file has the calls about the process and its machine.
+
+// What each host has, and each process uses. Sizes are in bytes.
+const (
+	cpus           = 4 // as the edited runtime says
+	totalMemory    = 8 << 30
+	freeMemory     = 7 << 30
+	residentMemory = 16 << 20
+)
 
 func getpid(p *Process, _ Args) (int, syscall.Errno) { return p.PID(), 0 }
 func getuid(p *Process, _ Args) (int, syscall.Errno) { return p.kernel.uid, 0 }
@@ -46,8 +52,10 @@ func exitGroup(p *Process, a Args) (int, syscall.Errno) {
 }
 
 func sysinfo(p *Process, a Args) (int, syscall.Errno) {
-	const memory = 8 << 30
-	*at[unix.Sysinfo_t](a[0]) = unix.Sysinfo_t{Uptime: int64((uptime + p.kernel.Queue.Now()) / time.Second), Totalram: memory, Freeram: memory, Unit: 1}
+	*at[unix.Sysinfo_t](a[0]) = unix.Sysinfo_t{
+		Uptime: int64(p.Host.monotonic() / time.Second), Procs: uint16(len(p.kernel.processes)),
+		Totalram: totalMemory, Freeram: freeMemory, Unit: 1,
+	}
 	return 0, 0
 }
 
@@ -69,7 +77,7 @@ func prlimit(p *Process, a Args) (int, syscall.Errno) {
 func getrlimit(p *Process, a Args) (int, syscall.Errno) { return prlimit(p, Args{1: a[0], 3: a[1]}) }
 
 func getrusage(_ *Process, a Args) (int, syscall.Errno) {
-	*at[unix.Rusage](a[1]) = unix.Rusage{}
+	*at[unix.Rusage](a[1]) = unix.Rusage{Maxrss: residentMemory >> 10}
 	return 0, 0
 }
 
@@ -88,36 +96,34 @@ func (p *Process) readEntropy(b []byte) {
 	}
 }
 
-func clockGettime(p *Process, a Args) (int, syscall.Errno) {
-	clock := p.Host.clock
-	if a[2].Word == vdso.MachineMark { // dist's own deadlines
-		clock = p.kernel.trueClock()
+func schedGetaffinity(_ *Process, a Args) (int, syscall.Errno) {
+	const maskSize = 8
+	if a[1].Word == 0 || a[1].Word%maskSize != 0 {
+		return 0, unix.EINVAL
 	}
-	now := clock.monotonic(p.kernel.Queue.Now())
-	switch a[0].int() {
-	case unix.CLOCK_REALTIME, unix.CLOCK_REALTIME_COARSE, unix.CLOCK_TAI:
-		now += clock.Wall
-	case unix.CLOCK_PROCESS_CPUTIME_ID, unix.CLOCK_THREAD_CPUTIME_ID:
-		now = 0
-	}
-	*at[unix.Timespec](a[1]) = unix.NsecToTimespec(int64(now))
+	*at[uint64](a[2]) = 1<<cpus - 1
+	return maskSize, 0
+}
+
+func schedYield(p *Process, _ Args) (int, syscall.Errno) {
+	p.spin()
 	return 0, 0
 }
 
-func gettimeofday(p *Process, a Args) (int, syscall.Errno) {
-	clock := p.Host.clock
-	*at[unix.Timeval](a[0]) = unix.NsecToTimeval(int64(clock.monotonic(p.kernel.Queue.Now()) + clock.Wall))
-	return 0, 0
-}
-
-func nanosleep(p *Process, a Args) (int, syscall.Errno) {
-	duration := *at[unix.Timespec](a[0])
-	if p.kernel.isInterrupted() {
-		if remaining := at[unix.Timespec](a[1]); remaining != nil {
-			*remaining = duration
+func getcpu(_ *Process, a Args) (int, syscall.Errno) {
+	for _, result := range a[:2] { // the CPU, and its NUMA node
+		if !result.isNil() {
+			*at[uint32](result) = 0
 		}
-		return 0, unix.EINTR
 	}
-	p.kernel.Queue.Sleep(time.Duration(duration.Nano()))
 	return 0, 0
+}
+
+// prctl accepts the settings that matter only to debuggers, or for speed.
+func prctl(_ *Process, a Args) (int, syscall.Errno) {
+	switch a[0].int() {
+	case unix.PR_SET_NAME, unix.PR_SET_VMA, unix.PR_SET_DUMPABLE, unix.PR_SET_THP_DISABLE, unix.PR_SET_TIMERSLACK:
+		return 0, 0
+	}
+	return 0, Unsupported
 }

@@ -65,12 +65,23 @@ var commonCalls = table{
 	unix.SYS_IOCTL:      onDescriptor(ioctl),
 	unix.SYS_FSTAT:      onDescriptor(fstat),
 	unix.SYS_PIPE2:      pipe2,
-	unix.SYS_PPOLL:      ppoll,
 	trapPollOpen:        onDescriptor(pollOpen),
 	trapPollUnblock:     onDescriptor(pollUnblock),
 	trapPollReset:       onDescriptor(pollReset),
 	trapPollWait:        onDescriptor(pollWait),
 	trapPollSetDeadline: onDescriptor(pollSetDeadline),
+
+	// Events.
+	unix.SYS_PPOLL:           ppoll,
+	unix.SYS_PSELECT6:        pselect,
+	unix.SYS_EPOLL_CREATE1:   epollCreate,
+	unix.SYS_EPOLL_CTL:       onDescriptor(epollCtl),
+	unix.SYS_EPOLL_PWAIT:     onDescriptor(epollPwait),
+	unix.SYS_EPOLL_PWAIT2:    onDescriptor(epollPwait2),
+	unix.SYS_EVENTFD2:        eventfd,
+	unix.SYS_TIMERFD_CREATE:  timerfdCreate,
+	unix.SYS_TIMERFD_SETTIME: onTimer(timerfdSettime),
+	unix.SYS_TIMERFD_GETTIME: onTimer(timerfdGettime),
 
 	// Open files.
 	unix.SYS_LSEEK:      onFile(lseek, unix.ESPIPE),
@@ -124,28 +135,42 @@ var commonCalls = table{
 	unix.SYS_INOTIFY_RM_WATCH:  onDescriptor(inotifyRemoveWatch),
 
 	// The process and its machine.
-	unix.SYS_GETPID:        getpid,
-	unix.SYS_GETTID:        getpid,
-	unix.SYS_GETPGID:       getpid,
-	unix.SYS_GETPPID:       returns(1),
-	unix.SYS_GETUID:        getuid,
-	unix.SYS_GETEUID:       getuid,
-	unix.SYS_GETGID:        getgid,
-	unix.SYS_GETEGID:       getgid,
-	unix.SYS_GETGROUPS:     returns(0),
-	unix.SYS_UMASK:         umask,
-	unix.SYS_KILL:          kill,
-	unix.SYS_EXIT_GROUP:    exitGroup,
-	unix.SYS_UNAME:         uname,
-	unix.SYS_SYSINFO:       sysinfo,
-	unix.SYS_PRLIMIT64:     prlimit,
-	unix.SYS_GETRLIMIT:     getrlimit,
-	unix.SYS_SETRLIMIT:     lacks("resource limits", 0),
-	unix.SYS_GETRUSAGE:     getrusage,
-	unix.SYS_GETRANDOM:     getrandom,
-	unix.SYS_CLOCK_GETTIME: clockGettime,
-	unix.SYS_GETTIMEOFDAY:  gettimeofday,
-	unix.SYS_NANOSLEEP:     nanosleep,
+	unix.SYS_GETPID:     getpid,
+	unix.SYS_GETTID:     getpid,
+	unix.SYS_GETPGID:    getpid,
+	unix.SYS_GETSID:     getpid,
+	unix.SYS_GETPPID:    returns(1),
+	unix.SYS_GETUID:     getuid,
+	unix.SYS_GETEUID:    getuid,
+	unix.SYS_GETGID:     getgid,
+	unix.SYS_GETEGID:    getgid,
+	unix.SYS_GETGROUPS:  returns(0),
+	unix.SYS_UMASK:      umask,
+	unix.SYS_KILL:       kill,
+	unix.SYS_EXIT_GROUP: exitGroup,
+	unix.SYS_UNAME:      uname,
+	unix.SYS_SYSINFO:    sysinfo,
+	unix.SYS_PRLIMIT64:  prlimit,
+	unix.SYS_GETRLIMIT:  getrlimit,
+	unix.SYS_SETRLIMIT:  lacks("resource limits", 0),
+	unix.SYS_GETRUSAGE:  getrusage,
+	unix.SYS_GETRANDOM:  getrandom,
+	unix.SYS_PRCTL:      prctl,
+
+	// Scheduling.
+	unix.SYS_SCHED_GETAFFINITY: schedGetaffinity,
+	unix.SYS_SCHED_SETAFFINITY: lacks("CPU affinity", 0),
+	unix.SYS_SCHED_YIELD:       schedYield,
+	unix.SYS_GETCPU:            getcpu,
+	unix.SYS_GETPRIORITY:       returns(20), // the nice value 0
+
+	// Time.
+	unix.SYS_TIMES:           times,
+	unix.SYS_CLOCK_GETRES:    clockGetres,
+	unix.SYS_CLOCK_GETTIME:   clockGettime,
+	unix.SYS_GETTIMEOFDAY:    gettimeofday,
+	unix.SYS_NANOSLEEP:       nanosleep,
+	unix.SYS_CLOCK_NANOSLEEP: clockNanosleep,
 
 	// Hints, which change nothing that a program can see.
 	unix.SYS_FADVISE64:       returns(0),
@@ -154,6 +179,7 @@ var commonCalls = table{
 	unix.SYS_MLOCK:           returns(0),
 	unix.SYS_MUNLOCK:         returns(0),
 	unix.SYS_MLOCKALL:        returns(0),
+	unix.SYS_MUNLOCKALL:      returns(0),
 	unix.SYS_SETPRIORITY:     returns(0),
 
 	// Libraries probe these, and do without them on an older Linux or another file system.
@@ -161,13 +187,25 @@ var commonCalls = table{
 	unix.SYS_OPENAT2:         lacks("the system call openat2", unix.ENOSYS),
 	unix.SYS_PIDFD_OPEN:      fails(unix.ENOSYS),
 	unix.SYS_IO_URING_SETUP:  lacks("the system call io_uring_setup", unix.ENOSYS),
+	unix.SYS_MEMFD_CREATE:    lacks("the system call memfd_create", unix.ENOSYS),
 	unix.SYS_COPY_FILE_RANGE: fails(unix.EXDEV),
 	unix.SYS_SENDFILE:        fails(unix.EINVAL),
 	unix.SYS_SPLICE:          fails(unix.EINVAL),
-	unix.SYS_GETXATTR:        lacks("extended attributes", unix.ENOTSUP),
-	unix.SYS_FGETXATTR:       lacks("extended attributes", unix.ENOTSUP),
-	unix.SYS_LGETXATTR:       lacks("extended attributes", unix.ENOTSUP),
+	unix.SYS_GETXATTR:        noAttributes,
+	unix.SYS_FGETXATTR:       noAttributes,
+	unix.SYS_LGETXATTR:       noAttributes,
+	unix.SYS_SETXATTR:        noAttributes,
+	unix.SYS_FSETXATTR:       noAttributes,
+	unix.SYS_LSETXATTR:       noAttributes,
+	unix.SYS_LISTXATTR:       noAttributes,
+	unix.SYS_FLISTXATTR:      noAttributes,
+	unix.SYS_LLISTXATTR:      noAttributes,
+	unix.SYS_REMOVEXATTR:     noAttributes,
+	unix.SYS_FREMOVEXATTR:    noAttributes,
+	unix.SYS_LREMOVEXATTR:    noAttributes,
 }
+
+var noAttributes = lacks("extended attributes", unix.ENOTSUP)
 
 func returns(result int) call {
 	return func(*Process, Args) (int, syscall.Errno) { return result, 0 }

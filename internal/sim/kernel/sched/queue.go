@@ -77,17 +77,6 @@ func (q *Queue) RunDue() {
 // Never is a deadline that does not expire.
 const Never time.Duration = 1 << 62
 
-// A Signal wakes up the goroutines that wait for a change. The zero Signal is ready for use.
-type Signal struct{ waiting chan struct{} }
-
-// Broadcast ends the current calls of Await.
-func (s *Signal) Broadcast() {
-	if s.waiting != nil {
-		close(s.waiting)
-		s.waiting = nil
-	}
-}
-
 // Await blocks until the next Broadcast or the deadline. It may return early, so call it in a loop.
 func (q *Queue) Await(s *Signal, deadline time.Duration) {
 	if s.waiting == nil {
@@ -95,7 +84,7 @@ func (q *Queue) Await(s *Signal, deadline time.Duration) {
 	}
 	var timeout *Event
 	if deadline < Never {
-		timeout = q.At(deadline, s.Broadcast)
+		timeout = q.At(deadline, s.Wake)
 	}
 	q.Wait(s.waiting)
 	q.Cancel(timeout)
