@@ -17,7 +17,7 @@ func TestLimitsAreNotBlamedOnTheSystem(t *testing.T) {
 	t.Cleanup(func() { l.Close() })
 	const (
 		differ = `on real processes it failed 0 of 3 times\s+the two modes differ`
-		file   = `not simulated: the file /proc/self/mounts, asked for by node-1 at machine_test.go:\d+`
+		file   = `not simulated: the file /proc/self/maps, asked for by node-1 at machine_test.go:\d+`
 	)
 	for way, want := range map[string][]string{
 		"file":        {differ, file, `plan: .*artifacts.*plan.json`},

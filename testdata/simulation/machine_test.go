@@ -171,7 +171,7 @@ func meetLimit(context.Context) (err error) {
 	case "address":
 		_, err = net.Dial("tcp", os.Getenv("REAL_ADDR"))
 	default:
-		_, err = os.ReadFile("/proc/self/mounts")
+		_, err = os.ReadFile("/proc/self/maps")
 	}
 	return err
 }

@@ -20,12 +20,12 @@ import (
 // deny reports something that Linux might have granted: "netlink".
 func (p *Process) deny(what string) { p.kernel.Denied(p.Host.Net.Name, what) }
 
-// hiddenDirs would differ from run to run, or from machine to machine. They start out empty.
+// hiddenDirs would differ from run to run, or from machine to machine. They have only what the kernel puts there.
 var hiddenDirs = []string{"/proc", "/sys", "/dev"}
 
 // noteMissing follows each lookup of a path, which may be relative to a directory.
 func (p *Process) noteMissing(dir *memfs.Inode, name string, errno syscall.Errno) {
-	if errno != unix.ENOENT {
+	if errno != unix.ENOENT && errno != unix.EROFS {
 		return
 	}
 	if !path.IsAbs(name) {

@@ -49,7 +49,7 @@ func uname(p *Process, a Args) (int, syscall.Errno) {
 	var u unix.Utsname
 	copy(u.Sysname[:], "Linux")
 	copy(u.Nodename[:len(u.Nodename)-1], p.Host.Net.Hostname)
-	copy(u.Release[:], "4.9.0") // older than the calls that fail with ENOSYS
+	copy(u.Release[:], release)
 	copy(u.Machine[:], machineName)
 	*at[unix.Utsname](a[0]) = u
 	return 0, 0

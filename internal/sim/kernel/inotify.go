@@ -45,7 +45,7 @@ func inotifyAddWatch(t target, a Args) (int, syscall.Errno) {
 	p := t.process
 	in := t.inotify
 	mask := uint32(a[2].Word)
-	n, errno := p.kernel.FS.Lookup(p.dir, a[1].string(), mask&unix.IN_DONT_FOLLOW == 0)
+	n, errno := p.view.Lookup(p.dir, a[1].string(), mask&unix.IN_DONT_FOLLOW == 0)
 	switch {
 	case in == nil:
 		return 0, unix.EINVAL

@@ -48,7 +48,6 @@ func New(q *sched.Queue, bypass func(func())) *Kernel {
 	}
 	// These would differ from machine to machine.
 	k.configureResolver()
-	k.FS.Install("/etc/hostname", syscall.S_IFREG|0o644, []byte("localhost\n"))
 	k.FS.Install("/etc/machine-id", syscall.S_IFREG|0o444, []byte("0123456789abcdef0123456789abcdef\n"))
 	k.FS.Install("/etc/localtime", syscall.S_IFREG|0o644, nil) // for which package time takes UTC
 	k.Net.Denied = func(h *netstack.Host, what string) { k.Denied(h.Name, what) }

@@ -4,7 +4,6 @@ package kernel
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -43,7 +42,7 @@ func (p *Process) entry(dirfd, path Arg) (memfs.Entry, syscall.Errno) {
 	if errno != 0 {
 		return memfs.Entry{}, errno
 	}
-	return p.kernel.FS.Resolve(dir, name, false)
+	return p.view.Resolve(dir, name, false)
 }
 
 // lookup resolves a path that has to exist. flags are those of fstatat(2).
@@ -54,7 +53,7 @@ func (p *Process) lookup(dirfd, path Arg, flags int) (*memfs.Inode, syscall.Errn
 	if errno != 0 || refersToDirfd {
 		return dir, errno
 	}
-	n, errno := p.kernel.FS.Lookup(dir, name, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
+	n, errno := p.view.Lookup(dir, name, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
 	p.noteMissing(dir, name, errno)
 	return n, errno
 }
@@ -77,8 +76,6 @@ func (p *Process) open(dir *memfs.Inode, name string, flags int, mode uint32) (i
 	case flags&unix.O_TMPFILE == unix.O_TMPFILE:
 		p.deny("O_TMPFILE")
 		return 0, unix.EOPNOTSUPP
-	case name == "/dev/fd", name == "/proc/self/fd":
-		name = p.listDescriptors()
 	}
 	if flags&unix.O_PATH != 0 {
 		flags &= unix.O_PATH | unix.O_CLOEXEC | unix.O_DIRECTORY | unix.O_NOFOLLOW
@@ -88,7 +85,7 @@ func (p *Process) open(dir *memfs.Inode, name string, flags int, mode uint32) (i
 	if strings.HasSuffix(name, "/") {
 		follow = flags&unix.O_CREAT == 0
 	}
-	e, errno := p.kernel.FS.Resolve(dir, name, follow)
+	e, errno := p.view.Resolve(dir, name, follow)
 	if errno != 0 {
 		return 0, errno
 	}
@@ -97,18 +94,6 @@ func (p *Process) open(dir *memfs.Inode, name string, flags int, mode uint32) (i
 		return 0, errno
 	}
 	return p.install(&description{file: f}, flags), 0
-}
-
-// listDescriptors returns a directory with an entry for each open descriptor.
-func (p *Process) listDescriptors() (dir string) {
-	dir = fmt.Sprintf("/proc/%d/fd", p.PID())
-	p.kernel.FS.Install(dir, unix.S_IFDIR|0o500, nil)
-	for fd, d := range p.descriptors {
-		if d != nil {
-			p.kernel.FS.Install(fmt.Sprint(dir, "/", fd), unix.S_IFSOCK, nil)
-		}
-	}
-	return dir
 }
 
 func mkdirat(p *Process, a Args) (int, syscall.Errno) {
@@ -167,11 +152,8 @@ func renameat2(p *Process, a Args) (int, syscall.Errno) {
 
 func readlinkat(p *Process, a Args) (int, syscall.Errno) {
 	b := array[byte](a[2], a[3])
-	switch {
-	case len(b) == 0:
+	if len(b) == 0 {
 		return 0, unix.EINVAL
-	case a[1].string() == "/proc/self/exe":
-		return copy(b, p.executable), 0
 	}
 	switch n, errno := p.lookup(a[0], a[1], unix.AT_SYMLINK_NOFOLLOW); {
 	case errno != 0:
@@ -233,7 +215,7 @@ func stat(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
 	size, allocated := n.Usage()
 	if n.Is(unix.S_IFLNK) {
 		size = int64(len(n.Target))
-	} else if n.IsDir() {
+	} else if n.IsDir() && !n.IsGenerated() {
 		size = durable.BlockSize
 	}
 	modified := unix.NsecToTimespec(p.kernel.Queue.Epoch.Add(n.Modified).UnixNano())
@@ -247,7 +229,9 @@ func stat(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
 func statfs(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
 	const blocks = 100 << 30 / durable.BlockSize
 	st := unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC, Bsize: durable.BlockSize, Frsize: durable.BlockSize, Blocks: blocks, Files: blocks, Ffree: blocks, Namelen: unix.NAME_MAX}
-	if !p.files.IsFull(n) {
+	if m := mountOf(n); m.point != "/" {
+		st = unix.Statfs_t{Type: m.magic, Bsize: st.Bsize, Frsize: st.Frsize, Namelen: st.Namelen}
+	} else if !p.files.IsFull(n) {
 		st.Bfree, st.Bavail = blocks, blocks
 	}
 	*at[unix.Statfs_t](result) = st

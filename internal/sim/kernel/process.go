@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
@@ -36,7 +37,9 @@ type Process struct {
 
 	kernel      *Kernel
 	files       memfs.Caller
-	executable  string
+	view        memfs.View
+	command     Command
+	started     time.Duration // by the host's monotonic clock
 	dir         *memfs.Inode
 	umask       uint32
 	descriptors []*descriptor
@@ -51,6 +54,7 @@ type Process struct {
 // A Command says how a process starts. Its paths are absolute.
 type Command struct {
 	Executable     string
+	Args, Env      []string // only for /proc
 	Dir            string
 	Stdout, Stderr string // files, which are appended to
 }
@@ -62,10 +66,11 @@ func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Proces
 	h.lives++
 	h.Net.PowerOn()
 	p := &Process{
-		Host: h, Done: make(chan struct{}), kernel: k, executable: c.Executable, umask: 0o022,
+		Host: h, Done: make(chan struct{}), kernel: k, command: c, started: h.monotonic(), umask: 0o022,
 		entropy: k.Queue.Stream(fmt.Sprint("process ", h.lives, " of ", h.Net.Name)),
 	}
 	p.files = memfs.Caller{PID: k.pids, Disk: h.disk, Memory: k.FS.NewMemory(), Kill: func() { p.Signal(syscall.SIGKILL) }}
+	p.mountGenerated()
 	if h.disk != nil {
 		h.disk.Remount()
 	}

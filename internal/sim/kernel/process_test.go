@@ -134,11 +134,11 @@ func TestDenials(t *testing.T) {
 	var denied []string
 	p.Denied = func(host, what string) { denied = append(denied, host+": "+what) }
 	p.a.call(unix.SYS_OPENAT, unix.AT_FDCWD, "missing", 0)
-	p.a.call(unix.SYS_OPENAT, p.a.open("/proc", 0), "meminfo", 0)
+	p.a.call(unix.SYS_OPENAT, p.a.open("/proc", 0), "kallsyms", 0)
 	p.a.call(unix.SYS_SOCKET, unix.AF_NETLINK, unix.SOCK_RAW)
 	p.a.keepAlive(p.client)
 	p.b.setOption(p.server, unix.IPPROTO_TCP, unix.TCP_CORK, 1)
-	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/meminfo; a: netlink; b: the socket option 3 of level 6")
+	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/kallsyms; a: netlink; b: the socket option 3 of level 6")
 }
 
 func TestVariationsKeepPromises(t *testing.T) {

@@ -13,7 +13,8 @@ import (
 
 // What each host has, and each process uses. Sizes are in bytes.
 const (
-	cpus           = 4 // as the edited runtime says
+	cpus           = 4       // as the edited runtime says
+	release        = "4.9.0" // of Linux; older than the calls that fail with ENOSYS
 	totalMemory    = 8 << 30
 	freeMemory     = 7 << 30
 	residentMemory = 16 << 20

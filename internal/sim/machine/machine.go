@@ -135,6 +135,7 @@ func IsLinked(program string) bool { return findProgram(program) >= 0 }
 
 // Start starts a program that is linked in. It first runs when the caller blocks.
 func Start(h *kernel.Host, program string, c kernel.Command, args, env []string) (*kernel.Process, error) {
+	c.Args, c.Env = args, env
 	return h.Start(c, func(p *kernel.Process, seed uint64) kernel.Body {
 		b := &body{process: p, budget: yield.Budget{Quantum: h.Quantum}}
 		b.handle = spawn(h.Net.Name, findProgram(program), slices.Clone(args), slices.Clone(env), seed, h.Quantum, b)

@@ -62,6 +62,8 @@ func (c *Caller) open(e Entry, flags int, permissions uint32) (*File, syscall.Er
 		return nil, syscall.EISDIR
 	case !f.Inode.Is(syscall.S_IFREG):
 		return f, 0
+	case f.Inode.IsGenerated() && f.writable():
+		return nil, syscall.EROFS
 	case flags&syscall.O_TRUNC != 0:
 		return f, c.Truncate(f.Inode, 0)
 	}
@@ -114,6 +116,9 @@ func (f *File) misaligned(s durable.Span) bool {
 
 // Read reads at an offset, which may be Current.
 func (f *File) Read(b []byte, off int64) (int, syscall.Errno) {
+	if f.Inode.IsGenerated() {
+		f.Inode.refresh(f.start(off, false))
+	}
 	switch {
 	case !f.readable():
 		return 0, syscall.EBADF
@@ -211,6 +216,8 @@ func (c *Caller) truncate(n *Inode, size int64, isOpen bool) syscall.Errno {
 		return syscall.EISDIR
 	case size < 0, !n.Is(syscall.S_IFREG):
 		return syscall.EINVAL
+	case n.IsGenerated():
+		return syscall.EROFS
 	case size > maxSize:
 		return syscall.EFBIG
 	}

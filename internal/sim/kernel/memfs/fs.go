@@ -23,6 +23,7 @@ import (
 // An FS is a tree of files.
 type FS struct {
 	Root *Inode
+	View // without any mounts
 
 	queue       *sched.Queue
 	bypass      func(func())
@@ -34,6 +35,7 @@ type FS struct {
 // New returns a copy of the machine's tree. bypass calls a function whose system calls have to reach Linux.
 func New(q *sched.Queue, bypass func(func())) *FS {
 	fs := &FS{queue: q, bypass: bypass, realNumbers: make(map[uint64]bool)}
+	fs.View = View{fs: fs}
 	fs.Root = fs.newInode(syscall.S_IFDIR | 0o755)
 	fs.Root.origin = "/"
 	return fs
@@ -53,6 +55,9 @@ type Inode struct {
 	contents
 	locks    locks
 	watchers []Watcher
+
+	generated Generated // nil for an ordinary inode; never a Tree
+	hasMounts bool      // some View has replaced one of its entries
 
 	disk     *Disk // nil outside the directories of nodes
 	data     durable.File
@@ -131,6 +136,8 @@ func (n *Inode) Child(name string) *Inode {
 		return n.links[0].dir
 	case name == "." || name == "..":
 		return n
+	case n.IsGenerated():
+		return link{n, name}.generate(n.generated.(Dir).Child(name))
 	}
 	if _, known := n.entries[name]; !known && n.origin != "" {
 		link{n, name}.set(n.fs.copyReal(path.Join(n.origin, name)))
@@ -140,6 +147,9 @@ func (n *Inode) Child(name string) *Inode {
 
 // Names returns the entries of a directory, sorted.
 func (n *Inode) Names() []string {
+	if n.IsGenerated() {
+		return slices.Sorted(slices.Values(n.generated.(Dir).Names()))
+	}
 	n.load()
 	return slices.Sorted(maps.Keys(n.entries))
 }
@@ -181,11 +191,17 @@ const (
 // An Entry is what a path resolves to: a name in a directory, which need not exist.
 type Entry struct {
 	link
-	mustBeDir bool // the path has a trailing slash
+	mustBeDir bool   // the path has a trailing slash
+	mounted   *Inode // what a View has put in its place; usually nil
 }
 
 // Inode returns what the entry refers to now, or nil.
-func (e Entry) Inode() *Inode { return e.dir.Child(e.name) }
+func (e Entry) Inode() *Inode {
+	if e.mounted != nil {
+		return e.mounted
+	}
+	return e.dir.Child(e.name)
+}
 
 func (e Entry) existing() (*Inode, syscall.Errno) {
 	switch n := e.Inode(); {
@@ -199,13 +215,13 @@ func (e Entry) existing() (*Inode, syscall.Errno) {
 }
 
 // Resolve finds the entry of a path that is absolute, or relative to dir. follow applies to a symbolic link at its end.
-func (fs *FS) Resolve(dir *Inode, name string, follow bool) (Entry, syscall.Errno) {
+func (v View) Resolve(dir *Inode, name string, follow bool) (Entry, syscall.Errno) {
 	if name == "" {
 		return Entry{}, syscall.ENOENT
 	}
 	for followed := 0; ; {
 		if name[0] == '/' {
-			dir, name = fs.Root, "."+name
+			dir, name = v.fs.Root, "."+name
 		}
 		first, rest, slash := strings.Cut(name, "/")
 		rest = strings.TrimLeft(rest, "/")
@@ -215,7 +231,8 @@ func (fs *FS) Resolve(dir *Inode, name string, follow bool) (Entry, syscall.Errn
 		if len(first) > maxName {
 			return Entry{}, syscall.ENAMETOOLONG
 		}
-		n := dir.Child(first)
+		e := v.entry(dir, first)
+		n := e.Inode()
 		isSymlink := n != nil && n.Is(syscall.S_IFLNK)
 		switch {
 		case isSymlink && (follow || rest != ""):
@@ -224,7 +241,8 @@ func (fs *FS) Resolve(dir *Inode, name string, follow bool) (Entry, syscall.Errn
 			}
 			name = n.Target + name[len(first):]
 		case rest == "":
-			return Entry{link{dir, first}, slash}, 0
+			e.mustBeDir = slash
+			return e, 0
 		case n == nil:
 			return Entry{}, syscall.ENOENT
 		default:
@@ -234,8 +252,8 @@ func (fs *FS) Resolve(dir *Inode, name string, follow bool) (Entry, syscall.Errn
 }
 
 // Lookup is like Resolve, for a path that has to exist.
-func (fs *FS) Lookup(dir *Inode, name string, follow bool) (*Inode, syscall.Errno) {
-	e, errno := fs.Resolve(dir, name, follow || strings.HasSuffix(name, "/"))
+func (v View) Lookup(dir *Inode, name string, follow bool) (*Inode, syscall.Errno) {
+	e, errno := v.Resolve(dir, name, follow || strings.HasSuffix(name, "/"))
 	if errno != 0 {
 		return nil, errno
 	}

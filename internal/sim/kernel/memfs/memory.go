@@ -140,7 +140,7 @@ func (mem *Memory) Map(r Range, prot, flags int, f *File, offset int64) (uintptr
 		if !f.readable() || m.allow(prot) != 0 {
 			return 0, syscall.EACCES
 		}
-		if !f.Inode.Is(syscall.S_IFREG) {
+		if !f.Inode.Is(syscall.S_IFREG) || f.Inode.IsGenerated() {
 			return 0, syscall.ENODEV
 		}
 		m.attach()

@@ -3,6 +3,7 @@
 package memfs
 
 import (
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -31,6 +32,9 @@ func (c *Caller) owns(n *Inode) bool { return n.disk != nil && n.disk == c.Disk 
 func (c *Caller) prepare(verb string, check func() syscall.Errno, entries ...Entry) syscall.Errno {
 	errno := check()
 	reachesFileSystem := errno == 0 || errno == syscall.ENOTEMPTY
+	if reachesFileSystem && slices.ContainsFunc(entries, Entry.isReadOnly) {
+		return syscall.EROFS
+	}
 	if !reachesFileSystem || !c.owns(entries[0].dir) {
 		return errno
 	}
@@ -113,7 +117,7 @@ func (c *Caller) Link(n *Inode, e Entry) syscall.Errno {
 		switch errno := e.vacant(false); {
 		case errno != 0:
 			return errno
-		case n.disk != e.dir.disk:
+		case n.disk != e.dir.disk, n.IsGenerated():
 			return syscall.EXDEV
 		case n.IsDir():
 			return syscall.EPERM
