@@ -7,9 +7,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
+	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 // A Body runs the goroutines of a process.
@@ -35,13 +37,16 @@ type Process struct {
 
 	kernel      *Kernel
 	files       memfs.Caller
-	executable  string
+	view        memfs.View
+	command     Command
+	started     time.Duration // by the host's monotonic clock
 	dir         *memfs.Inode
 	umask       uint32
 	descriptors []*descriptor
-	mappings    []*memfs.Mapping
 	entropy     *rand.Rand
 	pending     []syscall.Signal // while it is stopped
+	polled      sched.Signal     // when a descriptor changes that poll or select waits for
+	spins       spins
 	stopped     bool
 	exited      bool
 }
@@ -49,6 +54,7 @@ type Process struct {
 // A Command says how a process starts. Its paths are absolute.
 type Command struct {
 	Executable     string
+	Args, Env      []string // only for /proc
 	Dir            string
 	Stdout, Stderr string // files, which are appended to
 }
@@ -60,10 +66,11 @@ func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Proces
 	h.lives++
 	h.Net.PowerOn()
 	p := &Process{
-		Host: h, Done: make(chan struct{}), kernel: k, executable: c.Executable, umask: 0o022,
+		Host: h, Done: make(chan struct{}), kernel: k, command: c, started: h.monotonic(), umask: 0o022,
 		entropy: k.Queue.Stream(fmt.Sprint("process ", h.lives, " of ", h.Net.Name)),
 	}
-	p.files = memfs.Caller{PID: k.pids, Disk: h.disk, Kill: func() { p.Signal(syscall.SIGKILL) }}
+	p.files = memfs.Caller{PID: k.pids, Disk: h.disk, Memory: k.FS.NewMemory(), Kill: func() { p.Signal(syscall.SIGKILL) }}
+	p.mountGenerated()
 	if h.disk != nil {
 		h.disk.Remount()
 	}
@@ -141,9 +148,7 @@ func (p *Process) exit(status int, killer syscall.Signal) {
 	p.Status = status
 	p.Killer = killer
 	p.Body.Kill()
-	for _, m := range p.mappings {
-		m.Unmap()
-	}
+	p.files.Memory.Free()
 	for fd := range p.descriptors {
 		p.close(fd)
 	}

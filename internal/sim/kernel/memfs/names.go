@@ -3,6 +3,7 @@
 package memfs
 
 import (
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -15,9 +16,10 @@ import (
 
 // A Caller is a process that uses the file system.
 type Caller struct {
-	PID  int
-	Disk *Disk  // its own, whose faults it meets; may be nil. Its changes to any other disk count as synced.
-	Kill func() // ends the process, for a trigger
+	PID    int
+	Disk   *Disk  // its own, whose faults it meets; may be nil. Its changes to any other disk count as synced.
+	Kill   func() // ends the process, for a trigger
+	Memory *Memory
 
 	points point.Namer
 }
@@ -30,6 +32,9 @@ func (c *Caller) owns(n *Inode) bool { return n.disk != nil && n.disk == c.Disk 
 func (c *Caller) prepare(verb string, check func() syscall.Errno, entries ...Entry) syscall.Errno {
 	errno := check()
 	reachesFileSystem := errno == 0 || errno == syscall.ENOTEMPTY
+	if reachesFileSystem && slices.ContainsFunc(entries, Entry.isReadOnly) {
+		return syscall.EROFS
+	}
 	if !reachesFileSystem || !c.owns(entries[0].dir) {
 		return errno
 	}
@@ -112,7 +117,7 @@ func (c *Caller) Link(n *Inode, e Entry) syscall.Errno {
 		switch errno := e.vacant(false); {
 		case errno != 0:
 			return errno
-		case n.disk != e.dir.disk:
+		case n.disk != e.dir.disk, n.IsGenerated():
 			return syscall.EXDEV
 		case n.IsDir():
 			return syscall.EPERM
