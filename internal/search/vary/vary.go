@@ -78,7 +78,7 @@ var Table = []Row{
 	},
 	{
 		Kind: Interrupt, Need: "a system call that fails with EINTR", odds: []int{0, 2},
-		Effect: "`poll` and `nanosleep` end early, as when the runtime sends itself a signal.",
+		Effect: "`epoll_wait`, `poll`, `select` and `nanosleep` end early, as when the runtime sends itself a signal.",
 		Source: "signal(7)",
 		Quote:  "they always fail with the error EINTR when interrupted by a signal handler",
 	},
