@@ -41,6 +41,25 @@ func simulationLines() []line {
 		bytes:   true,
 		measure: inZoo(measureSimulatedMemory),
 		rounds:  1,
+	}, {
+		name:    "simulated_calm",
+		doc:     "CPU time for 1,000 operations of 32 calm trials of the zoo",
+		floor:   "the same seeds at " + firstSimulatingRelease + ", in turns",
+		measure: inZoo(measureCalmTrials),
+		rounds:  1,
+	}, {
+		name:    "simulated_nodes",
+		doc:     "CPU time of a calm trial in which each of 256 nodes makes 100 HTTP requests",
+		floor:   "64 nodes",
+		measure: inRing(func(c trialCost) float64 { return float64(c.cpu) }),
+		rounds:  5,
+	}, {
+		name:    "simulated_nodes_memory",
+		doc:     "peak of the resident memory of that trial",
+		floor:   "64 nodes",
+		bytes:   true,
+		measure: inRing(func(c trialCost) float64 { return float64(c.memory) }),
+		rounds:  1,
 	}}
 }
 

@@ -20,17 +20,25 @@ type zoo struct {
 
 // inZoo builds the zoo's test for a measurement.
 func inZoo(measure func(context.Context, zoo) (sample, error)) func(context.Context, *place, int) (sample, error) {
+	return inPackage("zoo", func(ctx context.Context, z zoo) (sample, error) {
+		z.env = append(z.env, "ZOO_BUG=", "DIST_PROGRAM_ZOO_INSTRUMENT=[]")
+		return measure(ctx, z)
+	})
+}
+
+// inPackage is like inZoo, for any package below bench that has a search.
+func inPackage(name string, measure func(context.Context, zoo) (sample, error)) func(context.Context, *place, int) (sample, error) {
 	return func(ctx context.Context, _ *place, round int) (_ sample, err error) {
 		var z zoo
-		if z.dir, err = goList(ctx, ".", "{{.Dir}}", "github.com/distkit/dist/bench/zoo"); err != nil {
+		if z.dir, err = goList(ctx, ".", "{{.Dir}}", "github.com/distkit/dist/bench/"+name); err != nil {
 			return sample{}, err
 		}
 		if z.temp, err = os.MkdirTemp("", "dist-bench-"); err != nil {
 			return sample{}, err
 		}
 		defer os.RemoveAll(z.temp)
-		z.test = filepath.Join(z.temp, "zoo.test")
-		z.env = append(os.Environ(), "ZOO_BUG=", "DIST_PROGRAM_ZOO_INSTRUMENT=[]", "DIST_EXPLORE_SHRINK=0", fmt.Sprint("DIST_SEED=", round+1),
+		z.test = filepath.Join(z.temp, name+".test")
+		z.env = append(os.Environ(), "DIST_EXPLORE_SHRINK=0", fmt.Sprint("DIST_SEED=", round+1),
 			"DIST_ARTIFACTS_DIR="+filepath.Join(z.temp, "artifacts"))
 		if _, err := combinedOutput(z.command(ctx, "go", "test", "-c", "-o", z.test)); err != nil {
 			return sample{}, err
