@@ -31,7 +31,7 @@ func TestARM64(t *testing.T) {
 	found = native.run("TestWay", "WAY=yield DIST_EXPLORE_SHRINK=0", 1, fingerprint.String())
 	emulated.run("TestWay", "WAY=yield DIST_EXPLORE_SHRINK=0", 1, fingerprint.FindString(found))
 
-	emulated.run("TestDefaultSites|TestOwnVariables|TestNemesis", "DIST_SIMULATE=twice", 0, `5 trials`)
+	emulated.run("TestDefaultSites|TestLargeVariables|TestNemesis", "DIST_SIMULATE=twice", 0, `5 trials`)
 	emulated.run("TestMisbehave", "WAY=spin DIST_EXPLORE_SHRINK=0", 1, `a goroutine is spinning`)
 	emulated.run("TestMisbehave", "WAY=memory DIST_EXPLORE_SHRINK=0", 1, `outgrown the limit`)
 }

@@ -51,7 +51,7 @@ func TestOrdinaryTestsThatFail(t *testing.T) {
 		"exit":     {`ended with exit status 0 during TestWay`},
 		"hang":     {`the test hangs.*\s+it is at ordinary_test.go:\d+`, `simulation.tick sleeps at`, `report: `},
 		"sweep":    {`cannot be simulated`, `a sweep needs real processes`},
-		"synctest": {`synctest`},
+		"synctest": {`cannot be simulated`, `unsupported: testing/synctest`},
 	} {
 		t.Run(way, func(t *testing.T) {
 			p := newProject(t, searches)

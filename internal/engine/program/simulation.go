@@ -108,7 +108,23 @@ func (s Simulation) prepare(ctx context.Context, b *build, env *goEnv, dir strin
 	} else {
 		b.o.Flags.Args = append([]string{"-ldflags=-w"}, args...)
 	}
-	return l.inputs, b.editToolchain(ctx, env, s.Tool)
+	if err := b.editToolchain(ctx, env, s.Tool); err != nil {
+		return l.inputs, err
+	}
+	if _, _, isRebuild := b.kept(filepath.Dir(dir)); !isRebuild {
+		b.compileOnce(ctx, moduleKey(s.Tool)+env.version, s.Import)
+	}
+	return l.inputs, nil
+}
+
+// compileOnce fills Go's cache with a package that all simulations import, under a lock. Otherwise each test of a first go test ./...
+// would compile the edited standard library at the same time. The build itself reports any error.
+func (b *build) compileOnce(ctx context.Context, key, pkg string) {
+	shared := &build{p: &config.Program{Name: "simulator", Package: key}, gob: b.gob, o: &Options{Root: b.o.Root}}
+	if _, unlock, err := shared.lock(ctx); err == nil {
+		defer unlock()
+		b.command(ctx, slices.Concat([]string{"build"}, goflags.Without(b.o.Flags.Args, append([]string{"a"}, goflags.Coverage...)...), []string{pkg})...).Run()
+	}
 }
 
 // BuildWithImport is like [Build], for the tests of a package with one more import.
