@@ -15,7 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
-	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
@@ -25,11 +26,11 @@ import (
 
 // noise differs between the runs of a trial, because Linux chooses the addresses of mappings at random.
 var noise = sync.OnceValue(func() *rand.Rand {
-	page, err := syscall.Mmap(-1, 0, 1, syscall.PROT_READ, syscall.MAP_PRIVATE|syscall.MAP_ANON)
-	if err != nil {
-		panic(err)
+	var addresses uintptr
+	for _, entry := range must(unix.Auxv()) {
+		addresses += entry[1]
 	}
-	return rand.New(rand.NewPCG(uint64(uintptr(unsafe.Pointer(&page[0]))), 0))
+	return rand.New(rand.NewPCG(uint64(addresses), 0))
 })
 
 func isSimulated() bool { return strings.HasPrefix(os.Args[0], "/simulation/") }

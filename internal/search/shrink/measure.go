@@ -3,6 +3,7 @@ package shrink
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/search"
@@ -65,7 +66,7 @@ func Variations(ctx context.Context, s *search.Searcher, failure search.Outcome,
 	k.measureVariations(ctx, cmp.Or(budget, variationTime))
 	k.discardLosers(nil)
 	c := k.shortest() // the plan is not saved, so it may fail rarely
-	return Result{Plan: c.plan, Needs: k.needs(k.leader()), Yielded: c.witness.Yielded}
+	return Result{Plan: c.witness.Plan, Needs: k.needs(k.leader()), Yielded: c.witness.Yielded}
 }
 
 // measureVariations finds out what the leader has to vary. Without that, the output could not explain a failure that has no steps.
@@ -74,7 +75,13 @@ func (k *shrinker) measureVariations(ctx context.Context, budget time.Duration) 
 	try := func(r round) { k.try(ctx, r) }
 	k.deleteVariations(try, k.leader(), percent(50))
 	k.deleteYields(try, percent(60), percent(80))
-	k.measureLeader(try, percent(100))
+	k.measureLeader(try, percent(90))
+	c := k.leader()
+	for _, row := range c.plan.Vary.Rows() { // a rare failure needs more evidence than deleteVariations has gathered
+		if !slices.Contains(k.needs(c), row.Kind) {
+			k.failsWithin(try, k.derive(c, c.plan.Without(row.Kind)), maxTries, percent(100))
+		}
+	}
 }
 
 // settleDetail drops the Detail from the failure's identity if the reruns of a candidate show that the Detail varies by chance.
