@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/tools/go/analysis"
+
 	"github.com/distkit/dist/requirement"
 )
 
@@ -18,12 +20,10 @@ func (p *planPass) planSimulation(fn *function, stated requirement.Requirement, 
 	}
 	word := requirement.WordSimulate
 	switch {
-	case stated.SimulateOnly:
+	case r.SimulateOnly: // even as a default, since such a test must never run on real processes
 		word = requirement.WordSimulateOnly
 	case !stated.Simulate: // the package's default is meant for its searches
-		if !p.maySearch(fn) {
-			r.Simulate, r.SimulateOnly = false, false
-		}
+		r.Simulate = p.maySearch(fn)
 		return
 	}
 	if p.reaches(fn, func(callee *types.Func) bool { return exploreName(callee) == "Run" }) {
@@ -31,7 +31,10 @@ func (p *planPass) planSimulation(fn *function, stated requirement.Requirement, 
 	}
 	t.Simulated = fn.kind == 'T'
 	if obstacle := p.obstacleToSimulation(fn, *r); obstacle != "" {
-		at, _ := fn.stated.find("", word)
+		var at analysis.Range = fn.decl.Name
+		if stated.Simulate || stated.SimulateOnly {
+			at, _ = fn.stated.find("", word)
+		}
 		p.report(BadRequirement, at, nil, "%s cannot be simulated, because %s, or remove the word %s", t.Name, obstacle, word)
 	}
 }

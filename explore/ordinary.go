@@ -24,6 +24,7 @@ import (
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/shellword"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -77,7 +78,7 @@ func (o ordinaryTest) newExploration(t *testing.T) (*exploration, error) {
 	}
 	s, err := readSettings()
 	e := &exploration{settings: s, test: placeless{t}, id: scope.Identify(t), isOrdinary: true}
-	if o.planned.Simulated { // a package's default is meant for its searches
+	if o.planned.Simulated { // otherwise it is a package's default, and meant for searches
 		e.word = simulation.WordOf(o.planned.Requirement)
 	}
 	return e, err
@@ -139,6 +140,7 @@ func (e *exploration) runSeeds(t *testing.T, first trial.Result) {
 		t.SkipNow()
 	}
 	conclude(e.test, r, verdict, reason, say, e.summarize(ctx, r)+seeds.fingerprints)
+	account.Report(e.test, r.Items())
 }
 
 // reusing returns a Runner that has one trial's result already.
@@ -192,6 +194,9 @@ func (e *exploration) reportSeed(ctx context.Context, r *search.Tally) {
 		headline: fmt.Sprintf("the test fails with DIST_SEED=%d, after %s", failure.Plan.Seed, plural.Of(r.Trials(), "seed")),
 		failure:  failure, plan: failure.Plan,
 		command: fmt.Sprintf("DIST_SEED=%d %s", failure.Plan.Seed, e.command("")),
+	}
+	if strict := os.Getenv("DIST_STRICT"); strict != "" && failure.Ordinary.Summary.Gaps != nil {
+		f.command = "DIST_STRICT=" + shellword.QuoteIfNeeded(strict) + " " + f.command
 	}
 	if !failure.IsCostlyHang() {
 		e.explainSeed(ctx, &f)

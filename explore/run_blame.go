@@ -100,7 +100,7 @@ func (e *exploration) tryOnReal(ctx context.Context, t testing.TB, plan faultpla
 	case failure.Length > realTime:
 		return &comparison{obstacle: fmt.Sprintf("the trial takes %v of virtual time", failure.Length.Round(time.Second))}
 	}
-	e.live(t)("trying the plan on real processes")
+	e.live(t)("trying it on real processes")
 	limit := 2*failure.Length + realSlack
 	ctx, cancel := context.WithTimeout(ctx, realTime+limit) // a trial's own limit grows on a busy machine, and excludes builds
 	defer cancel()

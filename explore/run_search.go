@@ -90,11 +90,11 @@ func (e *exploration) search(t testing.TB) {
 // beginSearch returns the context and the empty tally of a series of new trials, and the function for its output. Call stop at its end.
 func (e *exploration) beginSearch(ctx context.Context, t testing.TB) (_ context.Context, _ *search.Tally, say func(string, ...any), stop func()) {
 	s := e.settings
+	goal := search.Goal{For: s.search, MayMiss: s.search == 0}
+	if hasMinimum := e.isOrdinary || (e.isSimulated() && s.search == 0); hasMinimum && s.seed == 0 {
+		goal.Least = plainSeeds
+	}
 	if s.search == 0 {
-		goal := search.Goal{MayMiss: true}
-		if e.isSimulated() && s.seed == 0 {
-			goal.Least = plainSeeds
-		}
 		return ctx, search.NewTally(goal), logf(t), func() {}
 	}
 	ctx, stop = untilInterrupt(ctx)
@@ -103,7 +103,7 @@ func (e *exploration) beginSearch(ctx context.Context, t testing.TB) (_ context.
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < s.search {
 		say("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second))
 	}
-	return ctx, search.NewTally(search.Goal{For: s.search}), say, stop
+	return ctx, search.NewTally(goal), say, stop
 }
 
 // passOver counts a reported failure, and makes the rest of the search treat it as known. first is the trial in
@@ -141,10 +141,14 @@ func (e *exploration) watch(r *search.Tally, say func(string, ...any)) (stop fun
 }
 
 func (e *exploration) counts(r *search.Tally) string {
-	if e.isOrdinary { // its own log has its operations
-		return plural.Of(r.Trials(), "trial")
+	if !e.isOrdinary {
+		return r.Counts()
 	}
-	return r.Counts()
+	counts := plural.Of(r.Trials(), "trial") // its own log has its operations
+	if n := r.With(judge.Skipped); n > 0 {
+		counts += fmt.Sprintf(" (%d skipped)", n)
+	}
+	return counts
 }
 
 // summarize returns the first line of a search's summary.

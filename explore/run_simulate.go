@@ -114,6 +114,7 @@ func (e *exploration) reportGaps() {
 	e.test.Helper()
 	if e.listing != "" {
 		account.Show(e.test, e.listing)
+		scope.NotCovered(e.test.Name(), []string{e.listing})
 	}
 	account.Report(e.test, e.owed.Optional())
 }

@@ -48,7 +48,7 @@ type Test struct {
 	Requirement Requirement
 	Faults      bool // it may inject network faults: its nodes are reached through links that can
 	Disks       bool // it may take nodes' power, or have their disks fail: each has a disk that can
-	Simulated   bool // its own directive asks for simulation, and it is not known to be a search
+	Simulated   bool // it is to be simulated as a whole, unless it turns out to be a search
 }
 
 // A Plan is what the bootstrap of one package knows: the requirements found in

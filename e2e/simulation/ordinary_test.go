@@ -33,10 +33,12 @@ func TestOrdinaryTestHasTheSameNamesInBothModes(t *testing.T) {
 
 func TestOrdinaryTestsThatPass(t *testing.T) {
 	p := newProject(t, searches)
-	p.run("TestNemesis", "DIST_SIMULATE=twice DIST_STRICT=1", 0, `nemesis: DIST_SEED=1\n`, `5 trials`)
+	p.run("TestNemesis", "DIST_SIMULATE=twice DIST_STRICT=1", 0, `nemesis: DIST_SEED=1\n`, `5 trials`, `!no fault was injected`)
 	p.run("TestAnHour", "DIST_SEED=7", 0, `1 trial in`, `DIST_SEED=7: 1h0m\S+ of virtual time`)
 	p.run("TestAnHour", "DIST_SIMULATE=off DIST_STRICT=1", 0, `--- SKIP`, `!not covered`)
 	p.run("TestWay", "WAY=skip", 0, `--- SKIP`, `not today`)
+	p.run("TestWay", "WAY=skip-later", 0, `5 trials \(4 skipped\)`, `not covered: .*most of them skipped`)
+	p.run("TestSubtests/mistyped", "", 0, `--- SKIP`, `no tests to run`)
 	p.run("TestWay", "WAY=search", 0, `--- PASS: TestWay/search`, `5 trials`)
 	p.run("TestWay", "WAY=gap", 0, `not covered: TestWay: .*\[idle\]`)
 }
@@ -46,10 +48,10 @@ func TestOrdinaryTestsThatFail(t *testing.T) {
 	for way, want := range map[string][]string{
 		"yield":    {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all DIST_SEED=`, `report: `, `!/simulation/artifacts`},
 		"date":     {`failed 0 of 3 times\s+the two modes differ`, `the simulated date is`},
-		"gap":      {`allows no gaps`, `!real processes`},
+		"gap":      {`allows no gaps`, `replay: DIST_STRICT=1 `, `!real processes`},
 		"panic":    {`panic: in the test`, `on real processes it failed 3 of 3 times`},
 		"exit":     {`ended with exit status 0 during TestWay`},
-		"hang":     {`the test hangs.*\s+it is at ordinary_test.go:\d+`, `simulation.tick sleeps at`, `report: `},
+		"hang":     {`the test hangs.* within \dh.*\s+it is at ordinary_test.go:\d+`, `simulation.tick sleeps at`, `report: `},
 		"sweep":    {`cannot be simulated`, `a sweep needs real processes`},
 		"synctest": {`cannot be simulated`, `unsupported: testing/synctest`},
 	} {
@@ -61,6 +63,29 @@ func TestOrdinaryTestsThatFail(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBootstrapThatTakesATestForASearch(t *testing.T) {
+	p := newProject(t, searches)
+	cmd := p.command("TestFormerSearch", "DIST_STRICT=1")
+	cmd.Dir = searches.Dir() // which has the directive
+	out, err := cmd.CombinedOutput()
+	if err == nil {
+		t.Error("the test has passed")
+	}
+	wantText(t, out, `not covered: TestFormerSearch: .*run go generate`)
+}
+
+func TestTimeoutShowsTheLineOfOrdinaryTest(t *testing.T) {
+	p := newProject(t, searches)
+	p.run("TestWay", "WAY=skip", 0) // which builds
+	cmd := p.command("TestWay", "WAY=week")
+	cmd.Args = append(cmd.Args, "-test.timeout=20s")
+	out, err := cmd.CombinedOutput()
+	if err == nil {
+		t.Error("the test has passed")
+	}
+	wantText(t, out, `may be hung: -timeout cut it off`, `it is at ordinary_test.go:\d+`, `!the test fails`)
 }
 
 func TestRareFailureOfOrdinaryTestRepeats(t *testing.T) {
@@ -91,7 +116,7 @@ func TestAllWithCoverage(t *testing.T) {
 		t.Fatalf("reports for distkit test: %q, want one", reports)
 	}
 	summary, _ := os.ReadFile(reports[0])
-	wantText(t, summary, `"test":"TestKilled","outcome":"leased"[^}]*"simulated":true`)
+	wantText(t, summary, `"test":"TestKilled","outcome":"leased"[^}]*"simulated":true`, `TestExec is not simulated`)
 
 	ofPrograms := filepath.Join(p.dir, "programs.out") // as distkit test makes it
 	if out, err := exec.Command("go", "tool", "covdata", "textfmt", "-i="+p.dir, "-o="+ofPrograms).CombinedOutput(); err != nil {

@@ -77,6 +77,10 @@ func TestFallback(t *testing.T) {
 	const withInit = `DIST_PROGRAM_SERVER_INIT=[["true"]]`
 	p.run("TestOwnProcess", withInit, 0, `not covered: .*it ran on real processes: program server .* has init commands`)
 	p.run("TestOwnProcess", withInit+" DIST_STRICT=1", 1, `it ran on real processes`)
+	p.run("TestEitherMode", withInit, 0, `--- PASS`, `not covered: .*it ran on real processes`)
+	p.run("TestEitherMode", withInit+" DIST_STRICT=1", 1, `allows no gaps`)
+	p.run("TestNeverReal", withInit, 0, `--- SKIP`, `not covered: .*it was skipped`, `!started`)
+	p.run("TestNeverReal", withInit+" DIST_STRICT=1", 1, `allows no gaps`, `!started`)
 }
 
 func TestKillLeavesNoProcess(t *testing.T) {

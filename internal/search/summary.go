@@ -15,6 +15,9 @@ import (
 
 // Details returns Coverage, followed by the details that only this series knows.
 func (t *Tally) Details() string {
+	if t.Earliest.Ordinary != nil { // its own log has its faults
+		return t.excuseLines(excuse.CutOff)
+	}
 	totals, uncalled := t.Totals, slices.DeleteFunc(t.offered.names(true), func(action string) bool { return t.planned[action] })
 	if t.goal.Tries > 0 { // the saved plan already shows both
 		totals.Outage, uncalled = 0, nil
@@ -23,8 +26,7 @@ func (t *Tally) Details() string {
 	for _, change := range t.adapted.names(true) {
 		lines += line("adapted", change)
 	}
-	isSearchOfFaults := t.goal.For > 0 && t.Earliest.Ordinary == nil
-	if isSearchOfFaults && t.Operations == 0 && t.With(judge.Passed) > 0 {
+	if t.Operations == 0 && t.goal.For > 0 && t.With(judge.Passed) > 0 {
 		lines += line("note", "without a workload or a history, only the test's own checks can show that the faults met any work")
 	}
 	for _, e := range excuse.Table {

@@ -125,7 +125,13 @@ func (s *Session) reportRealClusters() (fails bool) {
 		switch {
 		case simulation.IsDecided(test):
 		case tests[test] == simulation.RunAndList:
-			fmt.Fprintln(os.Stderr, simulation.Listing(test, "simulation needs Linux, and a Test function with a directive"))
+			reason := "it is not a Test function with a directive"
+			if runtime.GOOS != "linux" {
+				reason = "simulation needs Linux"
+			}
+			line := simulation.Listing(test, reason)
+			fmt.Fprintln(os.Stderr, line)
+			s.notCovered(test, []string{line})
 		case !mayLackSearch:
 			gap := owed.Simulation.Unmet("", "it ran on real processes, because the bootstrap takes it for a search: run go generate")
 			fails = account.ReportAfterTests(test, gap) || fails

@@ -16,7 +16,7 @@ func (s *Simulator) compare(ctx context.Context, j job.Job, first job.Report) st
 	j.Verbose, j.Discard = true, true
 	second, err := s.execute(ctx, j)
 	switch {
-	case ctx.Err() != nil:
+	case ctx.Err() != nil, second.Ordinary != nil && second.Ordinary.IsCutOff:
 		return "there was no time for a second run"
 	case err != nil:
 		return "a second run did not finish: " + err.Error()

@@ -50,9 +50,12 @@ func (t Test) ordinaryArgs() []string {
 // unpackOrdinary is unpack for an ordinary test.
 func (s *Simulator) unpackOrdinary(report job.Report) (trial.Result, error) {
 	run := *report.Ordinary
+	if run.IsCutOff {
+		return trial.Result{Aborted: true, Stack: strings.TrimSpace(run.Hang)}, nil
+	}
 	dir := s.store(report.Files, run.Artifacts)
 	if dir != "" {
-		run.Output = bytes.ReplaceAll(run.Output, []byte(run.Artifacts), []byte(dir))
+		run.Output = []byte(relocate(string(run.Output), run.Artifacts, dir))
 	}
 	r, err := resultOf(s.test.ID.Top, run)
 	r.Artifacts = dir
@@ -87,7 +90,7 @@ func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
 		fail("fails "+failed.Attr("dist.code"), trial.Failure{Text: text}.Line()) // the transcript has the rest
 	case run.Exit != "":
 		fail("fails afterwards", "the test binary ended with "+exit+" after the test")
-	case verdict == transcript.Skip:
+	case verdict == transcript.Skip, bytes.Contains(run.Output, []byte("\ntesting: warning: no tests to run\n")): // -run has matched no subtest
 		r.Skipped = top + " was skipped"
 	}
 	return r, nil

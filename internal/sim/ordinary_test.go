@@ -18,6 +18,7 @@ func TestVerdictOnOrdinaryRun(t *testing.T) {
 		{output: begun + passed, want: judge.Passed},
 		{output: begun + "no newline" + passed, want: judge.Passed},
 		{output: begun + "^--- SKIP: TestX (0.00s)\n", want: judge.Skipped},
+		{output: begun + passed + "testing: warning: no tests to run\n", want: judge.Skipped},
 		{output: begun + passed, exit: "exit status 1", want: judge.Failed, text: "after the test"},
 		{output: begun + passed, hang: "in TestMain", want: judge.Failed, text: "in TestMain"},
 		{output: begun + "--- PASS: TestX (0.00s)\n", want: judge.Failed, text: "exit status 0 during TestX"},

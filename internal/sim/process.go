@@ -93,6 +93,9 @@ func (b *binary) input(j job.Job) []byte {
 }
 
 func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err error) {
+	if deadline, ok := ctx.Deadline(); ok && j.Ordinary {
+		j.CutOff = deadline.Add(-min(time.Until(deadline)/3, 10*time.Second))
+	}
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, b.path)
 	cmd.Stdin = bytes.NewReader(b.input(j))

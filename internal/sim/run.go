@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/text/shellword"
 )
 
 // Run is a trial.Runner. Each try of a plan has another schedule, which the result's plan names. The first try begins with the
@@ -66,7 +66,7 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 		r.Plan.Origin = encodeOrigin(spec, r.Plan)
 	}
 	switch failed := verdict == judge.Failed; {
-	case r.IsCostlyHang() && !s.test.Twice:
+	case r.Aborted && s.test.Ordinary, r.IsCostlyHang() && !s.test.Twice:
 	case failed && spec.Discard:
 		r.Diverged = "it has run only once"
 	case failed && !spec.Replay && r.Plan.Origin == "":
@@ -122,10 +122,23 @@ func (s *Simulator) unpack(report job.Report) (r trial.Result, err error) {
 	inside := r.Artifacts
 	if r.Artifacts = s.store(report.Files, inside); r.Artifacts != "" {
 		for i := range r.Failures {
-			r.Failures[i].Text = strings.ReplaceAll(r.Failures[i].Text, inside, r.Artifacts)
+			r.Failures[i].Text = relocate(r.Failures[i].Text, inside, r.Artifacts)
 		}
 	}
 	return r, nil
+}
+
+// relocate replaces a directory of the simulation with the real one, which may need quotes in a command.
+func relocate(text, inside, dir string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		name := dir
+		if strings.Contains(line, "go tool distkit ") {
+			name = shellword.QuoteIfNeeded(dir)
+		}
+		b.WriteString(strings.ReplaceAll(line, inside, name))
+	}
+	return b.String()
 }
 
 // store writes artifacts that were in the directory inside, and returns their new directory, or "". As with all artifacts, an error
@@ -143,7 +156,7 @@ func (s *Simulator) store(files map[string][]byte, inside string) (dir string) {
 	}
 	for name, data := range files {
 		if filepath.Ext(name) == ".log" {
-			data = bytes.ReplaceAll(data, []byte(inside), []byte(dir))
+			data = []byte(relocate(string(data), inside, dir))
 		}
 		nodefiles.Write(filepath.Join(dir, name), data, 0o600, -1, -1)
 	}

@@ -72,3 +72,10 @@ func TestOrigin(t *testing.T) {
 		}
 	}
 }
+
+func TestRelocateQuotesCommands(t *testing.T) {
+	got := relocate("see /in/log\ngo tool distkit check /in/history\n", "/in", "/a b")
+	if want := "see /a b/log\ngo tool distkit check '/a b'/history\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

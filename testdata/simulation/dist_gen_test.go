@@ -40,6 +40,9 @@ func init() {
 			{Name: "TestNemesis", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Simulated: true},
 			{Name: "TestAnHour", Requirement: requirement.Requirement{Nodes: 1, SimulateOnly: true}, Simulated: true},
 			{Name: "TestWay", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"idle"}, Simulate: true}, Faults: true, Simulated: true},
+			{Name: "TestEitherMode", Requirement: requirement.Requirement{Nodes: 1, Program: "server", Simulate: true}, Simulated: true},
+			{Name: "TestNeverReal", Requirement: requirement.Requirement{Nodes: 1, Program: "server", SimulateOnly: true}, Simulated: true},
+			{Name: "TestFormerSearch", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestOwnVariables", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
 			{Name: "TestOwnProcess", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}},
 			{Name: "TestVirtualDay", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
@@ -57,7 +60,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "2391334848c3f31a",
+		Digest: "4d5f168e16be0b2d",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.awaitLargeLock", awaitLargeLock) // undefined? run: go generate

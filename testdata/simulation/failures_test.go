@@ -24,7 +24,7 @@ import (
 
 // This file has the searches that fail.
 
-// noise differs between the runs of a trial, because Linux chooses the addresses of mappings at random.
+// noise differs between the runs of a trial, because Linux chooses the addresses in the auxiliary vector at random.
 var noise = sync.OnceValue(func() *rand.Rand {
 	var addresses uintptr
 	for _, entry := range must(unix.Auxv()) {

@@ -55,8 +55,9 @@ func TestAnHour(t *testing.T) {
 }
 
 func tick(ctx context.Context) error {
+	defer must(dist.Self(ctx).Listen("idle")).Close()
 	for ctx.Err() == nil {
-		time.Sleep(5 * time.Millisecond)
+		time.Sleep(12 * time.Millisecond)
 	}
 	return nil
 }
@@ -94,12 +95,35 @@ func TestWay(t *testing.T) {
 		c.Isolate(c.Node(0))
 	case "skip":
 		t.Skip("not today")
+	case "skip-later":
+		if os.Getenv("DIST_SEED") != "1" {
+			t.SkipNow()
+		}
 	case "panic":
 		panic("in the test")
 	case "exit":
 		os.Exit(0)
+	case "week":
+		c.Serve(ctx, tick)
+		time.Sleep(7 * 24 * time.Hour)
 	case "hang":
 		c.Serve(ctx, tick)
 		select {}
 	}
+}
+
+// The next two tests fall back if their program is given init commands.
+
+//dist:nodes=1 program=server simulate
+func TestEitherMode(t *testing.T) { dist.Require(t) }
+
+//dist:nodes=1 program=server simulate=only
+func TestNeverReal(t *testing.T) { dist.Require(t) }
+
+// TestFormerSearch is what an outdated bootstrap makes of a test that no longer searches.
+//
+//dist:nodes=1 simulate
+func TestFormerSearch(t *testing.T) {
+	dist.Require(t)
+	_ = explore.Run
 }

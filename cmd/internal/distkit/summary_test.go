@@ -107,3 +107,11 @@ func TestSummary(t *testing.T) {
 		t.Errorf("of no package: %s", got)
 	}
 }
+
+func TestSummaryCountsSimulatedTests(t *testing.T) {
+	for simulated, want := range map[int]string{1: "; 1 simulated", 2: "2 tests on simulated clusters"} {
+		if got := (&summary{Packages: 1, Tests: 2, Simulated: simulated}).String(); !strings.HasSuffix(got, want) {
+			t.Errorf("got %q, want %q at its end", got, want)
+		}
+	}
+}

@@ -122,6 +122,9 @@ func userLines(goroutines []stack.Goroutine) (lines string) {
 		inTest := slices.IndexFunc(frames, func(f stack.Frame) bool { return strings.HasSuffix(f.File, "_test.go") })
 		f := frames[max(inTest, 0)]
 		lines += fmt.Sprintf("\nit is at %s, in %s", f.Place(), stack.ShortName(f.Function))
+		if outer := frames[len(frames)-1]; outer.Function != f.Function && strings.HasSuffix(outer.File, "_test.go") { // f is a helper
+			lines += ", called from " + outer.Place()
+		}
 	}
 	return lines
 }

@@ -29,7 +29,7 @@ func (s *Set) Outdated(dir string, test requirement.Test, at string) error {
 		return nil
 	}
 	word := differs(d.lines, test.Requirement)
-	if test.Simulated && !s.SaysSimulate(dir, test.Name, at) {
+	if mayBeDefault := test.Requirement.SimulateOnly; test.Simulated && !mayBeDefault && !s.SaysSimulate(dir, test.Name, at) {
 		word = "nothing of simulation"
 	}
 	if word == "" || !s.generatedHere(dir) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/search/harness"
 	"github.com/distkit/dist/internal/session/simulation"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/machine"
 	"github.com/distkit/dist/internal/sim/patience"
 )
@@ -29,6 +30,9 @@ func (Guest) Install(s simulation.Session) error {
 	timer = time.AfterFunc(patience.Interval, func() {
 		if sample := machine.Sample(); watch.Hangs(sample) {
 			endHung(s, sample.Now)
+		}
+		if machine.IsPastCutOff() {
+			machine.Finish(job.Report{Ordinary: &job.OrdinaryRun{IsCutOff: true, Hang: harness.DescribeHang(machine.NodeStacks())}})
 		}
 		timer.Reset(patience.Interval)
 	})

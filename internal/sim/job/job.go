@@ -14,6 +14,7 @@ import (
 type Job struct {
 	Seed    uint64
 	Epoch   time.Time // the date at the start
+	CutOff  time.Time // the real time from which an ordinary test stops, to say where it is; may be zero
 	Fork    *Fork     // may be nil
 	Verbose bool      // fill in Report.Trace, even if the trial leaves no artifacts
 
@@ -56,6 +57,7 @@ type Report struct {
 // An OrdinaryRun is what a test binary has done that was to run one ordinary test.
 type OrdinaryRun struct {
 	IsSearch  bool // the test has called explore.Run, and was stopped there
+	IsCutOff  bool // see Job.CutOff
 	HasFaults bool
 
 	Output    []byte // see package transcript

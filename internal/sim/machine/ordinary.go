@@ -7,6 +7,8 @@ import (
 	"path"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/patience"
@@ -28,6 +30,13 @@ func Sample() patience.Sample {
 
 // FinishHung ends the simulation of a test that hangs. It does not return.
 func FinishHung(description string) { Finish(ordinaryReport(description)) }
+
+// IsPastCutOff reports whether the real clock has reached Job.CutOff.
+func IsPastCutOff() bool {
+	var now unix.Timespec
+	bypass(func() { unix.ClockGettime(unix.CLOCK_REALTIME, &now) })
+	return !Job.CutOff.IsZero() && now.Nano() > Job.CutOff.UnixNano()
+}
 
 func ordinaryReport(hang string) job.Report {
 	if size, _ := testLog.Usage(); size > job.MaxOutput {

@@ -32,8 +32,8 @@ var limits = []struct {
 	turns uint64
 }{
 	{48 * time.Hour, 0},
-	{2 * time.Hour, 2_000_000},
-	{5 * time.Minute, 10_000_000},
+	{2 * time.Hour, 1_000_000},
+	{5 * time.Minute, 5_000_000},
 }
 
 // A Watch follows one test. Its zero value is ready.

@@ -27,14 +27,14 @@ func TestWhenATestHangs(t *testing.T) {
 		want           time.Duration
 	}{
 		{"idle", 1, none, none, 48 * hour},
-		{"light heartbeats", 50_000, none, none, 2 * hour},
-		{"heavy heartbeats", 1e6, none, none, 10 * time.Minute},
+		{"light heartbeats", 20_000, none, none, 2 * hour},
+		{"heavy heartbeats", 5e5, none, none, 10 * time.Minute},
 		{"hard work", 1e8, none, none, 5 * time.Minute},
-		{"polls", 1e6, every(time.Second), every(time.Minute), 10 * time.Minute},
-		{"a sleep of a week", 1e6, until(168 * hour), none, 168*hour + 10*time.Minute},
-		{"a deadline", 1e6, none, until(3 * hour), 3*hour + 10*time.Minute},
-		{"a deadline that is canceled", 1e6, none, stopped, hour + 10*time.Minute},
-		{"a library's timer", 1e6, none, every(30 * time.Minute), 40 * time.Minute},
+		{"polls", 5e5, every(time.Second), every(time.Minute), 10 * time.Minute},
+		{"a sleep of a week", 5e5, until(168 * hour), none, 168*hour + 10*time.Minute},
+		{"a deadline", 5e5, none, until(3 * hour), 3*hour + 10*time.Minute},
+		{"a deadline that is canceled", 5e5, none, stopped, hour + 10*time.Minute},
+		{"a library's timer", 5e5, none, every(30 * time.Minute), 40 * time.Minute},
 		{"endless long sleeps", 1, every(hour), none, MaxTime},
 	} {
 		var w Watch
