@@ -18,7 +18,6 @@ import (
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/account"
-	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim"
@@ -175,18 +174,6 @@ func (s *ordinarySeeds) Observe(_ trial.Spec, o search.Outcome) {
 	}
 }
 
-// play acts out a run, with its gaps and its part of the summary of distkit test.
-func play(t *testing.T, o search.Outcome) {
-	run := o.Ordinary
-	run.Transcript.Play(t)
-	if o.Verdict == judge.Failed && run.Summary.Failures == nil {
-		run.Summary.Failures = []summary.TestFailure{{Test: t.Name(), Text: o.Failure.Line()}}
-	}
-	run.Summary.Artifacts = o.Artifacts
-	theSession.Report.Simulated(t.Name(), run.Summary)
-	account.Relay(run.Summary.Gaps, o.Verdict == judge.Failed)
-}
-
 // reportSeed explains the failure that has ended a series. Its seed repeats it, so no plan is saved.
 func (e *exploration) reportSeed(ctx context.Context, r *search.Tally) {
 	failure := *r.End
@@ -195,7 +182,7 @@ func (e *exploration) reportSeed(ctx context.Context, r *search.Tally) {
 		failure:  failure, plan: failure.Plan,
 		command: fmt.Sprintf("DIST_SEED=%d %s", failure.Plan.Seed, e.command("")),
 	}
-	if strict := os.Getenv("DIST_STRICT"); strict != "" && failure.Ordinary.Summary.Gaps != nil {
+	if strict := os.Getenv("DIST_STRICT"); strict != "" { // a gap may be the failure
 		f.command = "DIST_STRICT=" + shellword.QuoteIfNeeded(strict) + " " + f.command
 	}
 	if !failure.IsCostlyHang() {
@@ -223,20 +210,3 @@ func (e *exploration) explainSeed(ctx context.Context, f *discovery) {
 
 // searched is the set of top-level tests that have called Run.
 var searched sync.Map
-
-// placeless is a test whose messages have no file and line. No code of the user is on the stack, so those would be dist's.
-type placeless struct{ *testing.T }
-
-func (t placeless) Logf(format string, args ...any) {
-	fmt.Fprintln(t.Output(), strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "\n    "))
-}
-
-func (t placeless) Errorf(format string, args ...any) {
-	t.Logf(format, args...)
-	t.Fail()
-}
-
-func (t placeless) Skip(args ...any) {
-	t.Logf("%s", fmt.Sprint(args...))
-	t.SkipNow()
-}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -16,12 +15,14 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/sim/job"
-	"github.com/distkit/dist/internal/sim/transcript"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // This file makes a trial of one run of an ordinary test.
@@ -64,8 +65,10 @@ func (s *Simulator) unpackOrdinary(report job.Report) (trial.Result, error) {
 
 // resultOf returns the result of a run. It fails if the test has not even begun.
 func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
-	o := &trial.Ordinary{Transcript: transcript.Parse(top, string(run.Output)), IsSearch: run.IsSearch, HasFaults: run.HasFaults, Hangs: run.Hang != ""}
-	json.Unmarshal(run.Summary, &o.Summary) // a crash leaves none
+	o := &trial.Ordinary{
+		Transcript: transcript.Parse(top, string(run.Output), capture.CutFraming), Summary: run.Summary,
+		IsSearch: run.IsSearch, HasFaults: run.HasFaults, Hangs: run.Hang != "",
+	}
 	r := trial.Result{Ordinary: o, Yielded: run.Yielded, Denied: run.Denied}
 
 	exit := cmp.Or(run.Exit, "exit status 0")
@@ -84,7 +87,7 @@ func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
 		fail("exits", fmt.Sprintf("the test binary ended with %s during %s", exit, failed.Name))
 	case verdict == transcript.Fail:
 		text := failed.Name + " failed"
-		if all := o.Summary.Failures; len(all) > 0 && all[0].Text != "" {
+		if all := summary.Parse(run.Summary).Failures; len(all) > 0 && all[0].Text != "" {
 			text = strings.TrimPrefix(all[0].At+": "+all[0].Text, ": ")
 		}
 		fail("fails "+failed.Attr("dist.code"), trial.Failure{Text: text}.Line()) // the transcript has the rest

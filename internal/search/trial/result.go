@@ -13,12 +13,11 @@ import (
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/vary"
-	"github.com/distkit/dist/internal/session/recording/summary"
-	"github.com/distkit/dist/internal/sim/transcript"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/testify"
+	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // A Result holds everything that a trial has observed. It has no verdict: package judge derives the verdict.
@@ -80,7 +79,7 @@ type Result struct {
 // Ordinary describes one run of a test that has no explore.Run.
 type Ordinary struct {
 	Transcript *transcript.Test
-	Summary    summary.Report
+	Summary    []byte // a summary.Report, as JSON
 	Hangs      bool
 	HasFaults  bool
 	IsSearch   bool // it does have one, and was stopped there

@@ -85,7 +85,7 @@ func TestForeignSuite(t *testing.T) {
 
 type sweeps struct{ t *testing.T }
 
-func (s *sweeps) TestOrders() { explore.Exchanges(s.t, nil, nil, nil) }
+func (s *sweeps) TestOrders() { explore.Exchanges(s.t, nil, nil, nil) } // want TestOrders:"network faults"
 
 //dist:nodes=3 simulate // want `TestSweepInSuite cannot be simulated, because a sweep`
 func TestSweepInSuite(t *testing.T) {

@@ -61,6 +61,12 @@ type Report struct {
 	Artifacts string `json:"artifacts,omitempty"`
 }
 
+// Parse returns the report in the contents of its file. It is empty if the test binary has not got as far as writing one.
+func Parse(text []byte) (r Report) {
+	json.Unmarshal(text, &r)
+	return r
+}
+
 // A LostCoverage is what a process has not written.
 type LostCoverage struct {
 	Test string `json:"test"`

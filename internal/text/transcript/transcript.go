@@ -1,13 +1,8 @@
-// Package transcript reads what a test has done in another process, and acts it out on a testing.T of this one. Package testing then
-// writes the output itself, so -v, -json and editors need to know nothing of that process.
+// Package transcript reads what a test has done from the output of its binary.
 package transcript
 
 import (
-	"io"
 	"strings"
-	"testing"
-
-	"github.com/distkit/dist/internal/session/capture"
 )
 
 // Flag makes a test binary print what Parse reads: as -v does, with a mark before each line of package testing.
@@ -30,26 +25,26 @@ type Test struct {
 	IsParallel bool
 	Verdict    Verdict
 
-	acts []act
+	Acts []Act
 }
 
-// An act is a line of output, an attribute, or a subtest.
-type act struct {
-	line       string
-	key, value string
-	subtest    *Test
+// An Act is a line of output, an attribute, or a subtest.
+type Act struct {
+	Line       string
+	Key, Value string
+	Subtest    *Test
 }
 
 // Parse returns the transcript of the only top-level test in the output of a test binary. That test also gets what was printed
-// before and after it.
-func Parse(top, output string) *Test {
+// before and after it. cutFraming is capture.CutFraming, which knows the marks of each release of Go.
+func Parse(top, output string, cutFraming func(line string) (text, framing string)) *Test {
 	root := &Test{Name: top}
 	tests := map[string]*Test{top: root}
 	current := root
 	for line := range strings.Lines(output) {
-		text, framing := capture.CutFraming(strings.TrimSuffix(line, "\n"))
+		text, framing := cutFraming(strings.TrimSuffix(line, "\n"))
 		if strings.TrimSpace(text) != "" || framing == "" {
-			current.acts = append(current.acts, act{line: strings.TrimPrefix(text, "    ")})
+			current.Acts = append(current.Acts, Act{Line: strings.TrimPrefix(text, "    ")})
 		}
 		words := strings.Fields(framing) // "=== RUN TestX/sub", "--- FAIL: TestX (0.00s)"
 		if len(words) < 3 {
@@ -59,7 +54,7 @@ func Parse(top, output string) *Test {
 		if verb == "RUN" && strings.HasPrefix(name, top+"/") {
 			tests[name] = &Test{Name: name}
 			parent := parentOf(tests, root, name)
-			parent.acts = append(parent.acts, act{subtest: tests[name]})
+			parent.Acts = append(parent.Acts, Act{Subtest: tests[name]})
 		}
 		if tests[name] != nil {
 			current = tests[name]
@@ -88,7 +83,7 @@ func (t *Test) note(verb string, rest []string) {
 		t.IsParallel = true
 	case "ATTR":
 		if len(rest) > 0 {
-			t.acts = append(t.acts, act{key: rest[0], value: strings.Join(rest[1:], " ")})
+			t.Acts = append(t.Acts, Act{Key: rest[0], Value: strings.Join(rest[1:], " ")})
 		}
 	case "PASS:", "FAIL:", "SKIP:":
 		t.Verdict = Verdict(strings.TrimSuffix(verb, ":"))
@@ -100,9 +95,9 @@ func (t *Test) HasFailed() bool { return t.Verdict != Pass && t.Verdict != Skip 
 
 // FirstFailure returns the innermost of the first subtests that have failed, or else t.
 func (t *Test) FirstFailure() *Test {
-	for _, a := range t.acts {
-		if a.subtest != nil && a.subtest.HasFailed() {
-			return a.subtest.FirstFailure()
+	for _, a := range t.Acts {
+		if a.Subtest != nil && a.Subtest.HasFailed() {
+			return a.Subtest.FirstFailure()
 		}
 	}
 	return t
@@ -110,33 +105,10 @@ func (t *Test) FirstFailure() *Test {
 
 // Attr returns the value of one of the test's attributes, or "".
 func (t *Test) Attr(key string) string {
-	for _, a := range t.acts {
-		if a.key == key {
-			return a.value
+	for _, a := range t.Acts {
+		if a.Key == key {
+			return a.Value
 		}
 	}
 	return ""
-}
-
-// Play repeats the output, the attributes and the subtests. The verdict on the test itself is left to the caller.
-func (t *Test) Play(on *testing.T) {
-	for _, a := range t.acts {
-		switch {
-		case a.subtest != nil:
-			on.Run(strings.TrimPrefix(a.subtest.Name, t.Name+"/"), a.subtest.playWithVerdict)
-		case a.key != "":
-			on.Attr(a.key, a.value)
-		default:
-			io.WriteString(on.Output(), a.line+"\n")
-		}
-	}
-}
-
-func (t *Test) playWithVerdict(on *testing.T) {
-	t.Play(on)
-	if t.HasFailed() {
-		on.Fail()
-	} else if t.Verdict == Skip {
-		on.SkipNow()
-	}
 }
