@@ -299,7 +299,7 @@ func (k *shrinker) try(ctx context.Context, r round) {
 			c.otherDetail++
 			k.doubtDetail()
 		}
-		if same && !sp.Discard && c.recorded == nil {
+		if isWanted := !sp.Discard && c.recorded == nil; same && isWanted && !isCutShort(ctx, o) {
 			c.recorded = &o
 		} else {
 			o.Discard()
@@ -307,6 +307,11 @@ func (k *shrinker) try(ctx context.Context, r round) {
 		r.ended(c, same)
 		return true
 	})
+}
+
+// isCutShort reports whether the budget has ended before a simulated failure could run twice. recordWitness then has time for that.
+func isCutShort(ctx context.Context, o search.Outcome) bool {
+	return ctx.Err() != nil && o.Diverged != ""
 }
 
 // deleteSteps finds candidates with fewer steps. It goes on until latest if they still have many.
