@@ -58,7 +58,7 @@ func helpOn(topic string) string {
 	if topic == directivesTopic || topic == "directive" {
 		return directivesHelp()
 	}
-	name, _, _ := strings.Cut(strings.TrimPrefix(topic, "//dist:"), "=") // as copied from a test
+	name, _, _ := requirement.Cut(strings.TrimPrefix(topic, "//dist:")) // as copied from a test
 	if w, ok := requirement.Lookup(name); ok {
 		return wordHelp(w)
 	}

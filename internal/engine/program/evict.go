@@ -28,6 +28,14 @@ const (
 // pins has the locks of this process, by their paths.
 var pins sync.Map
 
+// pin pins a simulation, which a search may start for hours. A pin holds a descriptor, which a check for leaks would find after
+// the tests of an ordinary program.
+func (b *build) pin(executable string) {
+	if b.variant != nil {
+		pin(executable)
+	}
+}
+
 // pin keeps an executable in the cache until this process exits.
 func pin(executable string) {
 	if runtime.GOOS == "windows" { // an open file would keep even the user from removing the cache
