@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/session/plans"
 	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/session/recording/summary"
@@ -197,6 +198,7 @@ func (s *Session) End(code int) int {
 		code = 1
 	}
 	s.shared.report.Close(m, s.shared.recording.Close(code))
+	program.Unpin()
 	process.ForgetParent()
 	return code
 }

@@ -28,15 +28,7 @@ const (
 // pins has the locks of this process, by their paths.
 var pins sync.Map
 
-// pin pins a simulation, which a search may start for hours. A pin holds a descriptor, which a check for leaks would find after
-// the tests of an ordinary program.
-func (b *build) pin(executable string) {
-	if b.variant != nil {
-		pin(executable)
-	}
-}
-
-// pin keeps an executable in the cache until this process exits.
+// pin keeps an executable in the cache until [Unpin] is called or this process exits.
 func pin(executable string) {
 	if runtime.GOOS == "windows" { // an open file would keep even the user from removing the cache
 		return
@@ -47,6 +39,15 @@ func pin(executable string) {
 	}
 	if previous, ok := pins.Swap(lock.Path(), lock); ok {
 		previous.(*flock.Flock).Close()
+	}
+}
+
+// Unpin allows the eviction of all executables that this process has asked for. Each pin holds a descriptor, which would otherwise
+// look like a leak after the tests.
+func Unpin() {
+	for path, lock := range pins.Range {
+		pins.Delete(path)
+		lock.(*flock.Flock).Close()
 	}
 }
 

@@ -122,7 +122,7 @@ func (b *build) kept(dir string) (path, key string, ok bool) {
 	if copied, err := os.Stat(path); !ok || err != nil || copied.Size() != info.Size() {
 		return "", "", false
 	}
-	b.pin(path)
+	pin(path)
 	used(path)
 	return path, key, true
 }
@@ -150,7 +150,7 @@ func (b *build) keep(dir string) (path, key string, err error) {
 		}
 		after, err := os.Stat(output)
 		if err == nil && os.SameFile(before, after) && outputStamp(before) == outputStamp(after) {
-			b.pin(path)
+			pin(path)
 			used(path)
 			err = os.WriteFile(filepath.Join(dir, keptFile), []byte(outputStamp(after)+" "+key), 0o600)
 			prune(filepath.Dir(dir), time.Now())
