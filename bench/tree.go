@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
+	"time"
 )
 
 // What distgen and distvet cost is measured on a module that many people work
@@ -117,7 +119,12 @@ func (t *tree) cpu(ctx context.Context, args ...string) (float64, error) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return 0, fmt.Errorf("%s: %w\n%s", filepath.Base(args[0]), err, out)
 	}
-	return float64(cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()), nil
+	return float64(processCPU(cmd)), nil
+}
+
+// processCPU returns the CPU time of a command that has exited, including the children that it has waited for.
+func processCPU(cmd *exec.Cmd) time.Duration {
+	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 }
 
 // inTurns runs both, one first in one round and the other in the next.

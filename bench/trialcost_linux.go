@@ -16,7 +16,7 @@ import (
 
 // This file measures single simulated trials.
 
-// firstSimulatingRelease is the floor for calm trials. It has no others.
+// firstSimulatingRelease is the floor for calm trials. That release has no variations, so all of its trials are calm.
 const firstSimulatingRelease = "c6e1504b"
 
 // A trialCost describes simulated trials that have passed.
@@ -27,15 +27,6 @@ type trialCost struct {
 }
 
 var trialSummary = regexp.MustCompile(`1 trial, (\d+) operations? in`)
-
-// buildSimulated builds the test in z.dir, and its simulation.
-func (z zoo) buildSimulated(ctx context.Context) error {
-	if _, err := combinedOutput(z.command(ctx, "go", "test", "-c", "-o", z.test)); err != nil {
-		return err
-	}
-	_, err := z.trial(ctx)
-	return err
-}
 
 // trial simulates the trial of DIST_SEED. It leaves out the CPU time that a search spends only once, before its first trial.
 func (z zoo) trial(ctx context.Context, env ...string) (trialCost, error) {
@@ -59,9 +50,8 @@ func (z zoo) trial(ctx context.Context, env ...string) (trialCost, error) {
 		return trialCost{}, fmt.Errorf("%s has not run one trial:\n%s", z.dir, out)
 	}
 	operations, _ := strconv.Atoi(found[1])
-	cpu := func(cmd *exec.Cmd) time.Duration { return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime() }
 	usage := with.ProcessState.SysUsage().(*syscall.Rusage)
-	return trialCost{operations, cpu(with) - cpu(without), int64(usage.Maxrss) << 10}, nil
+	return trialCost{operations, processCPU(with) - processCPU(without), int64(usage.Maxrss) << 10}, nil
 }
 
 // at returns the zoo of another revision, which is not built yet.
@@ -94,9 +84,12 @@ func measureCalmTrials(ctx context.Context, z zoo) (sample, error) {
 	if err != nil {
 		return sample{}, err
 	}
+	if err := released.build(ctx); err != nil {
+		return sample{}, err
+	}
 	sides := []zoo{z, released}
 	for _, side := range sides {
-		if err := side.buildSimulated(ctx); err != nil {
+		if _, err := side.trial(ctx); err != nil { // which builds the simulation
 			return sample{}, err
 		}
 	}

@@ -40,11 +40,17 @@ func inPackage(name string, measure func(context.Context, zoo) (sample, error)) 
 		z.test = filepath.Join(z.temp, name+".test")
 		z.env = append(os.Environ(), "DIST_EXPLORE_SHRINK=0", fmt.Sprint("DIST_SEED=", round+1),
 			"DIST_ARTIFACTS_DIR="+filepath.Join(z.temp, "artifacts"))
-		if _, err := combinedOutput(z.command(ctx, "go", "test", "-c", "-o", z.test)); err != nil {
+		if err := z.build(ctx); err != nil {
 			return sample{}, err
 		}
 		return measure(ctx, z)
 	}
+}
+
+// build compiles the tests in z.dir to z.test.
+func (z zoo) build(ctx context.Context) error {
+	_, err := combinedOutput(z.command(ctx, "go", "test", "-c", "-o", z.test))
+	return err
 }
 
 func (z zoo) command(ctx context.Context, args ...string) *exec.Cmd {
@@ -91,7 +97,7 @@ func (z zoo) search(ctx context.Context, simulate string, budget time.Duration, 
 	if err != nil {
 		return s, err
 	}
-	s.wall, s.cpu = time.Since(began), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
+	s.wall, s.cpu = time.Since(began), processCPU(cmd)
 	found := searchSummary.FindStringSubmatch(out)
 	if found == nil {
 		return s, fmt.Errorf("the search of the zoo has completed no trial:\n%s", out)

@@ -40,7 +40,7 @@ type discovery struct {
 	suspect    bool           // the simulation itself may be to blame; see suspectModel
 	inevitable string         // when a simulated failure became certain; "" if not known
 	needs      []vary.Kind    // the variations that shrinking has shown to matter
-	yielded    []vary.Yielded // in a run of the plan, if failure is none
+	yielded    []vary.Yielded // where the shrunk plan yields; needed if failure is a run of another plan
 	adapted    []string       // how the plan differs from the saved one
 	notes      []string
 	saved      *corpus.Entry   // nil if the failure has no file

@@ -16,7 +16,6 @@ import (
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/session/account"
-	"github.com/distkit/dist/internal/session/recording/hang"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/session/tenant"
@@ -38,8 +37,9 @@ func (s *Session) LinkSimulator() error {
 	if !isLacking || len(forecastRun(s.plans.Tests()).Tests()) == 0 {
 		return nil
 	}
+	err := s.execWithSimulator()
 	return fmt.Errorf("%s=%s: add the simulator to the test binary: %w\nTo have the bootstrap import it, add the word simulate to one test, and run go generate",
-		simulation.Env, mode, s.execWithSimulator())
+		simulation.Env, mode, err)
 }
 
 // execWithSimulator returns only if it fails.
@@ -91,7 +91,7 @@ func (s *Session) recordHang() {
 		countHits(h)
 		if rec := s.recordingOf(h); rec != nil {
 			dumps := h.Dump(ctx, 0)
-			s.shared.keep(h.Test()+".stacks.txt", h.Config.Artifacts.Keep, hang.StacksFile(h.Lease, dumps))
+			s.keepStacks(h, dumps)
 			rec.Hung(h, dumps)
 		}
 	}
@@ -114,8 +114,8 @@ func (s *Session) noteRealCluster(r Request, plan requirement.Test) error {
 	return err
 }
 
-// reportRealClusters prints those tests, unless they have turned out to be searches, or have said why. It reports whether that fails
-// the run.
+// reportRealClusters prints the tests that noteRealCluster has remembered, except for searches and for tests that have already
+// logged why they were not simulated. It reports whether that fails the run.
 func (s *Session) reportRealClusters() (fails bool) {
 	s.mu.Lock()
 	tests := maps.Clone(s.onReal)

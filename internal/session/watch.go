@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/session/recording/hang"
 	"github.com/distkit/dist/internal/session/tenant"
@@ -25,7 +26,7 @@ func (s *Session) Watch(h *tenant.Tenant, deadline time.Time, over func() bool, 
 		own := string(stack.All())
 		text := fmt.Sprintf("dist: %s is still running %v before -timeout expires; state of its nodes (collected in %v):\n%s",
 			h.Test(), time.Until(deadline).Round(time.Millisecond), time.Since(begin).Round(time.Millisecond), hang.Describe(dumps, own))
-		text += s.shared.keep(h.Test()+".stacks.txt", h.Config.Artifacts.Keep, hang.StacksFile(h.Lease, dumps))
+		text += s.keepStacks(h, dumps)
 		rec := s.recordingOf(h)
 		if rec == nil {
 			log(text)
@@ -34,4 +35,9 @@ func (s *Session) Watch(h *tenant.Tenant, deadline time.Time, over func() bool, 
 		log(text + "\n" + rec.Note())
 		rec.Hung(h, dumps) // last: on a busy machine there may be no time left for this
 	})
+}
+
+// keepStacks saves the stacks of a test's nodes as an artifact, and returns the text for the test's log.
+func (s *Session) keepStacks(h *tenant.Tenant, dumps []dump.Dump) string {
+	return s.shared.keep(h.Test()+".stacks.txt", h.Config.Artifacts.Keep, hang.StacksFile(h.Lease, dumps))
 }

@@ -1,6 +1,5 @@
 // Package sim runs trials in a deterministic simulation: those of a search, or one for each seed of an ordinary test.
-// A [Simulator] is one more trial.Runner: the harness, the
-// executor, the supervisors and the judge are those of real trials.
+// A [Simulator] is one more trial.Runner: the harness, the executor, the supervisors and the judge are those of real trials.
 //
 //	search ── job.Job ──► the test binary, built again with an edited runtime, one OS process for each trial
 //	                        machine   boots it, and passes system calls to the kernel

@@ -65,8 +65,12 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	if !spec.Replay && (verdict == judge.Failed || verdict == judge.Known) {
 		r.Plan.Origin = encodeOrigin(spec, r.Plan)
 	}
+	wasCutOff := r.Aborted && s.test.Ordinary
+	isTooSlowToRepeat := r.IsCostlyHang() && !s.test.Twice
+	if wasCutOff || isTooSlowToRepeat {
+		return r
+	}
 	switch failed := verdict == judge.Failed; {
-	case r.Aborted && s.test.Ordinary, r.IsCostlyHang() && !s.test.Twice:
 	case failed && spec.Discard:
 		r.Diverged = "it has run only once"
 	case failed && !spec.Replay && r.Plan.Origin == "":

@@ -29,7 +29,7 @@ func (s *Set) Outdated(dir string, test requirement.Test, at string) error {
 		return nil
 	}
 	word := differs(d.lines, test.Requirement)
-	if mayBeDefault := test.Requirement.SimulateOnly; test.Simulated && !mayBeDefault && !s.SaysSimulate(dir, test.Name, at) {
+	if mayBeDefault := test.Requirement.SimulateOnly; test.Simulated && !mayBeDefault && !d.saysSimulate() {
 		word = "nothing of simulation"
 	}
 	if word == "" || !s.generatedHere(dir) {
@@ -45,6 +45,10 @@ func (s *Set) Outdated(dir string, test requirement.Test, at string) error {
 // SaysSimulate reports whether a test's own directive, as it stands in the source, asks for simulation.
 func (s *Set) SaysSimulate(dir, test, at string) bool {
 	d, _, _ := s.directiveOf(dir, test, at)
+	return d.saysSimulate()
+}
+
+func (d directive) saysSimulate() bool {
 	return slices.ContainsFunc(slices.Concat(d.lines...), func(word string) bool { return strings.HasPrefix(word, requirement.WordSimulate) })
 }
 

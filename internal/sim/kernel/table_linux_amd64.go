@@ -87,7 +87,7 @@ func legacySelect(p *Process, a Args) (int, syscall.Errno) {
 }
 
 func legacyTime(p *Process, a Args) (int, syscall.Errno) {
-	seconds := int((p.Host.monotonic() + p.Host.clock.Wall) / time.Second)
+	seconds := int(p.Host.realtime() / time.Second)
 	if result := at[int](a[0]); result != nil {
 		*result = seconds
 	}

@@ -18,6 +18,11 @@ const tick = 10 * time.Millisecond
 
 func (h *Host) monotonic() time.Duration { return h.clock.monotonic(h.kernel.Queue.Now()) }
 
+// realtime returns the time since 1970 on the host's wall clock.
+func (h *Host) realtime() time.Duration {
+	return h.clock.read(unix.CLOCK_REALTIME, h.kernel.Queue.Now())
+}
+
 func timespec(d time.Duration) unix.Timespec { return unix.NsecToTimespec(int64(d)) }
 
 func clockGettime(p *Process, a Args) (int, syscall.Errno) {
@@ -48,7 +53,7 @@ func clockGetres(_ *Process, a Args) (int, syscall.Errno) {
 }
 
 func gettimeofday(p *Process, a Args) (int, syscall.Errno) {
-	*at[unix.Timeval](a[0]) = unix.NsecToTimeval(int64(p.Host.monotonic() + p.Host.clock.Wall))
+	*at[unix.Timeval](a[0]) = unix.NsecToTimeval(int64(p.Host.realtime()))
 	return 0, 0
 }
 

@@ -75,7 +75,7 @@ func timerfdSettime(t *timer, a Args) syscall.Errno {
 
 func (t *timer) now() time.Duration {
 	if t.followsWall {
-		return t.host.monotonic() + t.host.clock.Wall
+		return t.host.realtime()
 	}
 	return t.host.monotonic()
 }
