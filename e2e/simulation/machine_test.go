@@ -32,7 +32,9 @@ func TestReplaysTravel(t *testing.T) {
 }
 
 func TestDeadProcessesFreeTheirMemory(t *testing.T) {
-	newProject(t, searches).run("TestDeadMemory", "DIST_SEED=1", 0, `1 trial.*simulated`)
+	p := newProject(t, searches)
+	p.run("TestDeadMemory", "DIST_SEED=1", 0, `1 trial.*simulated`)
+	p.run("TestDeadSleepers", "DIST_SEED=1", 0, `1 trial.*simulated`)
 }
 
 func TestNodesStartAtDifferentTimes(t *testing.T) {

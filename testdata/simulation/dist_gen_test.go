@@ -34,6 +34,7 @@ func init() {
 			{Name: "TestMachine", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestOwnSettings", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
 			{Name: "TestDeadMemory", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestDeadSleepers", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestStartTimes", Requirement: requirement.Requirement{Nodes: 8, Simulate: true}},
 			{Name: "TestLimit", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestSubtests", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}, Simulated: true},
@@ -60,7 +61,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "4d5f168e16be0b2d",
+		Digest: "15b41dc75082beea",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.awaitLargeLock", awaitLargeLock) // undefined? run: go generate
@@ -87,6 +88,7 @@ func init() {
 	dist.RegisterFuncArg(runRace)                                                              // undefined? run: go generate
 	dist.RegisterFuncArg(say)                                                                  // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.sleep", sleep)                   // undefined? run: go generate
+	dist.RegisterFunc(sleepInKernel)                                                           // undefined? run: go generate
 	dist.RegisterFunc(startHog)                                                                // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.startTime", startTime)           // undefined? run: go generate
 	dist.RegisterFuncArg(tcpAwaitReply)                                                        // undefined? run: go generate

@@ -146,6 +146,37 @@ func TestDeadMemory(t *testing.T) {
 	})
 }
 
+func sleepInKernel(context.Context) error {
+	for range 100 {
+		go syscall.Nanosleep(&syscall.Timespec{Sec: 30}, nil)
+	}
+	return nil
+}
+
+// A decoy has the size of the runtime's record of a waiting goroutine, and bad addresses where that has pointers.
+type decoy struct {
+	words [13]int
+	next  *decoy
+}
+
+// The kernel wakes the goroutines of a dead process after the collector has run, and all free memory has been used again.
+//
+//dist:nodes=1 simulate
+func TestDeadSleepers(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		n := dist.Require(t).Node(0)
+		n.Serve(t.Context(), sleepInKernel)
+		time.Sleep(time.Second)
+		n.Kill()
+		var decoys *decoy
+		for range 500_000 {
+			decoys = &decoy{[13]int{-1, -1, -1}, decoys}
+		}
+		time.Sleep(time.Minute)
+		runtime.KeepAlive(decoys)
+	})
+}
+
 //dist:nodes=8 simulate
 func TestStartTimes(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
