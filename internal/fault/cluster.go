@@ -81,7 +81,8 @@ type Change struct {
 	Entry
 	Do            string // names the op in errors: "kill node-1"
 	Before, After Ledger
-	Damaged       bool // the files of the op's node are damaged
+	Damaged       bool         // the files of the op's node are damaged
+	Tracked       func() int64 // the argument of Injector.Track; otherwise nil
 }
 
 // Node returns the index of the node of a process or disk op.

@@ -17,5 +17,5 @@
 //	clock     gives the processes of a node their own clock
 //	preempt   parks goroutines of an instrumented Go program
 //	damage    flips bits in files, and truncates them
-//	point     names crash points, and counts how often a search has tried each
+//	point     names crash points and message points, and counts how often a search has tried each
 package fault

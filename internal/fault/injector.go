@@ -101,9 +101,20 @@ func (in *Injector) IsForGroup() bool { return in.group }
 // bypass is active all the same, and has to be undone.
 func (in *Injector) Apply(ctx context.Context, op Op) (Applied, error) {
 	in.log.T.Helper()
+	return in.apply(ctx, op, nil)
+}
+
+// Track is like Apply, for a fault of messages, which the caller's Watch carries out. hits returns its hits so far.
+func (in *Injector) Track(ctx context.Context, op Op, hits func() int64) (Applied, error) {
+	in.log.T.Helper()
+	return in.apply(ctx, op, hits)
+}
+
+func (in *Injector) apply(ctx context.Context, op Op, tracked func() int64) (Applied, error) {
+	in.log.T.Helper()
 	in.settleFor(op.Subject())
 	defer in.settleFor(op.Subject()) // a trigger may fire while a node stops or starts
-	a := attempt{Event: Event{Applied: Applied{Op: op}, Began: time.Now()}, words: words{done: "given " + op.Kind}}
+	a := attempt{Event: Event{Applied: Applied{Op: op}, Began: time.Now()}, words: words{done: "given " + op.Kind}, tracked: tracked}
 	if a.Err = in.check(&a, in.identify); a.Err == nil {
 		in.execute(ctx, &a)
 	} else {
@@ -136,6 +147,7 @@ type attempt struct {
 	reach    reach
 	testSeed uint64 // 0 unless the op's seed is derived from the test's
 	pid      int
+	tracked  func() int64 // see Change
 }
 
 func (a *attempt) lane() lane {
@@ -223,7 +235,7 @@ func (in *Injector) identify(a *attempt) (err error) {
 
 // execute hands an op to its executor, and enters it into the ledger and the recording.
 func (in *Injector) execute(ctx context.Context, a *attempt) {
-	c := Change{Entry: Entry{a.Op, a.kind, a.reach.targets}, Do: a.do}
+	c := Change{Entry: Entry{a.Op, a.kind, a.reach.targets}, Do: a.do, Tracked: a.tracked}
 	at := a.lane()
 	defer in.lock(at)()
 	if a.Err = in.cluster.Allow(a.do); a.Err != nil { // the test has ended meanwhile

@@ -56,7 +56,7 @@ const (
 )
 
 // A Need is a set of things that an op depends on.
-type Need uint8
+type Need uint16
 
 // The needs. A cluster has links and disks only if distgen has seen that its test needs them.
 const (
@@ -68,10 +68,11 @@ const (
 	NeedDown            // the node has no process
 	NeedClock           // the permission to trace the node
 	NeedSites           // a node that is instrumented
+	NeedProxy           // a network in which dist sees the traffic
 )
 
 func (n Need) String() string {
-	return members(n, "network", "shaping", "disk", "failpoints", "a running node", "a node that is down", "clock", "instrument")
+	return members(n, "network", "shaping", "disk", "failpoints", "a running node", "a node that is down", "clock", "instrument", "links")
 }
 
 // A Place is a set of places where nodes run.
@@ -87,7 +88,7 @@ const (
 
 func (p Place) String() string { return members(p, "process", "container", "pod") }
 
-func members[Set ~uint8](set Set, names ...string) string {
+func members[Set ~uint8 | ~uint16](set Set, names ...string) string {
 	var in []string
 	for i, name := range names {
 		if set&(1<<i) != 0 {

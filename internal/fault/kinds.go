@@ -55,6 +55,12 @@ const (
 	Reset     = "reset"
 	Heal      = "heal"
 
+	ReorderDatagrams   = "reorder-datagrams"
+	DuplicateDatagrams = "duplicate-datagrams"
+
+	LateMessage = "late-message"
+	LostMessage = "lost-message"
+
 	Action = "action"
 )
 
@@ -71,6 +77,10 @@ type Args struct {
 	Errno  syscall.Errno `json:"errno,omitempty"`
 	At     int64         `json:"at,omitempty"`    // the trigger fires at the nth selected file operation, from 1
 	Point  string        `json:"point,omitempty"` // selects operations by their name in package point; may list several names
+
+	// Message selects the first message at a point of package point; it may list several. During the Window that follows, the
+	// fault also hits that message's retries, or else a Fraction of the messages at that point on any link.
+	Message string `json:"message,omitempty"`
 
 	Offset *int64 `json:"offset,omitempty"` // of damage in its file; nil: by seed, or at the end
 	Bits   int64  `json:"bits,omitempty"`   // to flip
@@ -337,10 +347,7 @@ var Kinds = []Kind{
 		off:    func(a Args) bool { return a.Delay == 0 && a.Jitter == 0 },
 		random: func(a Args) bool { return a.Jitter > 0 },
 		say: func(op Op) words {
-			span := op.Args.Delay.String()
-			if op.Args.Jitter != 0 {
-				span += " to " + (op.Args.Delay + op.Args.Jitter).String()
-			}
+			span := op.Args.delays()
 			return words{do: "delay " + op.Subject(), done: "delayed by " + span, amount: span}
 		},
 	},
@@ -378,6 +385,32 @@ var Kinds = []Kind{
 			percent := fmt.Sprintf("%.4g %%", 100*op.Args.Fraction)
 			return words{do: "drop packets on " + op.Subject(), done: "set to drop " + percent + " of packets", amount: percent}
 		},
+	},
+	{
+		Name:  ReorderDatagrams,
+		Layer: Network, Needs: NeedNetwork | NeedShaping | NeedProxy, Places: InProcess | InContainer, Hits: "datagrams delayed", Band: BandSlow, Effect: Reordered,
+		Drawn: OnRequest,
+		cover: links, ends: only(ReorderDatagrams),
+		check: checkStrays, random: func(Args) bool { return true }, say: strayWords("reorder"),
+	},
+	{
+		Name:  DuplicateDatagrams,
+		Layer: Network, Needs: NeedNetwork | NeedShaping | NeedProxy, Places: InProcess | InContainer, Hits: "datagrams duplicated", Band: BandSlow, Effect: Duplicated,
+		Drawn: OnRequest,
+		cover: links, ends: only(DuplicateDatagrams),
+		check: checkStrays, random: func(Args) bool { return true }, say: strayWords("duplicate"),
+	},
+	{
+		Name:  LateMessage,
+		Layer: Network, Needs: NeedNetwork | NeedProxy, Places: InProcess | InContainer, Hits: "messages delayed", Band: BandSlow,
+		Drawn: ByDefault,
+		cover: links, check: checkLateMessage, say: messageWords,
+	},
+	{
+		Name:  LostMessage,
+		Layer: Network, Needs: NeedNetwork | NeedProxy, Places: InProcess | InContainer, Hits: "messages lost", Band: BandSlow,
+		Drawn: ByDefault,
+		cover: links, check: checkMessage, say: messageWords,
 	},
 	{
 		Name: Reset, Methods: []string{"Link.Reset"},

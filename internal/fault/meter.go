@@ -11,10 +11,12 @@ type Effect uint8
 
 // The effects.
 const (
-	Held    Effect = 1 << iota // stopped at a cut
-	Slowed                     // queued because of a delay or a bandwidth limit
-	Dropped                    // dropped at random
-	Broken                     // reset
+	Held       Effect = 1 << iota // stopped at a cut
+	Slowed                        // queued because of a delay or a bandwidth limit
+	Dropped                       // dropped at random
+	Broken                        // reset
+	Reordered                     // overtaken by later datagrams
+	Duplicated                    // delivered twice
 )
 
 // A Meter attributes what a network does to traffic to the ops that have caused it. The

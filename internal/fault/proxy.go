@@ -12,6 +12,8 @@ type Proxy struct {
 	Identify func()
 	// Tap installs a tap until remove is called. It fails if a tap is already installed.
 	Tap func(Tap) (remove func(), err error)
+	// Watch is like Tap, for a tap that changes no byte. A simulation has only this kind.
+	Watch func(Watch) (remove func(), err error)
 	// Untapped returns the addresses outside the cluster that the tap's nodes have dialed. It returns an error if they have
 	// dialed a node directly, bypassing the links.
 	Untapped func() ([]netip.AddrPort, error)
@@ -42,6 +44,19 @@ type Tap struct {
 	// Refuses reports whether a dial fails with ECONNREFUSED. It is called only for nodes whose system calls are traced.
 	Refuses func(link Target) bool
 }
+
+// A Watch is like a Tap, but can only stall a connection, or have it reset.
+type Watch struct {
+	Nodes []int
+	Open  func(link Target, past []Burst) Gate
+}
+
+// A Gate sees the bytes of a watched connection before they are passed on, and must not keep them. If it returns a Hold, they wait
+// for that, and so does all that follows them. The two directions run concurrently.
+type Gate func(Direction, []byte) Hold
+
+// A Hold blocks, and then calls release. Bytes that do not arrive are lost with their connection.
+type Hold func(release func(arrives bool))
 
 // A Direction is one of the two byte streams of a connection.
 type Direction int

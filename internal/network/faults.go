@@ -21,6 +21,10 @@ type Condition struct {
 	Bandwidth int64         // bytes a second; 0: as many as the machine bears
 	Loss      float64       // the part of the packets that is lost, by chance: 0 to 1
 	Seed      uint64        // Loss and Jitter follow from it, where the backend decides that
+
+	// These fractions of the datagrams are up to Lag late, or arrive again then. Only the backend "links" does that.
+	Reorder, Duplicate float64
+	Lag                time.Duration
 }
 
 // Faults are the faults of one cluster's network. It is safe for concurrent use.

@@ -36,7 +36,7 @@ type links struct {
 func conditions(active fault.Ledger) map[network.Pair]network.Condition {
 	all := make(map[network.Pair]network.Condition)
 	for _, e := range active {
-		if e.Kind.Layer != fault.Network {
+		if e.Kind.Effect == 0 {
 			continue
 		}
 		a := e.Op.Args
@@ -51,6 +51,12 @@ func conditions(active fault.Ledger) map[network.Pair]network.Condition {
 				c.Bandwidth = min(cmp.Or(c.Bandwidth, a.Rate), a.Rate)
 			case fault.Loss:
 				c.Loss, c.Seed = c.Loss+a.Fraction*(1-c.Loss), e.Op.Seed
+			case fault.ReorderDatagrams:
+				c.Reorder += a.Fraction * (1 - c.Reorder)
+				c.Lag, c.Seed = max(c.Lag, a.Delay), cmp.Or(c.Seed, e.Op.Seed)
+			case fault.DuplicateDatagrams:
+				c.Duplicate += a.Fraction * (1 - c.Duplicate)
+				c.Lag, c.Seed = max(c.Lag, a.Delay), cmp.Or(c.Seed, e.Op.Seed)
 			}
 			all[network.Pair(t)] = c
 		}
@@ -63,10 +69,17 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	if err == l.lease.Unprepared && c.Op.Kind == fault.Heal { // distgen does not prepare a cluster for a heal alone
 		return fault.Result{}, nil
 	}
-	if err != nil {
-		return fault.Result{}, failed(c, err)
+	if err == nil && c.Kind.Needs&fault.NeedProxy != 0 {
+		_, err = l.lease.Proxy()
 	}
-	if c.Op.Kind == fault.Reset {
+	switch {
+	case err != nil:
+		return fault.Result{}, failed(c, err)
+	case c.Tracked != nil:
+		return fault.Result{Count: c.Tracked}, nil
+	case fault.OnMessages(c.Op.Kind):
+		return fault.Result{}, failed(c, errors.New("only a search can aim at messages: use explore.Run, or delay the link"))
+	case c.Op.Kind == fault.Reset:
 		n, err := net.Reset(pairs(c.Targets))
 		return fault.Result{Hits: int64(n), Detail: connections(n)}, failed(c, l.lease.withNames(err))
 	}

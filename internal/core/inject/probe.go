@@ -50,6 +50,9 @@ func (l Lease) probeNetwork(e fault.Entry) error {
 	if err != nil && err == l.NoNetwork {
 		return fault.Unavailable(err)
 	}
+	if err == nil && e.Kind.Needs&fault.NeedProxy != 0 {
+		_, err = l.Proxy()
+	}
 	if err != nil || e.Kind.Needs&fault.NeedShaping == 0 || e.Op.IsRepair() {
 		return err
 	}

@@ -1,4 +1,4 @@
-// Package point names the crash points of a node, and counts how often a search has tried each. There are few crash
+// Package point names crash points and message points, and counts how often a search has tried each. There are few
 // points, so a search enumerates them, and chooses only the rest of a trial at random.
 package point
 

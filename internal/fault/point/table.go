@@ -18,6 +18,8 @@ const (
 	Recovering  Situation = "recovering"
 	CatchingUp  Situation = "catching up"
 	Maintaining Situation = "maintaining" // in an action of the test
+	Retrying    Situation = "retrying"    // a message, in vain
+	Failing     Situation = "failing"     // while a message to or from it is on its way
 )
 
 // Hits counts crashes, by kind of fault and by point. A point that has only been passed has 0.

@@ -52,7 +52,7 @@ func (n *Network) bypassed(from, to int, addr netip.AddrPort) *bypass {
 
 // affects reports whether a proxy would do anything to a protocol's traffic under a condition.
 func affects(c network.Condition, p protocol) bool {
-	return c.Cut || shaped(c) || p == udp && c.Loss > 0
+	return c.Cut || shaped(c) || p == udp && picksDatagrams(c)
 }
 
 // A scope reports whether a fault applies to connections between two nodes.

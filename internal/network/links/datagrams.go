@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -472,14 +473,19 @@ func (r *route) send(b []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.condition
+	if !r.ended && !c.Cut && r.direction.chance.picks(c.Duplicate) {
+		r.stray(b, fault.Duplicated)
+	}
 	switch {
 	case r.ended:
 	case c.Cut:
 		r.lost++
 		r.direction.hit(fault.Held, nil)
-	case c.Loss > 0 && r.direction.chance.loses(c.Loss):
+	case r.direction.chance.picks(c.Loss):
 		r.lost++
 		r.direction.hit(fault.Dropped, nil)
+	case r.direction.chance.picks(c.Reorder):
+		r.stray(b, fault.Reordered)
 	case !shaped(c) && len(r.queue) == 0:
 		r.write(b)
 	case len(r.queue) > 0 && r.queued+len(b) > capacity(c):
@@ -494,6 +500,19 @@ func (r *route) send(b []byte) {
 			go r.workOff()
 		}
 	}
+}
+
+// stray writes a datagram late, and lets the others overtake it. r.mu is held.
+func (r *route) stray(b []byte, effect fault.Effect) {
+	r.direction.hit(effect, nil)
+	b = slices.Clone(b)
+	time.AfterFunc(r.condition.Delay+r.direction.chance.jitter(r.condition.Lag), func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if !r.ended && !r.condition.Cut {
+			r.write(b)
+		}
+	})
 }
 
 // workOff writes what is in the queue, each when it is due.

@@ -74,7 +74,10 @@ func (d *direction) hit(effect fault.Effect, connection *fault.Counted) {
 
 func (h *half) hit(effect fault.Effect) { h.direction.Load().hit(effect, &h.counted) }
 
-func random(c network.Condition) bool { return c.Loss > 0 || c.Jitter > 0 }
+func random(c network.Condition) bool { return picksDatagrams(c) || c.Jitter > 0 }
+
+// picksDatagrams reports whether a condition has a fault that hits single datagrams, and leaves streams alone.
+func picksDatagrams(c network.Condition) bool { return c.Loss+c.Reorder+c.Duplicate > 0 }
 
 // A chance decides which datagrams between two nodes are lost, and how much jitter the rest gets. The seed determines the fate of
 // each datagram, by its position in the sequence.
@@ -89,7 +92,11 @@ func newChance(seed uint64, p network.Pair) *chance {
 	return &chance{seed: seed, losses: rand.New(rand.NewPCG(seed, stream)), delays: rand.New(rand.NewPCG(seed, ^stream))}
 }
 
-func (c *chance) loses(fraction float64) bool {
+// picks draws whether a fault hits a datagram. c may be nil if the fraction is 0.
+func (c *chance) picks(fraction float64) bool {
+	if fraction == 0 {
+		return false
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.losses.Float64() < fraction

@@ -102,7 +102,7 @@ func newNetwork(dial dialFunc) (*Network, error) {
 		datagrams: newDatagrams(),
 	}
 	n.proxy = fault.Proxy{
-		Meter: new(fault.Meter), Identify: n.identifyOpen, Tap: n.install, Untapped: n.untapped,
+		Meter: new(fault.Meter), Identify: n.identifyOpen, Tap: n.install, Watch: n.watch, Untapped: n.untapped,
 		SetSevered: n.setSevered, ResetSevered: n.resetSevered,
 		PowerOff: n.powerOff, HalfOpen: n.countHalfOpen, ExpireKeepAlives: n.expireKeepAlives, ResetHalfOpen: n.resetHalfOpen,
 	}
@@ -112,11 +112,11 @@ func newNetwork(dial dialFunc) (*Network, error) {
 	return n, nil
 }
 
-// CheckLoss returns an error if a condition loses packets and no node receives datagrams.
+// CheckLoss returns an error if a condition loses, reorders or duplicates packets, and no node receives datagrams.
 func CheckLoss(conditions map[network.Pair]network.Condition, receives func() bool) error {
 	loses := false
 	for _, c := range conditions {
-		loses = loses || c.Loss > 0
+		loses = loses || picksDatagrams(c)
 	}
 	if !loses || receives() {
 		return nil

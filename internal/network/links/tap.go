@@ -48,6 +48,37 @@ func (n *Network) install(t fault.Tap) (remove func(), err error) {
 	}, nil
 }
 
+// watch implements fault.Proxy.Watch.
+func (n *Network) watch(w fault.Watch) (remove func(), err error) {
+	return n.install(fault.Tap{
+		Nodes: w.Nodes,
+		Open: func(link fault.Target, c fault.Conn, past []fault.Burst) fault.Filter {
+			return gated(c, w.Open(link, past))
+		},
+		Refuses: func(fault.Target) bool { return false },
+	})
+}
+
+// gated returns the filter that obeys a gate.
+func gated(c fault.Conn, gate fault.Gate) fault.Filter {
+	return func(d fault.Direction, b []byte) (pass bool) {
+		if len(b) == 0 {
+			return true
+		}
+		hold := gate(d, b)
+		if hold == nil {
+			return true
+		}
+		hold(func(arrives bool) {
+			pass = arrives
+			if !arrives {
+				c.End(true)
+			}
+		})
+		return pass
+	}
+}
+
 // attach passes a link to the tap, if the tap covers it. n.mu is held.
 func (n *Network) attach(l *link) {
 	t := n.tap

@@ -48,7 +48,7 @@ func (e *Exchange) Label() string {
 	if e.protocol == "" {
 		label = gist(e.text)
 	}
-	if label = shorten(cmp.Or(label, fallback)); e.Pushed && e.Size > 0 {
+	if label = Shorten(cmp.Or(label, fallback)); e.Pushed && e.Size > 0 {
 		return "waiting in " + label
 	}
 	return label
@@ -61,14 +61,17 @@ func (e *Exchange) IsUnnamed() bool { return e.protocol != "" && e.commands == "
 func describe(commands []protocol.Command, id string) string {
 	var all []string
 	for _, c := range commands[:min(len(commands), maxCommands)] {
-		text := printable(strings.ReplaceAll(c.Verb, id, idMark)) + " " + redact(printable(strings.ReplaceAll(c.Object, id, idMark)))
+		text := Printable(strings.ReplaceAll(c.Verb, id, idMark)) + " " + Redact(strings.ReplaceAll(c.Object, id, idMark))
 		all = append(all, strings.Join(strings.Fields(text), " "))
 	}
 	return strings.Join(all, "; ")
 }
 
-// printable returns the beginning of a text that consists of printable ASCII and white space.
-func printable(text string) string {
+// Redact returns as much of the object of a command as may be shown.
+func Redact(object string) string { return redact(Printable(object)) }
+
+// Printable returns the beginning of a text that consists of printable ASCII and white space.
+func Printable(text string) string {
 	text = text[:min(len(text), maxCommand)]
 	if i := strings.IndexFunc(text, func(r rune) bool { return r > '~' || r < ' ' && !unicode.IsSpace(r) }); i >= 0 {
 		return text[:i]
@@ -76,7 +79,8 @@ func printable(text string) string {
 	return text
 }
 
-func shorten(label string) string {
+// Shorten cuts a label off at the length of a line.
+func Shorten(label string) string {
 	if runes := []rune(label); len(runes) > maxLabel {
 		return string(runes[:maxLabel-1]) + "…"
 	}
@@ -96,7 +100,7 @@ func gist(text string) string {
 	} else if m := p.statement.FindStringSubmatch(text); m != nil {
 		commands = append(commands, redact(m[1]))
 	}
-	return shorten(strings.Join(commands, "; "))
+	return Shorten(strings.Join(commands, "; "))
 }
 
 // command returns a string that distinguishes a request from requests of other kinds, and is the same in every process; "" if

@@ -30,6 +30,19 @@ type link struct {
 	meter  *fault.Meter
 }
 
+// A tag is what this package knows of a connection.
+type tag struct {
+	counted fault.Counted
+	watched watched
+}
+
+func tagOf(c *netstack.Conn) *tag {
+	if c.Tag == nil {
+		c.Tag = new(tag)
+	}
+	return c.Tag.(*tag)
+}
+
 func (s *simulator) Declare(addr, listen string) {
 	s.host.Net.Declare(netip.MustParseAddrPort(addr), netip.MustParseAddrPort(listen))
 }
@@ -55,12 +68,12 @@ func (l *link) Dialed() { l.meter.Dial(l.target) }
 func (l *link) Hit(e netstack.Effect, c *netstack.Conn) {
 	var counted *fault.Counted
 	if c != nil {
-		if c.Tag == nil {
-			c.Tag = new(fault.Counted)
-		}
-		counted = c.Tag.(*fault.Counted)
+		counted = &tagOf(c).counted
 	}
-	effects := [...]fault.Effect{netstack.Held: fault.Held, netstack.Slowed: fault.Slowed, netstack.Dropped: fault.Dropped, netstack.Broken: fault.Broken}
+	effects := [...]fault.Effect{
+		netstack.Held: fault.Held, netstack.Slowed: fault.Slowed, netstack.Dropped: fault.Dropped, netstack.Broken: fault.Broken,
+		netstack.Reordered: fault.Reordered, netstack.Duplicated: fault.Duplicated,
+	}
 	l.meter.Hit(l.target, effects[e], counted)
 }
 
@@ -80,7 +93,10 @@ func (n *simulatedNetwork) Set(conditions map[network.Pair]network.Condition) er
 		if l.Cut && !c.Cut { // as with real nodes, the peers of one that has lost power behind a blocked link find out at the heal
 			healed = append(healed, n.hosts[l.target.From-fault.Client], n.hosts[l.target.To-fault.Client])
 		}
-		l.Condition = netstack.Condition{Cut: c.Cut, Severed: l.Severed, Delay: c.Delay, Jitter: c.Jitter, Bandwidth: c.Bandwidth, Loss: c.Loss}
+		l.Condition = netstack.Condition{
+			Cut: c.Cut, Severed: l.Severed, Delay: c.Delay, Jitter: c.Jitter, Bandwidth: c.Bandwidth,
+			Loss: c.Loss, Reorder: c.Reorder, Duplicate: c.Duplicate, Lag: c.Lag,
+		}
 	}
 	n.net.Update()
 	for _, h := range healed {
@@ -132,6 +148,7 @@ func (n *simulatedNetwork) Proxy() fault.Proxy {
 	return fault.Proxy{
 		Meter:    &n.meter,
 		Identify: n.identify,
+		Watch:    n.install,
 		Tap: func(fault.Tap) (func(), error) {
 			return nil, &network.Unsupported{Fault: "a tap", Backend: n.Backend(), Why: "Exchanges needs real processes"}
 		},

@@ -85,6 +85,9 @@ type protocol struct {
 // HTTP1 is the name of a protocol whose servers may close an idle connection at any time.
 const HTTP1 = "HTTP/1"
 
+// Redis is the name of a protocol whose objects are keys.
+const Redis = "Redis"
+
 const usualPatience = 100 * time.Millisecond
 
 var protocols = []protocol{
@@ -92,7 +95,7 @@ var protocols = []protocol{
 	// Refusals and Movable requests are inserted between frames, so those have to pass whole.
 	{"HTTP/2", beginsHTTP2, newHTTP2, 5 * time.Second},
 	{"PostgreSQL", beginsPostgres, newPostgres, usualPatience},
-	{"Redis", beginsRedis, func() parser { return new(redis) }, usualPatience},
+	{Redis, beginsRedis, func() parser { return new(redis) }, usualPatience},
 	{"NATS", beginsNATS, newNATS, usualPatience},
 	{"AMQP", beginsAMQP, newAMQP, usualPatience},
 	{"MongoDB", beginsMongoDB, func() parser { return new(mongodb) }, usualPatience},

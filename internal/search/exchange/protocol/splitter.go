@@ -175,3 +175,21 @@ func (s *Splitter) isUploading() bool {
 func isTLS(b []byte) bool {
 	return len(b) > 5 && 20 <= b[0] && b[0] <= 23 && b[1] == 3 && 1 <= b[2] && b[2] <= 3
 }
+
+// A Follower is like a Splitter, for bytes that are passed on without waiting for it. A message is reported with the bytes that
+// complete its head. The zero Follower is ready for use.
+type Follower struct {
+	splitter Splitter
+	rests    [2][]byte
+}
+
+// Follow cuts the next bytes of one direction into pieces, which may begin with earlier bytes. It does not keep b.
+func (f *Follower) Follow(d fault.Direction, b []byte) []Piece {
+	if f.rests[d] != nil {
+		b = append(f.rests[d], b...)
+	}
+	f.splitter.Impatient = true
+	pieces, rest := f.splitter.Split(d, b, false)
+	f.rests[d] = slices.Clone(rest)
+	return pieces
+}

@@ -5,6 +5,8 @@ package netstack
 import (
 	"net/netip"
 	"syscall"
+
+	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 // Sizes in bytes.
@@ -31,7 +33,8 @@ type flow struct {
 
 type datagram struct {
 	Header
-	data []byte
+	data   []byte
+	effect *sched.Effect // may be nil
 }
 
 // A Header is what a datagram carries besides its data.
@@ -84,11 +87,11 @@ func (s *Socket) sendDatagram(b []byte, h *Header) syscall.Errno {
 		return syscall.EPERM
 	case p.dialed == NameServer && s.host.net.owners[s.endpointOf(NameServer)] == nil:
 		if reply := s.host.answer(b); reply != nil {
-			s.queueDatagram(&datagram{Header{From: p.to, To: s.source(&p), Hops: defaultHops}, reply})
+			s.queueDatagram(&datagram{Header: Header{From: p.to, To: s.source(&p), Hops: defaultHops}, data: reply})
 		}
 		return 0
 	}
-	d := &datagram{*h, append([]byte{}, b...)}
+	d := &datagram{Header: *h, data: append([]byte{}, b...)}
 	f, isReply := s.datagrams.flows[p.dialed]
 	switch {
 	case isReply:
@@ -108,7 +111,7 @@ func (s *Socket) sendDatagram(b []byte, h *Header) syscall.Errno {
 func (s *Socket) transmitDatagram(d *datagram, p *path) {
 	n := s.host.net
 	l := p.there
-	n.queue.Record(s.host.Name, "sends a datagram to", p.host.Name, d.data)
+	d.effect = n.queue.Record(s.host.Name, "sends a datagram to", p.host.Name, d.data)
 	if p.meetsFaults() {
 		n.carriesDatagrams = true
 		if p.isRouted() || p.host.declared[p.dialed.Port()].IsValid() || s.isToFixedPort(p) {
@@ -118,9 +121,14 @@ func (s *Socket) transmitDatagram(d *datagram, p *path) {
 	switch {
 	case l.Cut:
 		l.hit(Held, nil)
-	case l.Loss > 0 && l.random.Float64() < l.Loss:
+	case l.happens(l.Loss):
 		l.hit(Dropped, nil)
+	case l.happens(l.Reorder):
+		s.stray(*d, *p, Reordered)
 	default:
+		if l.happens(l.Duplicate) {
+			s.stray(datagram{Header: d.Header, data: d.data}, *p, Duplicated)
+		}
 		if !l.isSlow() { // do not queue behind what an earlier fault has delayed
 			l.lastDatagram = min(l.lastDatagram, n.queue.Now()+2*n.latency)
 		}
@@ -128,6 +136,17 @@ func (s *Socket) transmitDatagram(d *datagram, p *path) {
 		taken := *p // a copy in the closure saves an allocation
 		n.queue.At(l.lastDatagram, func() { s.deliverDatagram(d, taken) })
 	}
+}
+
+// happens draws whether a fault hits a datagram.
+func (l *Link) happens(fraction float64) bool { return fraction > 0 && l.random.Float64() < fraction }
+
+// stray delivers a datagram late, and lets the others overtake it.
+func (s *Socket) stray(d datagram, p path, e Effect) {
+	l := p.there
+	l.hit(e, nil)
+	when := l.arrival(len(d.data), 0, nil) + sched.Between(l.random, 0, l.Lag)
+	l.net.queue.At(when, func() { s.deliverDatagram(&d, p) })
 }
 
 // accepts reports whether the socket takes datagrams from an address.
@@ -154,6 +173,7 @@ func (s *Socket) deliverDatagram(d *datagram, p path) {
 		d.To = r.localFor(p.to)
 		r.trackFlow(d.From.IP, &p, s.host)
 		r.queueDatagram(d)
+		s.host.net.queue.Arrive(d.effect)
 	}
 }
 

@@ -26,7 +26,8 @@ type Net struct {
 	queue   *sched.Queue
 	latency time.Duration // the least between two hosts
 	conns   []*Conn       // of TCP, the oldest first
-	pruneAt int           // a length of conns
+	dials   uint32
+	pruneAt int // a length of conns
 
 	names       map[string]int         // numbers from 1, by host names in lower case
 	named       map[netip.Addr][]*Host // by the addresses of their names, the oldest first
@@ -70,6 +71,10 @@ type Condition struct {
 	Delay, Jitter time.Duration
 	Bandwidth     int64   // bytes a second for each connection; 0: unlimited
 	Loss          float64 // of datagrams, from 0 to 1
+
+	// These fractions of the datagrams are up to Lag late, or arrive again then.
+	Reorder, Duplicate float64
+	Lag                time.Duration
 }
 
 // An Effect is what a fault has done to traffic.
@@ -81,6 +86,8 @@ const (
 	Slowed
 	Dropped
 	Broken
+	Reordered
+	Duplicated
 )
 
 // An Observer is told of the traffic on a link. It is called in any process, and must not block.
@@ -95,6 +102,9 @@ type Observer interface {
 type Link struct {
 	Condition
 	Observer Observer // may be nil
+	// Gate, unless it is nil, is told of each write at either end of the connections that were dialed over this link. The data then
+	// waits for Socket.Admit. Gate is called like an Observer.
+	Gate func(*Socket)
 
 	net          *Net
 	from, to     *Host // nil for a host's own link

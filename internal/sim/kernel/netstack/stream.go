@@ -23,7 +23,8 @@ const (
 
 // A Conn is a connection.
 type Conn struct {
-	Tag any // for the observers of its links
+	ID  uint32 // see sched.Effect
+	Tag any    // for the observers of its links
 
 	ends       [2]*Socket // the dialer's, and the server's
 	unanswered bool       // the last data that arrived was the dialer's
@@ -46,9 +47,11 @@ type stream struct {
 }
 
 type segment struct {
-	kind segmentKind
-	data []byte
-	due  time.Duration
+	kind    segmentKind
+	data    []byte
+	due     time.Duration
+	effect  *sched.Effect // of the write that it is part of; may be nil
+	isGated bool          // see Link.Gate
 }
 
 type segmentKind int
@@ -116,6 +119,8 @@ func (s *Socket) dial(p path) syscall.Errno {
 		return 0
 	}
 	n := s.host.net
+	n.dials++
+	s.conn.ID = n.dials
 	n.conns = append(n.conns, s.conn)
 	if len(n.conns) > n.pruneAt {
 		n.pruneAt = 2 * len(n.Conns())
@@ -192,19 +197,33 @@ func (s *Socket) write(b []byte) (int, syscall.Errno) {
 	if isAtomic := s.isUnixStream() && len(b) <= pipeBuf; !isAtomic {
 		b = b[:min(len(b), s.window())]
 	}
-	if q := s.host.net.queue; s.isUnixStream() { // the control channel carries logs, which are no part of a fingerprint
-		q.Record(s.host.Name, "writes locally to", s.peer.host.Name, nil)
-	} else {
-		q.Record(s.host.Name, "sends to", s.peer.host.Name, b)
-	}
+	effect := s.record(b)
+	gate := s.conn.ends[0].link.Gate
 	size := segmentSize
 	if rate := s.link.Bandwidth; rate > 0 { // so that the bytes trickle
 		size = int(min(rate/20+1, segmentSize))
 	}
 	for rest := bytes.Clone(b); len(rest) > 0; rest = rest[min(len(rest), size):] {
-		s.transmit(segment{data: rest[:min(len(rest), size)]})
+		s.transmit(segment{data: rest[:min(len(rest), size)], effect: effect, isGated: gate != nil})
+	}
+	if gate != nil {
+		gate(s)
 	}
 	return len(b), 0
+}
+
+// record adds a write to the trace. The result may be nil.
+func (s *Socket) record(b []byte) *sched.Effect {
+	q := s.host.net.queue
+	if s.isUnixStream() { // the control channel carries logs, which are no part of a fingerprint
+		return q.Record(s.host.Name, "writes locally to", s.peer.host.Name, nil)
+	}
+	e := q.Record(s.host.Name, "sends to", s.peer.host.Name, b)
+	if e != nil {
+		e.Conn = s.conn.ID
+		e.IsReply = s.IsServer()
+	}
+	return e
 }
 
 func (s *Socket) read(b []byte, peek bool) (int, syscall.Errno) {
@@ -255,7 +274,7 @@ func (s *Socket) obstacle() *Link {
 
 // canDeliver reports whether there is a segment that nothing holds.
 func (s *Socket) canDeliver() bool {
-	return len(s.out) > 0 && s.obstacle() == nil && !s.link.lacksPower()
+	return len(s.out) > 0 && !s.out[0].isGated && s.obstacle() == nil && !s.link.lacksPower()
 }
 
 func (s *Socket) schedule() {
@@ -263,7 +282,7 @@ func (s *Socket) schedule() {
 		s.slowed = false
 	} else if cut := s.obstacle(); cut != nil {
 		cut.hit(Held, s.conn)
-	} else if !s.delivery.Pending() && !s.link.lacksPower() {
+	} else if !s.delivery.Pending() && s.canDeliver() {
 		s.delivery = s.host.net.queue.At(s.out[0].due, s.deliver)
 	}
 	s.updateTimers()
@@ -330,7 +349,8 @@ func (s *Socket) receive(seg segment) {
 		s.eof = true
 		s.Readable.Broadcast()
 	default:
-		s.conn.unanswered = s == s.conn.ends[1]
+		s.conn.unanswered = s.IsServer()
+		s.host.net.queue.Arrive(seg.effect)
 		s.owesAck = s.link.Cut
 		s.in.Write(seg.data)
 		s.Readable.Broadcast()

@@ -28,16 +28,28 @@ type Effect struct {
 	Who, Verb, Object string
 	Size, Checksum    uint32 `json:",omitempty"`
 	Data              []byte `json:",omitempty"` // nil once the trace has maxData bytes
+
+	// These are for what is sent over the network. They are no part of the fingerprint.
+	Conn    uint32        `json:",omitempty"` // numbers the TCP connections from 1
+	IsReply bool          `json:",omitempty"` // the server has sent it
+	Arrived time.Duration `json:",omitempty"` // 0 if it has not
 }
 
-// These bound the memory of a trace, to 60 MiB.
+// Arrive notes the arrival of an effect, which may be nil.
+func (q *Queue) Arrive(e *Effect) {
+	if e != nil {
+		e.Arrived = q.Now()
+	}
+}
+
+// These bound the memory of a trace, to 70 MiB.
 const (
 	maxEffects = 1 << 19
 	maxData    = 16 << 20
 )
 
-// Record adds an effect to the trace: "node-1", "sends to", "node-2". It copies data.
-func (q *Queue) Record(who, verb, object string, data []byte) {
+// Record adds an effect to the trace: "node-1", "sends to", "node-2". It copies data. The result is nil if the trace is full.
+func (q *Queue) Record(who, verb, object string, data []byte) *Effect {
 	t, checksum := &q.Trace, crc32.ChecksumIEEE(data)
 	t.mix(uint64(q.Now()))
 	t.mix(uint64(len(data))<<32 | uint64(checksum))
@@ -47,7 +59,7 @@ func (q *Queue) Record(who, verb, object string, data []byte) {
 		}
 	}
 	if t.count == maxEffects {
-		return
+		return nil
 	}
 	e := Effect{At: q.Now(), Who: who, Verb: verb, Object: object, Size: uint32(len(data)), Checksum: checksum}
 	if t.kept+len(data) <= maxData {
@@ -60,6 +72,7 @@ func (q *Queue) Record(who, verb, object string, data []byte) {
 	last := &t.chunks[len(t.chunks)-1]
 	*last = append(*last, e)
 	t.count++
+	return &(*last)[len(*last)-1]
 }
 
 // String describes the effect, without its data.

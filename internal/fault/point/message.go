@@ -1,0 +1,98 @@
+package point
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// This file names message points. In the name of one, the last * may stand for any text.
+
+// AnyMessage matches all message points.
+const AnyMessage = "*"
+
+const from = " from "
+
+// Message returns the point of a message with a label between two groups: "POST /install from ctl to store".
+func Message(label, sender, receiver string) string {
+	const ungrouped = "node"
+	return label + from + cmp.Or(sender, ungrouped) + " to " + cmp.Or(receiver, ungrouped)
+}
+
+// splitMessage returns the label of a message point, and the rest.
+func splitMessage(point string) (label, route string) {
+	if i := strings.LastIndex(point, from); i >= 0 {
+		return point[:i], point[i:]
+	}
+	return point, ""
+}
+
+// AnyLike returns the pattern of all messages between the groups of a message point.
+func AnyLike(point string) string {
+	_, route := splitMessage(point)
+	return AnyMessage + route
+}
+
+// Matches reports whether a pattern stands for a message point.
+func Matches(pattern, point string) bool {
+	i := strings.LastIndex(pattern, AnyMessage)
+	if i < 0 {
+		return pattern == point
+	}
+	rest, ok := strings.CutPrefix(point, pattern[:i])
+	return ok && strings.HasSuffix(rest, pattern[i+1:])
+}
+
+// maxSiblings is how many different words may follow the same part of a path or a key. If there are more, they are values.
+const maxSiblings = 12
+
+// Generalize returns message points, sorted, with one pattern for those that differ in a value: "GET /users/* from api to db".
+// A name such as alice cannot be told from a command in any other way.
+func Generalize(points []string) []string {
+	siblings := make(map[string][]string) // by pattern
+	for _, p := range points {
+		forEachWord(p, func(pattern, word string) bool {
+			if words := siblings[pattern]; len(words) <= maxSiblings && !slices.Contains(words, word) {
+				siblings[pattern] = append(words, word)
+			}
+			return true
+		})
+	}
+	general := slices.Clone(points)
+	for i, p := range points {
+		forEachWord(p, func(pattern, _ string) bool {
+			isValue := len(siblings[pattern]) > maxSiblings || slices.Contains(siblings[pattern], AnyMessage)
+			if isValue {
+				general[i] = pattern
+			}
+			return !isValue
+		})
+	}
+	slices.Sort(general)
+	return slices.Compact(general)
+}
+
+// forEachWord visits the words of a point's label that follow a separator, until visit returns false. pattern is the point with a *
+// from that word on. The methods of gRPC come from a schema, and are not visited.
+func forEachWord(point string, visit func(pattern, word string) bool) {
+	const separators = "/:."
+	label, route := splitMessage(point)
+	if strings.HasPrefix(strings.TrimPrefix(label, ReplyTo), "/") {
+		return
+	}
+	for i := range len(label) {
+		if strings.IndexByte(separators, label[i]) < 0 {
+			continue
+		}
+		word := label[i+1:]
+		if end := strings.IndexAny(word, separators); end >= 0 {
+			word = word[:end]
+		}
+		if !visit(label[:i+1]+AnyMessage+route, word) {
+			return
+		}
+	}
+}
+
+// ReplyTo precedes the label of a request in that of its reply.
+const ReplyTo = "reply to "

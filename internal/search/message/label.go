@@ -1,0 +1,96 @@
+package message
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/distkit/dist/internal/search/exchange"
+	"github.com/distkit/dist/internal/search/exchange/protocol"
+)
+
+// This file labels requests. A sweep's label describes one request, whereas this one has to fit all of a kind, and is committed with
+// a plan. So it hides more.
+
+// Unnamed is the label of a request whose command is unknown.
+const Unnamed = "a write"
+
+const (
+	unnamedReply = "a reply"
+	hidden       = "…"
+)
+
+var patterns = sync.OnceValue(func() (p struct{ address, numbered, version, list *regexp.Regexp }) {
+	p.address = regexp.MustCompile(`[\w.+-]+(@|%40)`)
+	p.numbered = regexp.MustCompile(`[\w%$+-]*\d[\w%+-]*`)
+	p.version = regexp.MustCompile(`^v\d$`)
+	p.list = regexp.MustCompile(`…(?:[ ,.()]*…)+`)
+	return p
+})
+
+// labelOf returns the label of a request in a known protocol.
+func labelOf(r *protocol.Request) string {
+	var labels []string
+	for _, c := range r.Commands {
+		if r.Protocol == protocol.Redis {
+			c.Object = namespace(c.Object)
+		}
+		if label := labelCache.get(c); !slices.Contains(labels, label) { // batches differ in length
+			labels = append(labels, label)
+		}
+	}
+	return cmp.Or(exchange.Shorten(strings.Join(labels, "; ")), Unnamed)
+}
+
+// namespace hides all of a key but the part before its first colon, which by convention is the kind of key.
+func namespace(key string) string {
+	kind, _, found := strings.Cut(key, ":")
+	if !found {
+		return ""
+	}
+	return kind + ":0" // withoutValues hides a number
+}
+
+// withoutValues returns the text of a command without its literals, its addresses and its words with digits.
+func withoutValues(c protocol.Command) string {
+	p := patterns()
+	object := exchange.Redact(p.address.ReplaceAllString(c.Object, "@"))
+	object = p.numbered.ReplaceAllStringFunc(object, func(word string) string {
+		if p.version.MatchString(word) {
+			return word
+		}
+		return hidden
+	})
+	text := exchange.Printable(c.Verb) + " " + p.list.ReplaceAllString(object, hidden)
+	return strings.Join(strings.Fields(strings.ReplaceAll(text, "|", " ")), " ") // see point.Or
+}
+
+// A cache saves the regular expressions of withoutValues, which cost more than all else about a message.
+type cache struct {
+	mu     sync.Mutex
+	labels map[protocol.Command]string
+}
+
+const (
+	maxCached = 1024
+	maxObject = 512 // the bytes of a command's object that are looked at
+)
+
+var labelCache cache
+
+func (c *cache) get(command protocol.Command) string {
+	command.Object = command.Object[:min(len(command.Object), maxObject)]
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	label, ok := c.labels[command]
+	if !ok {
+		if c.labels == nil || len(c.labels) == maxCached {
+			c.labels = make(map[protocol.Command]string)
+		}
+		label = withoutValues(command)
+		c.labels[command] = label
+	}
+	return label
+}

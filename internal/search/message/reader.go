@@ -1,0 +1,69 @@
+package message
+
+import (
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
+	"github.com/distkit/dist/internal/search/exchange/protocol"
+)
+
+// A Message is a request, the beginning of its reply, or something that a server sends unasked. Under an unknown protocol or TLS
+// it is one write.
+type Message struct {
+	Label   string // one line without values: "POST /install", "reply to POST /install", or Unnamed
+	IsReply bool   // it goes from the server to the dialer
+	IsPing  bool   // it only keeps the connection alive, or tidies it up
+}
+
+// A Passage is a message on its way from one node to another.
+type Passage struct {
+	Message
+	Link   fault.Target // from the sender to the receiver
+	Sent   time.Time
+	Held   time.Duration // by a trap
+	IsLost bool          // by a trap
+}
+
+// A Reader follows one connection. The zero Reader is ready for use.
+type Reader struct {
+	follower protocol.Follower
+	labels   map[*protocol.Request]string // of the requests whose replies have not begun
+}
+
+// maxUnanswered bounds Reader.labels, since some requests never get a reply.
+const maxUnanswered = 256
+
+// Read returns the messages that the next bytes of one direction make recognizable. It does not keep b.
+func (r *Reader) Read(d fault.Direction, b []byte) (messages []Message) {
+	for _, p := range r.follower.Follow(d, b) {
+		if label := r.begins(d, p); label != "" {
+			messages = append(messages, Message{Label: label, IsReply: d == fault.Replies, IsPing: p.Of.Ping})
+		}
+	}
+	return messages
+}
+
+// begins returns the label of the message that begins with a piece, or "".
+func (r *Reader) begins(d fault.Direction, p protocol.Piece) string {
+	switch {
+	case p.Of == nil:
+		return ""
+	case p.Of.Protocol == "" && d == fault.Requests:
+		return Unnamed
+	case p.Of.Protocol == "":
+		return unnamedReply
+	case p.Opens && d == fault.Replies:
+		return labelOf(p.Of)
+	case p.Opens:
+		if r.labels == nil || len(r.labels) == maxUnanswered {
+			r.labels = make(map[*protocol.Request]string)
+		}
+		r.labels[p.Of] = labelOf(p.Of)
+		return r.labels[p.Of]
+	case d == fault.Replies && r.labels[p.Of] != "":
+		defer delete(r.labels, p.Of)
+		return point.ReplyTo + r.labels[p.Of]
+	}
+	return ""
+}
