@@ -80,7 +80,7 @@ func DiskErrors(t testing.TB, n *dist.Node, fill func(context.Context, struct{})
 	runSweep(t, "DiskErrors", func(ctx context.Context) error {
 		t.Helper()
 		o := collect(forDiskErrors, opts)
-		ways, err := selectWays(record.Ways, o.only, "disk error")
+		ways, err := selectWays(record.Ways, o, "disk error")
 		if err := cmp.Or(err, o.err); err != nil {
 			return err
 		}

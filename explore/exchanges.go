@@ -97,7 +97,7 @@ func configure(s *sweep.Scenario, opts []Option) error {
 		return errors.New("the group, request or check is nil")
 	}
 	o := collect(forExchanges, opts)
-	ways, err := selectWays(exchange.Ways, o.only, "way to break an exchange")
+	ways, err := selectWays(exchange.Ways, o, "way to break an exchange")
 	if err != nil {
 		return err
 	}

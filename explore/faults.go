@@ -60,8 +60,15 @@ func Also(kinds ...string) Option {
 	return func(o *options) { o.also = append(o.also, kinds...) }
 }
 
+// Without leaves out kinds of fault that the system does not promise to survive, or whose failures are known. Unlike [Only], it
+// keeps the other defaults, those of later releases too. Leaving out "kill" or "power-off" also leaves out the same crash at a file
+// operation. Like Only, it takes ways for [Exchanges], and errors for [DiskErrors].
+func Without(kinds ...string) Option {
+	return func(o *options) { o.without = append(o.without, kinds...) }
+}
+
 // Lease declares how long the system's leases, locks or visibility timeouts last: up to two minutes of real time, or up
-// to a day in a simulation. About half of the trials then include an outage longer than d; without Lease, few outages
+// to a day in a simulation. Many trials then include an outage or a wait longer than d; without Lease, few outages
 // exceed three seconds. A trial that runs workload.Lock already knows a TTL of up to two minutes. In [Exchanges], retries
 // and held requests outlast d.
 func Lease(d time.Duration) Option {
@@ -88,8 +95,9 @@ func leaseError(d time.Duration) error {
 // replies to the test's own clients. A node may exit while its dependencies are unreachable, and is restarted.
 //
 // A search generates the faults from the trial's seed; a replay takes them from its plan. The defaults are
-// kills, pauses, power failures, stalled disks, and cut, severed, reset and slow links. Crashes may be timed to a file operation,
-// and may hit all nodes at once. If the nodes are instrumented, half of the trials preempt goroutines: see
+// kills, pauses, power failures, stalled disks, cut, severed, reset and slow links, and late and lost messages.
+// Crashes may be timed to a file operation or to a message, and may hit all nodes at once.
+// If the nodes are instrumented, half of the trials preempt goroutines: see
 // docs/reference/races.md. Kinds that the machine or the cluster does not support are left out, and
 // reported as not covered.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
@@ -109,12 +117,21 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 // check returns an error if the options are invalid regardless of the cluster.
 func (o *options) check() error {
 	known := append(faultplan.Kinds(), fault.DiskReorder)
-	for _, kind := range slices.Concat(o.only, o.also) {
+	named := slices.Concat(o.only, o.also)
+	for _, kind := range o.without {
+		switch {
+		case kind == fault.Action, o.actions[kind] != nil:
+			return fmt.Errorf("Without(%q): actions are always drawn: remove the option Action instead", kind)
+		case slices.Contains(named, kind):
+			return fmt.Errorf("Without(%q): Only or Also asks for that kind: remove it from one of them", kind)
+		}
+	}
+	for _, kind := range slices.Concat(named, o.without) {
 		if !slices.Contains(known, kind) && o.actions[kind] == nil && o.err == nil {
 			return fmt.Errorf("unknown kind of fault %q: use one of %s", kind, strings.Join(known, ", "))
 		}
 	}
-	if kinds := o.kinds(); slices.Contains(kinds, fault.DiskReorder) && !slices.Contains(kinds, fault.PowerOff) && !slices.Contains(kinds, fault.PowerOffAt) {
+	if slices.Contains(named, fault.DiskReorder) && !slices.Contains(o.kinds(), fault.DiskReorder) {
 		return fmt.Errorf("%q only affects power failures: also pass %q or %q", fault.DiskReorder, fault.PowerOff, fault.PowerOffAt)
 	}
 	return o.err
@@ -124,12 +141,16 @@ func (o *options) check() error {
 func (o *options) kinds() []string {
 	kinds := slices.Concat(o.only, o.also)
 	for _, k := range fault.Kinds {
-		if o.only == nil && k.Drawn == fault.ByDefault {
+		isLeftOut := slices.Contains(o.without, k.Name) || slices.Contains(o.without, k.Life.Unarmed)
+		if o.only == nil && k.Drawn == fault.ByDefault && !isLeftOut {
 			kinds = append(kinds, k.Name)
 		}
 	}
+	losesPower := slices.Contains(kinds, fault.PowerOff) || slices.Contains(kinds, fault.PowerOffAt)
 	slices.Sort(kinds)
-	return slices.DeleteFunc(slices.Compact(kinds), func(name string) bool { return name == fault.Action || o.actions[name] != nil })
+	return slices.DeleteFunc(slices.Compact(kinds), func(name string) bool {
+		return name == fault.Action || o.actions[name] != nil || name == fault.DiskReorder && !losesPower
+	})
 }
 
 // functions adapts the test's callbacks to the executor, which identifies c's nodes by name.

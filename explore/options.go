@@ -20,6 +20,7 @@ type options struct {
 	actions     map[string]action
 	only        []string
 	also        []string
+	without     []string
 	lease       time.Duration
 	allowErrors bool
 	before      func(context.Context, *dist.Node, string) error
@@ -43,7 +44,7 @@ func collect(function string, opts []Option) (o options) {
 		}
 		opt(&o)
 	}
-	// Only is for all three.
+	// Only and Without are for all three.
 	for _, option := range []struct {
 		name      string
 		given     bool
@@ -65,13 +66,18 @@ func collect(function string, opts []Option) (o options) {
 	return o
 }
 
-// selectWays returns those of a sweep's ways that were passed to Only, or all of them without that option. noun names a way
-// in the error.
-func selectWays[W ~string](all []W, only []string, noun string) ([]W, error) {
-	for _, name := range only {
+// selectWays returns those of a sweep's ways that Only and Without allow. noun names a way in the error.
+func selectWays[W ~string](all []W, o options, noun string) ([]W, error) {
+	for _, name := range slices.Concat(o.only, o.without) {
 		if !slices.Contains(all, W(name)) {
 			return nil, fmt.Errorf("unknown %s %q: use one of %v", noun, name, all)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(w W) bool { return only != nil && !slices.Contains(only, string(w)) }), nil
+	ways := slices.DeleteFunc(slices.Clone(all), func(w W) bool {
+		return o.only != nil && !slices.Contains(o.only, string(w)) || slices.Contains(o.without, string(w))
+	})
+	if len(ways) == 0 {
+		return nil, fmt.Errorf("Without leaves no %s, so the sweep would test nothing: pass fewer", noun)
+	}
+	return ways, nil
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/fault/point"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
@@ -29,6 +30,9 @@ func (c *coverage) cover(r trial.Result) {
 		c.offered.set(action)
 	}
 	for _, step := range r.Plan.Steps {
+		if step.Kind == faultplan.Wait {
+			continue
+		}
 		c.Hits[step.Name()] += 0 // also if its trigger never fired
 		c.planned.set(step.Name())
 	}

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
@@ -24,6 +25,10 @@ type Random struct {
 	points     point.Table // replaced but never modified, since running trials share it
 	trials     int
 	stale      int // the number of trials since a trial last hit a new point
+
+	hasMessages  bool // trials can aim at messages
+	messageSeeds *rand.Rand
+	messagesDue  float64 // in trials
 }
 
 // saturation is the number of trials without a new crash point after which the search turns to other faults.
@@ -31,6 +36,7 @@ const saturation = 20
 
 // Most bugs show within a few ordinary trials, so other themes wait until this many trials have ended.
 const (
+	plainTrials    = 5 // before the first about messages; a plain go test has no more
 	ordinaryTrials = 10
 	cheapTrials    = 150 // before the first long lag, which in bench/zoo costs as much as six other trials
 )
@@ -40,7 +46,7 @@ const maxPatterns = 1000
 
 // NewRandom returns a Random whose first trial has the given seed. The seeds of the other trials are derived from it.
 func NewRandom(seed uint64) *Random {
-	return &Random{seed: seed, seeds: rand.New(rand.NewPCG(seed, 0)), fileMisses: make(map[string]int)}
+	return &Random{seed: seed, seeds: rand.New(rand.NewPCG(seed, 0)), messageSeeds: rand.New(rand.NewPCG(seed, 1)), fileMisses: make(map[string]int)}
 }
 
 // NewSeed turns random bits into a valid seed, small enough for tools that read JSON numbers as floats.
@@ -48,14 +54,36 @@ func NewSeed(bits uint64) uint64 { return bits>>16 + 1 }
 
 // Next implements [Strategy].
 func (r *Random) Next() (trial.Spec, bool) {
-	s := trial.Spec{Plan: faultplan.Plan{Seed: r.seed}, FileMisses: maps.Clone(r.fileMisses), Proven: slices.Clone(r.proven)}
+	seed := r.nextSeed()
+	s := trial.Spec{Plan: faultplan.Plan{Seed: seed}, FileMisses: maps.Clone(r.fileMisses), Proven: slices.Clone(r.proven)}
 	s.Points = r.points
-	s.Brief, r.begun = isBrief(!r.begun, r.seed), true
+	s.Brief, r.begun = isBrief(!r.begun, seed), true
+	return s, true
+}
+
+func (r *Random) nextSeed() uint64 {
+	if r.hasMessages && r.trials >= plainTrials {
+		r.messagesDue += r.messageShare()
+		if r.messagesDue > 0 {
+			r.messagesDue--
+			return faultplan.ForMessages(NewSeed(r.messageSeeds.Uint64()))
+		}
+	}
+	seed := r.seed
 	r.seed = NewSeed(r.seeds.Uint64())
 	for !r.wants(faultplan.ThemeOf(r.seed)) {
 		r.seed = NewSeed(r.seeds.Uint64())
 	}
-	return s, true
+	return seed
+}
+
+// messageShare returns the share of trials that aim at messages. It grows with the number of points: under an unknown protocol there
+// are only two, and faults of whole links find nearly as much.
+func (r *Random) messageShare() float64 {
+	const least, most, fewPoints, perPoint = 0.04, 0.75, 3, 0.2
+	seen := r.points[point.Anywhere]
+	points := max(len(seen[fault.LateMessage]), len(seen[fault.LostMessage]))
+	return min(max(perPoint*float64(points-fewPoints), least), most)
 }
 
 func (r *Random) wants(theme faultplan.Theme) bool {
@@ -74,6 +102,7 @@ func (r *Random) wants(theme faultplan.Theme) bool {
 func (r *Random) Observe(_ trial.Spec, o Outcome) {
 	covered := r.points.Covered()
 	r.points = point.Sum(r.points, o.Points)
+	r.hasMessages = r.hasMessages || o.Space.HasMessages()
 	r.trials++
 	r.stale++
 	if r.points.Covered() > covered {

@@ -106,6 +106,7 @@ func (t *Totals) Coverage(uncalled ...string) string {
 		lines += line("longest outage", t.Outage.Round(time.Millisecond).String())
 	}
 	lines += line("crash points", t.pointsOf(fault.KillAt, fault.PowerOffAt)) + line("failpoints", t.pointsOf(fault.Failpoint))
+	lines += line("message points", t.pointsOf(fault.LateMessage, fault.LostMessage))
 	for _, limit := range t.Limits.names(true) {
 		lines += line("note", limit)
 	}
@@ -136,8 +137,12 @@ func (t *Totals) pointsOf(kinds ...string) string {
 	var never []string
 	total := 0
 	for _, kind := range kinds {
-		total += len(t.Points[kind])
-		for _, p := range slices.Sorted(maps.Keys(t.Points[kind])) {
+		points := slices.Sorted(maps.Keys(t.Points[kind]))
+		if fault.OnMessages(kind) {
+			points = point.Generalize(points)
+		}
+		total += len(points)
+		for _, p := range points {
 			if t.Points[kind][p] == 0 {
 				never = append(never, fmt.Sprintf("%s %q", kind, inert.Line(p)))
 			}

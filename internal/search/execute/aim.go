@@ -15,7 +15,9 @@ import (
 // while. The result is stored in the plan, so that a replay does the same.
 func (x *Executor) aim(s *step) {
 	switch kind := fault.Lookup(s.Kind); {
-	case s.Kind == fault.Action:
+	case s.IsOnMessages() && s.Aim != "":
+		x.aimAtMessages(s)
+	case s.Kind == fault.Action, s.IsOnMessages():
 	case kind.Needs&fault.NeedDisk != 0 && !faultplan.Harms(s.Kind):
 		x.aimAtFiles(s)
 	case kind.Layer == fault.Network && x.traffic != nil:

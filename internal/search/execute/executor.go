@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/message"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
@@ -40,6 +41,7 @@ type Executor struct {
 
 	operator operator
 	journal  journal
+	messages messages
 	recess   recess
 	calls    sync.Map // see Calls
 
@@ -65,6 +67,7 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 		x.roles[r.Name] = &role{Role: r, turn: newTurn()}
 	}
 	all := c.Lenient.Nodes()
+	x.messages.watcher = message.NewWatcher(all, !c.Virtual)
 	x.grouped = slices.ContainsFunc(all, func(n fault.Node) bool { return n.Group != all[0].Group })
 	if x.grouped {
 		x.servers = c.Lenient.Servers()
@@ -81,6 +84,7 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 func (x *Executor) Explore(space faultplan.Space, steps []faultplan.Step, proven []string) {
 	x.able, x.drawn, x.Replies = space.Kinds, true, space.Replies
 	defer x.begin()()
+	defer x.watch(steps)()
 	defer x.beginPoints(space.Failpoints)()
 	x.run(steps)
 	// An action may hit any node, so no action runs in a trial that destroys data.
@@ -97,6 +101,7 @@ func (x *Executor) Explore(space faultplan.Space, steps []faultplan.Step, proven
 // Replay executes steps that have each passed [Executor.Admit].
 func (x *Executor) Replay(steps []faultplan.Step) {
 	defer x.begin()()
+	defer x.watch(steps)()
 	x.run(steps)
 }
 

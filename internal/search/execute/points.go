@@ -23,7 +23,10 @@ func (x *Executor) beginPoints(failpoints []string) (end func()) {
 	for _, node := range x.Targets {
 		x.early = append(x.early, x.Lenient.Points(node)...)
 	}
-	return func() { x.notePassed(point.Anywhere, x.Targets...) }
+	return func() {
+		x.notePassed(point.Anywhere, x.Targets...)
+		x.notePassedMessages()
+	}
 }
 
 // notePassed reports the points that the nodes have passed since they were last queried.

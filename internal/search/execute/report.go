@@ -40,6 +40,7 @@ func (x *Executor) Report() Report {
 		if s.Aim != "" { // it was skipped, or is still armed
 			s.Aim = ""
 			s.Args.Point, _, _ = strings.Cut(s.Args.Point, point.Or)
+			s.Args.Message, _, _ = strings.Cut(s.Args.Message, point.Or)
 		}
 		if s.Args.Files == faultplan.AnyFile { // it has not chosen its files
 			s.Args.Files = ""

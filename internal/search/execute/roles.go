@@ -48,7 +48,12 @@ func (x *Executor) Vacancy() error {
 
 func (x *Executor) resolve(targets []faultplan.Target) []string {
 	nodes := x.cluster.Resolve(targets, func(role string, former bool) string {
-		if former {
+		switch sender, receiver := x.ends(x.messages.last.Load()); {
+		case role == string(faultplan.Sender):
+			return sender
+		case role == string(faultplan.Receiver):
+			return receiver
+		case former:
 			return x.holders(role).former
 		}
 		return x.holders(role).last

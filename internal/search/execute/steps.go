@@ -89,6 +89,12 @@ func (x *Executor) isHalted() bool { return x.Halted != nil && x.Halted() }
 // execute injects the fault of a step that has been triggered, and undoes it.
 func (x *Executor) execute(s *step) {
 	x.Clients.Refill() // operations should be in flight during the fault
+	if s.Kind == faultplan.Wait {
+		x.Test.Logf("explore: step %d: %s", s.index+1, s.Text(s.index))
+		s.inject()
+		x.endure(time.Duration(s.For))
+		return
+	}
 	if x.drawn {
 		x.aim(s)
 	}
@@ -111,6 +117,11 @@ func (x *Executor) execute(s *step) {
 	switch {
 	case s.Kind == fault.Action:
 		x.act(s, nodes)
+	case s.IsOnMessages():
+		x.intercept(s, nodes)
+	case s.Kind == fault.ReorderDatagrams, s.Kind == fault.DuplicateDatagrams:
+		x.injectAll(s, ops)
+		x.endure(s.Args.Delay) // until the last has arrived
 	case s.LosesReplies():
 		x.loseReplies(s, ops)
 	case s.Kind == fault.Reset && s.Rounds > 0:
@@ -187,6 +198,9 @@ func (x *Executor) ops(s faultplan.Step, nodes, peers []string) (ops []fault.Op)
 	op := fault.Op{Kind: s.Kind, Args: s.Args, Sites: s.Sites, Overlay: fault.Lookup(s.Kind).Layer != fault.Process}
 	switch {
 	case len(nodes) == 0:
+	case s.IsOnMessages():
+		op.Nodes, op.Peers, op.Both = nodes, x.allNodes(), true
+		ops = append(ops, op)
 	case faultplan.OnLinks(s.Kind):
 		op.Nodes, op.Peers, op.Both, op.Busy = nodes, peers, s.Both, s.LosesReplies()
 		if len(peers) > 1 || len(peers) == 1 && !slices.Equal(nodes, peers) {

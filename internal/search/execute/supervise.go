@@ -62,7 +62,7 @@ const minTimeout = 100 * time.Millisecond
 func separates(op fault.Op, node, dependency string) bool {
 	from := func(a, b string) bool { return slices.Contains(op.Nodes, a) && slices.Contains(op.Peers, b) }
 	switch layer := fault.Lookup(op.Kind).Layer; {
-	case layer == fault.Clock, op.Args.Delay > 0 && op.Args.Delay < minTimeout:
+	case layer == fault.Clock, op.Kind != fault.LostMessage && op.Args.Delay > 0 && op.Args.Delay < minTimeout:
 		return false
 	case layer != fault.Network:
 		return op.Nodes[0] == dependency

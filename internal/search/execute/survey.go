@@ -106,19 +106,24 @@ func (x *Executor) check(s faultplan.Step, node string) error {
 	switch {
 	case s.Kind == fault.Action && x.Actions[s.Action] == nil:
 		return fmt.Errorf("the test passes no explore.Action(%q, …) to Faults", s.Action)
-	case s.Kind == fault.Action:
+	case s.Kind == fault.Action, s.Kind == faultplan.Wait:
 		return nil
 	case s.LosesReplies():
 		peers = []string{fault.ClientName}
-	case faultplan.OnLinks(s.Kind) && x.grouped:
-		peers = nil
-		for _, n := range x.Lenient.Nodes() {
-			peers = append(peers, n.Name)
-		}
+	case (faultplan.OnLinks(s.Kind) || s.IsOnMessages()) && x.grouped:
+		peers = x.allNodes()
 	case fault.Lookup(s.Kind).Layer == fault.Network && len(x.Targets) < 2:
 		return ErrNoLinks
 	}
 	return x.Lenient.Check(x.lasting, x.ops(s, []string{node}, peers)[0])
+}
+
+// allNodes returns the names of the targets, and of the cluster's other nodes.
+func (x *Executor) allNodes() (names []string) {
+	for _, n := range x.Lenient.Nodes() {
+		names = append(names, n.Name)
+	}
+	return names
 }
 
 // inventory returns the file patterns and the failpoints of the targets.

@@ -5,7 +5,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// Causes returns the classes of the plan's faults. An action has none, since it may do anything.
+// Causes returns the classes of the plan's faults. An action has none, since it may do anything, and a wait is no fault.
 func (p Plan) Causes() (c finding.Causes) {
 	for _, s := range p.Steps {
 		switch s.Kind {
@@ -19,7 +19,7 @@ func (p Plan) Causes() (c finding.Causes) {
 			c |= finding.ClockFaults
 		case fault.Kill, fault.KillAt, fault.Stop, fault.RestartAs, fault.Failpoint:
 			c |= finding.Crashes
-		case fault.Action:
+		case fault.Action, Wait:
 		default:
 			c |= finding.Delays
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 )
 
 // A Space holds the nodes, faults and actions from which steps are drawn.
@@ -45,11 +46,21 @@ const (
 	Tour            // crashes nodes at crash points, in each situation in turn
 	LongLag         // lets a replica fall far behind, which costs as much as several other trials
 	Intricate       // adds the intricateShapes, for the bugs that ordinary episodes miss
+	Messages        // aims at single messages
 )
+
+// messagesBit marks the seeds of the theme Messages. It is above the bits that a search draws, so a strategy can give that theme
+// any share, and leave its other trials as they are.
+const messagesBit = 1 << 50
+
+// ForMessages turns a seed into one of the theme Messages.
+func ForMessages(seed uint64) uint64 { return seed | messagesBit }
 
 // ThemeOf returns the theme that a seed selects.
 func ThemeOf(seed uint64) Theme {
 	switch n := rand.New(rand.NewPCG(seed, math.MaxUint64)).IntN(100); {
+	case seed/messagesBit == 1:
+		return Messages
 	case n < 20: // with 40, the zoo's bugs of other kinds took twice as long to find
 		return Tour
 	case n < 25:
@@ -68,7 +79,7 @@ func Draw(seed uint64, space Space) []Step {
 	d := &drawer{Space: space, Rand: rand.New(rand.NewPCG(seed, 1)), shapes: ordinaryShapes}
 	for _, kind := range Kinds() {
 		switch {
-		case space.Kinds[kind] == nil, kind == fault.Preempt, kind == fault.Action:
+		case space.Kinds[kind] == nil, kind == fault.Preempt, kind == fault.Action, fault.OnMessages(kind):
 		case Harms(kind):
 			d.harmful = append(d.harmful, kind)
 		default:
@@ -76,6 +87,11 @@ func Draw(seed uint64, space Space) []Step {
 		}
 	}
 	noOtherSteps := d.harmless == nil && d.harmful == nil && d.Actions == nil
+	noOtherFaults := d.harmless == nil && d.harmful == nil && space.Kinds[fault.Preempt] == nil
+	if space.HasMessages() && (noOtherFaults || ThemeOf(seed) == Messages) {
+		d.messages()
+		return d.steps
+	}
 	if space.Kinds[fault.Preempt] != nil && (noOtherSteps || d.looksForRaces(seed)) {
 		d.races()
 		return d.steps
@@ -110,6 +126,9 @@ func Draw(seed uint64, space Space) []Step {
 	}
 	if !intricate && d.harmless != nil && d.chance(freeShare) {
 		d.episode((*drawer).free)
+		if d.Lease > 0 && !d.hasExpiry {
+			d.prolong()
+		}
 		return d.steps
 	}
 	for d.harmless != nil && d.took < span {
@@ -135,10 +154,11 @@ type drawer struct {
 	*rand.Rand
 	harmless, harmful []string // the space's kinds that keep data, and those that destroy it
 
-	shapes []shape
-	deck   []int // the shapes that are yet to be dealt
-	steps  []Step
-	took   time.Duration // the estimated duration of the steps so far
+	shapes    []shape
+	deck      []int // the shapes that are yet to be dealt
+	steps     []Step
+	hasExpiry bool
+	took      time.Duration // the estimated duration of the steps so far
 
 	first      int      // the index of this episode's first step
 	role       string   // the role that this episode is about; "" if none
@@ -165,8 +185,8 @@ func (d *drawer) kind(kinds ...string) string {
 	return oneOf(d, kinds...)
 }
 
-// episode adds the steps of a shape, and makes the first of them wait for the earlier episodes.
-func (d *drawer) episode(shape func(*drawer)) {
+// beginEpisode chooses what the next steps are about.
+func (d *drawer) beginEpisode() {
 	d.first = len(d.steps)
 	d.role = ""
 	d.center = Target(oneOf(d, d.Nodes...))
@@ -174,6 +194,11 @@ func (d *drawer) episode(shape func(*drawer)) {
 		d.role = oneOf(d, d.Roles...)
 		d.center = Target(d.role)
 	}
+}
+
+// episode adds the steps of a shape, and makes the first of them wait for the earlier episodes.
+func (d *drawer) episode(shape func(*drawer)) {
+	d.beginEpisode()
 	shape(d)
 	if len(d.steps) == d.first {
 		return
@@ -312,6 +337,11 @@ func (d *drawer) args(kind string) (a fault.Args) {
 		a.Rate = 1 << (13 + d.IntN(5))
 	case fault.Loss:
 		a.Fraction = oneOf(d, 0.05, 0.2, 0.5)
+	case fault.ReorderDatagrams, fault.DuplicateDatagrams:
+		a.Fraction = oneOf(d, 0.1, 0.5, 1)
+		a.Delay = time.Duration(d.between(10*time.Millisecond, d.longestOutage()))
+	case fault.LateMessage, fault.LostMessage:
+		a.Message, a.Delay = point.AnyMessage, time.Millisecond // only for Example
 	}
 	return a
 }

@@ -15,7 +15,6 @@ var intricateShapes = []shape{
 	{16, 2, (*drawer).echo},
 	{12, 2, (*drawer).relapse},
 	{12, 1, (*drawer).stall},
-	{10, 2, (*drawer).straggler},
 }
 
 // stall stops a disk, or one file on it, while its node keeps running. Whatever the node has acknowledged meanwhile has to
@@ -97,24 +96,6 @@ func (d *drawer) bareQuorum() {
 	}
 	d.add(crash)
 	d.add(Step{Kind: d.outage(), Nodes: witness, Until: d.handover(4), For: d.ms(20, 50)})
-}
-
-// straggler makes one link of the role's holder deliver late, or deliver its connections out of order, throughout a failover.
-func (d *drawer) straggler() {
-	late := d.ms(200, 1000)
-	s := Step{Kind: d.kind(fault.Delay), Nodes: d.other(), Peers: d.holder(), For: 2*late + d.ms(300, 600)}
-	s.Args = oneOf(d, fault.Args{Delay: time.Duration(late)}, fault.Args{Delay: time.Millisecond, Jitter: time.Duration(late)})
-	if d.chance(0.4) {
-		s.Nodes, s.Peers = s.Peers, s.Nodes
-	}
-	d.add(s)
-	// A sever or a crash would discard the messages in flight.
-	next := Step{On: Event{Answers: oneOf(d, 4, 20)}, After: oneOf(d, 0, late), Nodes: d.holder(), For: d.ms(20, 300)}
-	for range 1 + d.IntN(2) {
-		next.Kind, next.Peers, next.Until = d.kind(fault.Cut, fault.Cut, fault.Pause), []Target{All}, d.handover(oneOf(d, 1, 8))
-		d.add(next)
-		next.On, next.After = next.Until, next.For+d.ms(20, 100)
-	}
 }
 
 // aftermath restarts nodes once more at the end of a trial. Damage that the faults have done to their files may show only then.

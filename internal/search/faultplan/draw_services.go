@@ -56,7 +56,8 @@ func (d *drawer) expiry() {
 	if kind == "" {
 		kind = d.kind(slices.Concat(cutOffs, crashes)...)
 	}
-	length := Duration((d.Lease + d.Lease/10).Round(time.Millisecond)) + d.ms(300, 800)
+	length := d.pastLease()
+	d.hasExpiry = true
 	if d.role == "" && kind == fault.Pause { // any node may hold the lease; after this step, the center probably does
 		rivals := slices.DeleteFunc(targets(d.group(string(d.center))), func(t Target) bool { return t == d.center })
 		if len(rivals) > 0 {

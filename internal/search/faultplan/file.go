@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/text/spelling"
 )
@@ -28,12 +29,16 @@ const Version = 5
 // older releases read.
 func (p Plan) version() int {
 	switch {
-	case len(p.Vary) > 0, len(p.Yields) > 0, p.Fingerprint != "":
+	case len(p.Vary) > 0, len(p.Yields) > 0, p.Fingerprint != "", slices.ContainsFunc(p.Steps, isOfVersion5):
 		return 5
 	case p.Schedule != 0, p.Origin != "":
 		return 4
 	}
 	return 3
+}
+
+func isOfVersion5(s Step) bool {
+	return s.Kind == Wait || slices.Contains(fault.Needing(fault.NeedProxy), s.Kind)
 }
 
 // Limits of a file.

@@ -25,7 +25,9 @@ type Plan struct {
 }
 
 // IsSimulated reports whether the plan is that of a simulated failure.
-func (p Plan) IsSimulated() bool { return p.version() >= 4 }
+func (p Plan) IsSimulated() bool {
+	return p.Schedule != 0 || p.Origin != "" || p.Fingerprint != "" || len(p.Vary) > 0 || len(p.Yields) > 0
+}
 
 // Calm returns the plan without any variation.
 func (p Plan) Calm() Plan {
@@ -48,7 +50,11 @@ func (p Plan) Outlasts(limit time.Duration) bool {
 	const checks = 2 * time.Minute
 	var longest, sum Duration
 	for _, s := range p.Steps {
-		longest, sum = max(longest, s.At+s.After+s.For), sum+s.After+s.For
+		length := s.After + s.For
+		if s.IsOnMessages() {
+			length += Duration(s.Args.Window + s.Args.Delay + s.Args.Jitter)
+		}
+		longest, sum = max(longest, s.At+length), sum+length
 	}
 	if longest > Duration(limit) {
 		return true

@@ -23,11 +23,11 @@ type Step struct {
 	On     Event    `json:"on,omitzero"`
 	After  Duration `json:"after,omitempty"` // a further wait
 
-	// Kind is a name in [fault.Kinds]. The kinds that crash a node at a file operation or a failpoint are armed at the trigger,
-	// and take effect when the node gets there.
+	// Kind is a name in [fault.Kinds], or Wait. The kinds that wait for a file operation, a failpoint or a message are armed at the
+	// trigger, and take effect when a node gets there.
 	Kind    string     `json:"kind"`
 	Action  string     `json:"action,omitempty"` // the action's name, if Kind is fault.Action
-	Nodes   []Target   `json:"nodes"`
+	Nodes   []Target   `json:"nodes,omitempty"`
 	Peers   []Target   `json:"peers,omitempty"` // the other end of links
 	Both    bool       `json:"both,omitempty"`  // the links from Peers to Nodes, too
 	Args    fault.Args `json:"args,omitzero"`
@@ -47,6 +47,9 @@ type Step struct {
 	Until  Event    `json:"until,omitzero"`
 	For    Duration `json:"for,omitempty"`
 }
+
+// Wait is the kind of a step in which only time passes. It is no fault, and has no targets.
+const Wait = "wait"
 
 // An Event is something that a step waits for. If both fields are set, the step waits for the role first. It stops waiting after
 // [Patience].
@@ -89,7 +92,7 @@ func (d *Duration) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Kinds returns the kinds that a step can have, in the order of [fault.Kinds].
+// Kinds returns the kinds of fault that a step can have, in the order of [fault.Kinds].
 func Kinds() (names []string) {
 	for _, k := range fault.Kinds {
 		if k.Drawn != fault.Never && k.Name != fault.DiskReorder { // reordering is part of a power failure's step
@@ -101,19 +104,29 @@ func Kinds() (names []string) {
 
 // OnLinks reports whether steps of a kind have Peers.
 func OnLinks(kind string) bool {
-	return fault.Lookup(kind).Layer == fault.Network && kind != fault.Isolate && kind != fault.Partition
+	if kind == Wait || kind == fault.Isolate || kind == fault.Partition || fault.OnMessages(kind) {
+		return false
+	}
+	return fault.Lookup(kind).Layer == fault.Network
 }
+
+// IsOnMessages reports whether the step waits for a message.
+func (s Step) IsOnMessages() bool { return fault.OnMessages(s.Kind) }
 
 // Harms reports whether a kind destroys data permanently.
 func Harms(kind string) bool { return fault.LifeOf(kind).Harm != fault.Unharmed }
 
 // Validate returns an error if the step is invalid on any cluster.
 func (s Step) Validate() error {
-	if !slices.Contains(Kinds(), s.Kind) {
+	if s.Kind != Wait && !slices.Contains(Kinds(), s.Kind) {
 		return fmt.Errorf("a step cannot be of kind %q: use one of %s", s.Kind, strings.Join(Kinds(), ", "))
 	}
 	switch {
-	case len(s.Nodes) == 0:
+	case s.Kind == Wait && (len(s.Nodes) > 0 || s.Args != fault.Args{} || s.Until != Event{}):
+		return errors.New(`a wait only lets time pass: remove "nodes", "args" and "until"`)
+	case s.IsOnMessages() && (s.For != 0 || s.Until != Event{}):
+		return fmt.Errorf(`%s ends with its last message: remove "for" and "until", and set "delay" or "window" in "args"`, s.Kind)
+	case s.Kind != Wait && len(s.Nodes) == 0:
 		return errors.New(`the step has no targets: add "nodes", such as ["node-1"] or ["all"]`)
 	case OnLinks(s.Kind) && len(s.Peers) == 0:
 		return fmt.Errorf(`%s needs the other end of its links: add "peers", such as ["all"]`, s.Kind)
@@ -147,7 +160,10 @@ func (s Step) Validate() error {
 			return err
 		}
 	}
-	if s.Kind == fault.Action {
+	switch s.Kind {
+	case Wait:
+		return nil
+	case fault.Action:
 		return CheckAction(s.Action)
 	}
 	op := fault.Op{Kind: s.Kind, Args: s.Args}
@@ -180,9 +196,16 @@ func (s Step) Simpler() (steps []Step) {
 			steps = append(steps, simpler)
 		}
 	}
+	const longOutage = Duration(4 * time.Second) // perhaps only its time matters
 	const short = Duration(200 * time.Millisecond)
 	half := func(d Duration) Duration { return Duration(time.Duration(d / 2).Round(time.Millisecond)) }
 	unarmed := fault.LifeOf(s.Kind).Unarmed
+	try(s.Kind != Wait && s.For > longOutage, func(s *Step) {
+		*s = Step{At: s.At, With: s.With, Then: s.Then, Healed: s.Healed, On: s.On, After: s.After, Kind: Wait, For: s.For}
+	})
+	try(s.IsOnMessages() && s.Args.Window > 0, func(s *Step) { s.Args.Window, s.Args.Fraction = 0, 0 })
+	try(s.IsOnMessages() && s.Args.Fraction > 0, func(s *Step) { s.Args.Fraction = 0 })
+	try(s.Kind == fault.LostMessage && s.Args.Delay > 0, func(s *Step) { s.Args.Delay = 0 })
 	try(unarmed != "", func(s *Step) { s.Kind, s.Args = unarmed, fault.Args{} })
 	try(s.Kind == fault.PowerOff && !s.Reorder, func(s *Step) { s.Kind = fault.Kill })
 	try(s.Reorder, func(s *Step) { s.Reorder = false })
@@ -194,5 +217,6 @@ func (s Step) Simpler() (steps []Step) {
 	try(s.After > short, func(s *Step) { s.After = half(s.After) })
 	try(s.At > 2*short, func(s *Step) { s.At = half(s.At) })
 	try(s.For > 2*short, func(s *Step) { s.For = half(s.For) })
+	try(s.IsOnMessages() && Duration(s.Args.Delay) > 2*short, func(s *Step) { s.Args.Delay = time.Duration(half(Duration(s.Args.Delay))) })
 	return steps
 }

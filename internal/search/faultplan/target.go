@@ -30,6 +30,15 @@ const (
 	Client       Target = "the client"       // the test's own connections
 )
 
+// These targets are the ends of the message that the latest step has caught. They stand for no node if that step has missed.
+const (
+	Sender   Target = "the sender"
+	Receiver Target = "the receiver"
+)
+
+// isPhrase reports whether the target is one of the constants with two words.
+func (t Target) isPhrase() bool { return t.IsOutside() || t == Sender || t == Receiver }
+
 // IsOutside reports whether the target is Dependencies or Client, which [Cluster.Resolve] leaves to its caller.
 func (t Target) IsOutside() bool { return t == Dependencies || t == Client }
 
@@ -45,7 +54,7 @@ var targetSyntax = sync.OnceValue(func() *regexp.Regexp {
 })
 
 func (t Target) parse() (reference, error) {
-	if t.IsOutside() {
+	if t.isPhrase() {
 		return reference{name: string(t)}, nil
 	}
 	m := targetSyntax().FindStringSubmatch(string(t))
@@ -64,7 +73,7 @@ type Cluster struct {
 
 // CheckRole refuses a name that would make targets ambiguous.
 func (c Cluster) CheckRole(name string) error {
-	if r, err := Target(name).parse(); err != nil || r.name != name || Target(name) == All || Target(name).IsOutside() {
+	if r, err := Target(name).parse(); err != nil || r.name != name || Target(name) == All || Target(name).isPhrase() {
 		return fmt.Errorf(`a role cannot be called %q: use one word, such as "leader"`, name)
 	}
 	if slices.Contains(c.Nodes, name) || slices.Contains(c.Roles, name) {
@@ -77,7 +86,7 @@ func (c Cluster) CheckRole(name string) error {
 func (c Cluster) Fits(s Step) error {
 	for _, t := range slices.Concat(s.Nodes, s.Peers) {
 		r, _ := t.parse()
-		if t != All && !t.IsOutside() && !slices.Contains(c.Roles, r.name) && (r.former || !slices.Contains(c.Nodes, r.name)) {
+		if t != All && !t.isPhrase() && !slices.Contains(c.Roles, r.name) && (r.former || !slices.Contains(c.Nodes, r.name)) {
 			return fmt.Errorf("the test has no node or role %q: it has %s", t, strings.Join(slices.Concat(c.Nodes, c.Roles), ", "))
 		}
 	}
@@ -90,7 +99,7 @@ func (c Cluster) Fits(s Step) error {
 }
 
 // Resolve returns the nodes that some targets stand for, in the cluster's order. The targets must have passed Fits. holder
-// returns "" if a role has no holder, and such a target stands for no node.
+// returns "" if a role has no holder, and such a target stands for no node. Sender and Receiver count as roles.
 func (c Cluster) Resolve(targets []Target, holder func(role string, former bool) string) []string {
 	chosen := make(map[string]bool)
 	for _, t := range targets {
@@ -99,7 +108,7 @@ func (c Cluster) Resolve(targets []Target, holder func(role string, former bool)
 		}
 		r, _ := t.parse()
 		node := r.name
-		if slices.Contains(c.Roles, r.name) {
+		if slices.Contains(c.Roles, r.name) || t == Sender || t == Receiver {
 			node = holder(r.name, r.former)
 		}
 		if !slices.Contains(c.Nodes, node) {

@@ -3,6 +3,7 @@ package faultplan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/distkit/dist/internal/fault"
@@ -15,6 +16,14 @@ const FewSites = 2
 
 // String describes the step in one line: "after 17 operations: power off all nodes, for 36ms".
 func (s Step) String() string {
+	switch {
+	case s.Kind == Wait:
+		return s.when() + ": let " + s.For.String() + " pass"
+	case s.IsOnMessages() && slices.Contains(s.Nodes, All):
+		return s.when() + ": " + fault.MessageFate(s.Kind, s.Args)
+	case s.IsOnMessages():
+		return s.when() + ": at " + join(s.Nodes) + ", " + fault.MessageFate(s.Kind, s.Args)
+	}
 	text := s.when() + ": " + s.what()
 	if details := s.details(); details != nil {
 		text += " (" + strings.Join(details, ", ") + ")"
@@ -70,6 +79,9 @@ var verbs = map[string]string{
 	fault.ClockRate:  "change the clock rate of",
 	fault.Bandwidth:  "throttle",
 	fault.Loss:       "drop packets on",
+
+	fault.ReorderDatagrams:   "reorder datagrams on",
+	fault.DuplicateDatagrams: "duplicate datagrams on",
 }
 
 func (s Step) what() string {
@@ -170,7 +182,7 @@ func join(targets []Target) string {
 // phrase returns "node-2", "the former leader" or "all but the node after the leader".
 func (t Target) phrase() string {
 	r, err := t.parse()
-	if err != nil || t.IsOutside() {
+	if err != nil || t.isPhrase() {
 		return string(t)
 	}
 	text := r.name

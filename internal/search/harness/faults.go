@@ -102,13 +102,13 @@ func (t *Trial) awaitRecovery(x *execute.Executor) {
 func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 	x.AwaitClients()
 	space, refused := x.Survey(o.Kinds)
-	if !t.test.Instrumented && !slices.Contains(o.Named, fault.Preempt) { // the user has not asked for it, so it is never a gap
-		delete(refused, fault.Preempt)
-		if space.Kinds[fault.Preempt] != nil {
-			space.DefaultSites = true
-			t.scope.Tally.Owe(owed.Hit.Item(fault.Preempt, true, ""))
+	for _, kind := range o.Kinds {
+		if t.isOptional(kind, o) {
+			delete(refused, kind)
+			t.scope.Tally.Owe(owed.Hit.Item(kind, true, ""))
 		}
 	}
+	space.DefaultSites = space.Kinds[fault.Preempt] != nil && t.isOptional(fault.Preempt, o)
 	for _, kind := range o.Kinds {
 		if errors.Is(refused[kind], fault.ErrUnprepared) {
 			t.Refuse("explore: Faults: %v", refused[kind])
@@ -128,6 +128,12 @@ func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 	}
 	defer t.beginSteps(x, space)()
 	x.Explore(space, faultplan.Draw(t.spec.Plan.Seed, space), t.spec.Proven)
+}
+
+// isOptional reports whether a kind of fault is a default that many systems have no use for. It is then never a gap.
+func (t *Trial) isOptional(kind string, o FaultOptions) bool {
+	isExtra := fault.OnMessages(kind) || kind == fault.Preempt && !t.test.Instrumented
+	return isExtra && !slices.Contains(o.Named, kind)
 }
 
 // owed returns an item for each kind of fault that the trial should be able to inject.

@@ -1,0 +1,169 @@
+package execute
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
+	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/message"
+)
+
+// This file executes the steps that wait for a message, and aims them at the points that the search has tried least.
+
+// messages is what an executor knows of the nodes' messages.
+type messages struct {
+	watcher *message.Watcher
+	last    atomic.Pointer[message.Catch] // of the latest step; nil while that waits, or if it has missed
+}
+
+// watch shows the connections that the targets dial to the watcher, until stop is called. A simulation has its own record of
+// messages, and so watches only for the steps that need it.
+func (x *Executor) watch(steps []faultplan.Step) (stop func()) {
+	proxy, err := x.Lenient.Proxy()
+	if err != nil || x.Virtual && !slices.ContainsFunc(steps, faultplan.Step.IsOnMessages) {
+		return nothing
+	}
+	remove, err := proxy.Watch(fault.Watch{Nodes: x.indexes(x.Targets), Open: x.messages.watcher.Open})
+	if err != nil {
+		x.Test.Logf("explore: no step can catch a message: %v", err)
+		return nothing
+	}
+	return remove
+}
+
+// Passages returns the latest messages of real processes during the steps. It is safe for concurrent use.
+func (x *Executor) Passages() []message.Passage { return x.messages.watcher.Passages() }
+
+func (x *Executor) indexes(nodes []string) (indexes []int) {
+	for i, n := range x.Lenient.Nodes() {
+		if slices.Contains(nodes, n.Name) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
+// ends returns the sender and the receiver of a catch; "" if that is nil.
+func (x *Executor) ends(c *message.Catch) (sender, receiver string) {
+	if c == nil {
+		return "", ""
+	}
+	nodes := x.Lenient.Nodes()
+	return nodes[c.Link.From].Name, nodes[c.Link.To].Name
+}
+
+// notePassedMessages reports the message points that this trial or an earlier one has seen, and returns them.
+func (x *Executor) notePassedMessages() []string {
+	kinds := slices.DeleteFunc([]string{fault.LateMessage, fault.LostMessage}, func(kind string) bool { return x.able[kind] == nil })
+	points := x.messages.watcher.Points()
+	for _, kind := range kinds {
+		points = slices.AppendSeq(points, maps.Keys(x.Points[point.Anywhere][kind]))
+	}
+	points = point.Generalize(points)
+	for _, kind := range kinds {
+		x.journal.update(func(r *Report) { r.Points.Pass(point.Anywhere, kind, points...) })
+	}
+	return points
+}
+
+// aimAtMessages chooses what a step waits for. If no point is known yet, that stays any message.
+func (x *Executor) aimAtMessages(s *step) {
+	expected := x.notePassedMessages()
+	x.journal.update(func(r *Report) {
+		if picked := point.Sum(x.Points, r.Points).Pick(x.chance(s), s.Aim, s.Kind, expected); picked != nil {
+			s.Args.Message = strings.Join(picked, point.Or)
+		}
+	})
+}
+
+// noteCatch records the outcome of a step that was aimed. c is nil if it has missed.
+func (x *Executor) noteCatch(s *step, c *message.Catch) {
+	if !x.drawn || s.Aim == "" || c == nil && s.Args.Message == point.AnyMessage {
+		return
+	}
+	spent := strings.Split(s.Args.Message, point.Or)
+	x.journal.update(func(r *Report) {
+		if c != nil {
+			spent = []string{c.Name()}
+			r.Points.Count(point.Anywhere, s.Kind, spent...)
+		}
+		r.Points.Count(s.Aim, s.Kind, spent...)
+		r.Steps[s.index].Aim = ""
+		r.Steps[s.index].Args.Message = spent[0]
+	})
+}
+
+// intercept executes a step that waits for a message of some nodes. It returns when the last that it has held is on its way again.
+func (x *Executor) intercept(s *step, nodes []string) {
+	x.messages.last.Store(nil)
+	rule := message.Rule{Args: s.Args, Nodes: x.indexes(nodes), Loses: s.Kind == fault.LostMessage, Random: x.chance(s)}
+	trap := x.messages.watcher.Set(x.ctx, rule)
+	x.awaitMessage(trap)
+	c := trap.Caught()
+	x.noteCatch(s, c)
+	if c == nil {
+		trap.Close()
+		x.journal.miss(s.index, "never fired")
+		return
+	}
+
+	op := x.opOf(s, c, nodes)
+	defer x.beginOutage(op)(true)
+	tracked, _ := x.Lenient.Track(x.lasting, op, trap.Hits) // it fails only once the trial has ended
+	x.messages.last.Store(c)
+	trap.Proceed()
+	s.inject()
+	x.Clients.Refill()
+	x.endure(max(s.Args.Window, s.Args.Delay))
+	trap.Close()
+	s.undo()
+	x.undo(tracked.Op)
+	x.Clients.Refill()
+}
+
+// opOf returns the op that stands for a step in the ledger and in the report.
+func (x *Executor) opOf(s *step, c *message.Catch, nodes []string) fault.Op {
+	sender, receiver := x.ends(c)
+	op := fault.Op{Kind: s.Kind, Nodes: []string{sender}, Peers: []string{receiver}, Args: s.Args, Overlay: true}
+	op.Args.Message = c.Name()
+	if s.Args.Fraction > 0 {
+		op.Nodes, op.Peers, op.Both = nodes, x.allNodes(), true
+		op.Args.Message = c.Pattern
+	}
+	return op
+}
+
+// A step stops waiting for a message after faultplan.Patience. In a simulation it waits for periodic work too, as long as that is
+// cheap.
+const (
+	maxVirtualWait = 2 * time.Minute
+	maxPassing     = 300 // reads of all connections
+)
+
+func (x *Executor) awaitMessage(trap *message.Trap) {
+	w := x.messages.watcher
+	began, before := time.Now(), w.Count()
+	springsWithin := func(d time.Duration) bool {
+		select {
+		case <-trap.Sprung():
+		case <-x.ctx.Done():
+		case <-time.After(d):
+			return false
+		}
+		return true
+	}
+	if springsWithin(x.paced(faultplan.Patience)) || !x.Virtual {
+		return
+	}
+	defer x.Clients.Doze(shift)()
+	for time.Since(began) < maxVirtualWait && w.Count()-before < maxPassing && x.mayBegin() {
+		if springsWithin(time.Second) {
+			return
+		}
+	}
+}

@@ -1,0 +1,132 @@
+package faultplan
+
+import (
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
+)
+
+// This file has the trials of the theme Messages. Their episodes assume nothing about a protocol: the executor chooses a message,
+// and the rest of the episode is arranged around it.
+
+// The number of episodes of a trial. A late message costs only time, which is free in a simulation.
+const (
+	realInterceptions    = 4
+	virtualInterceptions = 12
+)
+
+// maxRealLateness replaces fault.MaxLateness on real processes.
+const maxRealLateness = 6 * time.Second
+
+// HasMessages reports whether steps can wait for messages.
+func (s Space) HasMessages() bool {
+	return s.Kinds[fault.LateMessage] != nil || s.Kinds[fault.LostMessage] != nil
+}
+
+func (d *drawer) messageKind() string {
+	return d.kind(fault.LateMessage, fault.LateMessage, fault.LostMessage)
+}
+
+// messages draws a whole trial.
+func (d *drawer) messages() {
+	episodes := realInterceptions
+	if d.Virtual {
+		episodes = virtualInterceptions
+	}
+	for range episodes {
+		d.beginEpisode()
+		switch n := d.IntN(10); {
+		case n == 0 && d.Kinds[fault.Cut] != nil && d.Kinds[fault.LateMessage] != nil:
+			d.slowHeal()
+		case n == 1:
+			d.unevenLinks()
+			d.intercept()
+		default:
+			d.intercept()
+		}
+		s := &d.steps[d.first]
+		s.With = false
+		s.Healed = d.first > 0 && d.chance(0.5) // otherwise earlier messages are still on their way
+		s.Then = d.first > 0 && !s.Healed
+		s.After = d.between(10*time.Millisecond, 500*time.Millisecond)
+		if d.Clients {
+			s.On.Answers = 2 + d.IntN(6)
+		}
+	}
+	if d.harmless != nil { // the nodes may never send a message
+		d.episode((*drawer).mixed)
+	}
+	if d.Lease > 0 && d.chance(0.3) {
+		d.prolong()
+	}
+}
+
+// intercept delays or loses one kind of message. Rare messages need a cause, and many bugs need something to happen meanwhile.
+func (d *drawer) intercept() {
+	switch {
+	case d.Actions != nil && d.chance(0.7):
+		d.add(d.action())
+	case d.chance(0.4):
+		d.add(Step{Kind: d.outage(), Nodes: d.anyNode(), For: d.outageLength()})
+	}
+
+	s := Step{With: true, Kind: d.messageKind(), Nodes: []Target{All}, Aim: point.Working, Args: fault.Args{Message: point.AnyMessage}}
+	if s.Kind == fault.LateMessage || d.chance(0.3) {
+		s.Args.Delay = d.lateness()
+	}
+	if s.Kind == fault.LostMessage && d.chance(0.7) || d.chance(0.2) {
+		s.Aim = point.Retrying
+		s.Args.Window = time.Duration(d.between(200*time.Millisecond, d.longestOutage()))
+		s.Args.Delay = min(s.Args.Delay, d.longestOutage()-s.Args.Window+time.Millisecond) // together they are an outage
+		s.Args.Fraction = oneOf(d, 0, 0, 0.5, 1)
+	}
+
+	var meanwhile Step
+	switch n := d.IntN(10); {
+	case n < 3:
+		meanwhile = Step{Kind: d.crash(), Nodes: []Target{oneOf(d, Sender, Receiver)}, For: oneOf(d, d.ms(0, 50), d.outageLength())}
+	case n < 4:
+		meanwhile = Step{Kind: d.cutOff(), Nodes: []Target{oneOf(d, Sender, Receiver)}, For: d.outageLength()}
+	case n < 7 && d.Actions != nil:
+		meanwhile = d.action()
+	}
+	if TakesAway(meanwhile.Kind) {
+		s.Aim = point.Failing
+	}
+	d.add(s)
+	d.add(meanwhile)
+}
+
+// lateness draws the delay of a message. Short ones let other messages overtake it, and long ones its own retry.
+func (d *drawer) lateness() time.Duration {
+	longest := maxRealLateness
+	if d.Virtual {
+		longest = fault.MaxLateness
+	}
+	return time.Duration(d.between(oneOf(d, 20*time.Millisecond, time.Second), longest))
+}
+
+// slowHeal cuts a node off, and keeps some of its connections waiting after the heal. TCP doubles the time between
+// retransmissions, so each connection takes up to as long again to notice.
+func (d *drawer) slowHeal() {
+	cut := Step{Kind: fault.Cut, Nodes: d.anyNode(), For: d.between(200*time.Millisecond, d.longestOutage()/3)}
+	length := time.Duration(cut.For)
+	d.add(cut)
+	d.add(Step{
+		With: true, Kind: fault.LateMessage, Nodes: cut.Nodes,
+		Args: fault.Args{Message: point.AnyMessage, Delay: length, Jitter: length, Window: length, Fraction: 0.5},
+	})
+}
+
+// unevenLinks gives a few links their own delays, so that a detour can be quicker than the direct way.
+func (d *drawer) unevenLinks() {
+	length := d.ms(500, 2000)
+	for _, i := range d.Perm(len(d.Nodes))[:min(len(d.Nodes)-1, 3)] {
+		peer := d.Nodes[(i+1+d.IntN(len(d.Nodes)-1))%len(d.Nodes)]
+		d.add(Step{
+			With: true, Kind: d.kind(fault.Delay), Nodes: []Target{Target(d.Nodes[i])}, Peers: []Target{Target(peer)}, For: length,
+			Args: fault.Args{Delay: time.Duration(d.between(5*time.Millisecond, 500*time.Millisecond))},
+		})
+	}
+}
