@@ -45,6 +45,7 @@ type Process struct {
 	descriptors []*descriptor
 	entropy     *rand.Rand
 	pending     []syscall.Signal // while it is stopped
+	unhandled   []syscall.Signal // see sigaction
 	polled      sched.Signal     // when a descriptor changes that poll or select waits for
 	spins       spins
 	stopped     bool
@@ -132,7 +133,7 @@ func (p *Process) Signal(signal syscall.Signal) {
 		if !slices.Contains(p.pending, signal) {
 			p.pending = append(p.pending, signal)
 		}
-	case !p.Body.Signal(signal):
+	case slices.Contains(p.unhandled, signal), !p.Body.Signal(signal):
 		p.exit(0, signal)
 	}
 }
@@ -156,4 +157,16 @@ func (p *Process) exit(status int, killer syscall.Signal) {
 	k.processes = slices.DeleteFunc(slices.Clone(k.processes), func(other *Process) bool { return other == p })
 	k.Queue.Record(p.Host.Net.Name, "exits with", fmt.Sprintf("status %d, signal %d", status, killer), nil)
 	close(p.Done)
+}
+
+// sigaction only restores the default action of a signal that terminates. That is how etcd dies of SIGTERM after its shutdown.
+func sigaction(p *Process, a Args) (int, syscall.Errno) {
+	const sigDefault = 0
+	signal, handler := syscall.Signal(a[0].int()), at[uintptr](a[1])
+	terminates := signal == syscall.SIGTERM || signal == syscall.SIGINT || signal == syscall.SIGHUP
+	if !terminates || handler == nil || *handler != sigDefault || !a[2].isNil() {
+		return 0, Unsupported
+	}
+	p.unhandled = append(p.unhandled, signal)
+	return 0, 0
 }

@@ -59,6 +59,15 @@ func TestClockSteps(t *testing.T) {
 	}
 }
 
+func TestDefaultActionOfASignal(t *testing.T) {
+	p := newPair()
+	p.a.must(unix.SYS_KILL, p.b.process.PID(), unix.SIGINT)
+	expect(t, "the killer of a process with a handler", p.b.process.Killer, 0)
+	p.b.must(unix.SYS_RT_SIGACTION, unix.SIGINT, new([4]uint64), 0, 8)
+	p.a.must(unix.SYS_KILL, p.b.process.PID(), unix.SIGINT)
+	expect(t, "the killer after SIG_DFL", p.b.process.Killer, unix.SIGINT)
+}
+
 func TestSignalsToAStoppedProcess(t *testing.T) {
 	p := newPair()
 	for _, signal := range []syscall.Signal{unix.SIGSTOP, unix.SIGHUP, unix.SIGHUP, unix.SIGTERM} {
