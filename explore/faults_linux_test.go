@@ -205,6 +205,10 @@ func TestFaultsVerdicts(t *testing.T) {
 		{kill, []Option{Started(func(context.Context, *dist.Node) error { panic("oops") })}, judge.Unusable, "Started function panicked: oops"},
 		{kill, nil, judge.Unusable, "pass explore.Started"},
 		{kill, []Option{started, Also("kil")}, judge.Unusable, `unknown kind of fault "kil"`},
+		{kill, []Option{started, Without("kil")}, judge.Unusable, `unknown kind of fault "kil"`},
+		{kill, []Option{started, Without("stop"), Also("stop")}, judge.Unusable, "Only or Also asks for that kind"},
+		{kill, []Option{started, Without("compact"), Action("compact", idle)}, judge.Unusable, "actions are always drawn"},
+		{"", []Option{started, Without("kill", "pause", "power-off", "disk-slow")}, judge.Unusable, "none of the faults can be injected"},
 		{kill, []Option{started, Role("node-1", vacant)}, judge.Unusable, "choose another name"},
 		{kill, []Option{started, Role("leader", vacant)}, judge.Unknown, "no node ever had the role leader: no quorum"},
 		{`{"kind":"kill","nodes":["leader"]}`, []Option{started}, judge.Unusable, `step 1 (at 0s: kill the leader) cannot be executed`},
@@ -228,6 +232,9 @@ func TestFaultsOfEveryKind(t *testing.T) {
 	s := trial.Spec{Name: "trial", Replay: true, Discard: true, Plan: faultplan.Plan{Seed: 1}}
 	for _, kind := range faultplan.Kinds() {
 		if kind == fault.Failpoint || kind == fault.Preempt || kind == fault.Loss || kind == fault.Action { // two need a special build; the others have tests of their own
+			continue
+		}
+		if fault.Lookup(kind).Needs&fault.NeedProxy != 0 { // these need traffic: see e2e/simulation
 			continue
 		}
 		step := faultplan.Step{Healed: true, Kind: kind, Nodes: []faultplan.Target{"node-2"}, Args: faultplan.Example(kind, nil)}

@@ -142,12 +142,17 @@ var observations = map[string]func(s scene){
 	},
 }
 
+// isOnlyForSearches reports whether a kind cannot be made by hand. Package simulation observes those of messages and datagrams.
+func isOnlyForSearches(k fault.Kind) bool {
+	return k.Name == fault.Action || k.Needs&fault.NeedProxy != 0
+}
+
 //dist:nodes=2 program=target
 func TestKinds(t *testing.T) {
 	c := dist.Require(t)
 	_ = (*dist.Node).Disk // which the table hides from distgen
 	for _, k := range fault.Kinds {
-		if k.Name == fault.Action { // it does whatever its function does
+		if isOnlyForSearches(k) {
 			continue
 		}
 		t.Run(k.Name, func(t *testing.T) {
@@ -184,7 +189,7 @@ func TestSimulatedKinds(t *testing.T) {
 		return
 	}
 	for _, k := range fault.Kinds {
-		if k.Name != fault.Action && k.Name != fault.Failpoint {
+		if !isOnlyForSearches(k) && k.Name != fault.Failpoint {
 			t.Run(k.Name, func(t *testing.T) {
 				explore.Run(t, func(t *explore.T) { newScene(t, dist.Require(t), k.Name).observe(k) })
 			})

@@ -37,6 +37,9 @@ func init() {
 			{Name: "TestDeadSleepers", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestStartTimes", Requirement: requirement.Requirement{Nodes: 8, Simulate: true}},
 			{Name: "TestLimit", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestLateInstall", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "ctl", Nodes: 1, Ports: []string{"peer"}}, {Name: "store", Nodes: 1, Ports: []string{"peer"}}}}, Faults: true, Disks: true},
+			{Name: "TestBytesStay", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}, Simulate: true}, Faults: true, Disks: true},
+			{Name: "TestStrayDatagrams", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestSubtests", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}, Simulated: true},
 			{Name: "TestNemesis", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Simulated: true},
 			{Name: "TestAnHour", Requirement: requirement.Requirement{Nodes: 1, SimulateOnly: true}, Simulated: true},
@@ -61,19 +64,21 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "15b41dc75082beea",
+		Digest: "8b23fb3a906c48ba",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.awaitLargeLock", awaitLargeLock) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.changeSettings", changeSettings) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.checkLarge", checkLarge)         // undefined? run: go generate
 	dist.RegisterFunc(checkLoaded)                                                             // undefined? run: go generate
+	dist.RegisterFunc(countDatagrams)                                                          // undefined? run: go generate
 	dist.RegisterFunc(depositTwice)                                                            // undefined? run: go generate
 	dist.RegisterFunc(describeMachine)                                                         // undefined? run: go generate
 	dist.RegisterFunc(escape)                                                                  // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.fillLarge", fillLarge)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)                       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.hasNoticed", hasNoticed)         // undefined? run: go generate
 	dist.RegisterFunc(heartbeat)                                                               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.increment", increment)           // undefined? run: go generate
 	dist.RegisterFunc(keepLease)                                                               // undefined? run: go generate
@@ -82,7 +87,9 @@ func init() {
 	dist.RegisterFunc(meetLimit)                                                               // undefined? run: go generate
 	dist.RegisterFuncArg(misbehave)                                                            // undefined? run: go generate
 	dist.RegisterFunc(orderOfPointers)                                                         // undefined? run: go generate
+	dist.RegisterFunc(publishVersions)                                                         // undefined? run: go generate
 	dist.RegisterFuncArg(put)                                                                  // undefined? run: go generate
+	dist.RegisterFunc(reciteScripts)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.repeat", repeat)                 // undefined? run: go generate
 	dist.RegisterFuncArg(runFaulty)                                                            // undefined? run: go generate
 	dist.RegisterFuncArg(runRace)                                                              // undefined? run: go generate
@@ -91,6 +98,7 @@ func init() {
 	dist.RegisterFunc(sleepInKernel)                                                           // undefined? run: go generate
 	dist.RegisterFunc(startHog)                                                                // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.startTime", startTime)           // undefined? run: go generate
+	dist.RegisterFunc(storeVersions)                                                           // undefined? run: go generate
 	dist.RegisterFuncArg(tcpAwaitReply)                                                        // undefined? run: go generate
 	dist.RegisterFuncArg(tcpConnect)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpDial", tcpDial)               // undefined? run: go generate

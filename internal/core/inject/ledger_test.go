@@ -97,6 +97,7 @@ func randomOp(r *rand.Rand, id int) fault.Op {
 		return nodes
 	}
 	kinds := append(fault.Needing(fault.NeedNetwork), fault.Heal, fault.DiskSlow, fault.DiskFull, fault.DiskHeal, fault.Kill)
+	kinds = slices.DeleteFunc(kinds, func(kind string) bool { return fault.Lookup(kind).Needs&fault.NeedProxy != 0 }) // the fake network has none
 	n := r.Int64N(4)
 	op := fault.Op{ID: id, Kind: kinds[r.IntN(len(kinds))], Args: fault.Args{Delay: time.Duration(n), Rate: n, Fraction: float64(n) / 4}}
 	op.Overlay = fault.Lookup(op.Kind).Hits != "" && r.IntN(2) == 0

@@ -27,12 +27,6 @@ func splitMessage(point string) (label, route string) {
 	return point, ""
 }
 
-// AnyLike returns the pattern of all messages between the groups of a message point.
-func AnyLike(point string) string {
-	_, route := splitMessage(point)
-	return AnyMessage + route
-}
-
 // Matches reports whether a pattern stands for a message point.
 func Matches(pattern, point string) bool {
 	i := strings.LastIndex(pattern, AnyMessage)

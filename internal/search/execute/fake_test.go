@@ -32,6 +32,7 @@ type world struct {
 
 	stateless bool // the nodes have no files
 	virtual   bool
+	requests  []string // see proxy
 	halted    func() bool
 
 	mu       sync.Mutex
@@ -69,6 +70,7 @@ func inWorld(t *testing.T, test func(*world)) {
 			},
 			Inventory: w.inventory,
 			Points:    func(int) []string { return nil },
+			Proxy:     w.proxy,
 			Seed:      func() (uint64, error) { return 1, nil },
 			Record:    func(fault.Event) {},
 		}

@@ -37,6 +37,9 @@ func (x *Executor) run(planned []faultplan.Step) {
 			s.across = &steps[i+1]
 		}
 	}
+	if slices.ContainsFunc(planned, faultplan.Step.IsOnMessages) {
+		defer x.Clients.Taper()()
+	}
 	dismiss := x.supervise()
 	var wg sync.WaitGroup
 	for i := range steps {

@@ -2,6 +2,7 @@ package faultplan
 
 import (
 	"encoding/json"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -46,9 +47,12 @@ func TestDrawnStepsAreValid(t *testing.T) {
 	for _, space := range append(spaces, service, simulated) {
 		drawn := make(map[string]bool)
 		for seed := range uint64(24*len(space.Kinds) + len(space.Actions)) {
+			if seed%8 == 7 {
+				seed = ForMessages(seed)
+			}
 			steps := Draw(seed, space)
-			if len(steps) == 0 || len(steps) > 30 || !reflect.DeepEqual(steps, Draw(seed, space)) {
-				t.Fatalf("seed %d: got %v, want the same 1 to 30 steps each time", seed, steps)
+			if len(steps) == 0 || len(steps) > 60 || !reflect.DeepEqual(steps, Draw(seed, space)) {
+				t.Fatalf("seed %d: got %v, want the same 1 to 60 steps each time", seed, steps)
 			}
 			for _, s := range steps {
 				drawn[s.Kind], drawn[fault.DiskReorder] = true, drawn[fault.DiskReorder] || s.Reorder
@@ -140,6 +144,11 @@ func TestBadSteps(t *testing.T) {
 		`{"kind":"kill","nodes":["node-3"]}`:                      `no node or role "node-3"`,
 		`{"kind":"kill","nodes":["former node-1"]}`:               "no node or role",
 		`{"kind":"kill","nodes":["all"],"until":{"new":"chief"}}`: `no role "chief"`,
+
+		`{"kind":"wait","nodes":["all"]}`:                                                    "only lets time pass",
+		`{"kind":"lost-message","nodes":["all"]}`:                                            "no message is selected",
+		`{"kind":"late-message","nodes":["all"],"args":{"message":"*"}}`:                     "would not be late",
+		`{"kind":"late-message","nodes":["all"],"args":{"message":"*","delay":31000000000}}`: "from 0s to 30s",
 	} {
 		var s Step
 		err := json.Unmarshal([]byte(text), &s)
@@ -206,5 +215,39 @@ func TestRareSituationsAreDrawn(t *testing.T) {
 		if !drawn {
 			t.Errorf("%s is never drawn", name)
 		}
+	}
+}
+
+func TestLengthsInTrialsOfMessages(t *testing.T) {
+	space := spaceOf("a-1 a-2 b-1", "", fault.Kill, fault.Cut, fault.LateMessage, fault.LostMessage)
+	space.Virtual = true
+	decades := make(map[int]bool)
+	for seed := range uint64(100) {
+		for _, s := range Draw(ForMessages(seed), space) {
+			outage := time.Duration(s.For)
+			if s.Args.Window > 0 {
+				outage = s.Args.Window + s.Args.Delay + s.Args.Jitter
+			}
+			if outage.Truncate(10*time.Millisecond) > 12*time.Second {
+				t.Fatalf("too long without a lease: %v", s)
+			}
+			if s.Kind == fault.LateMessage {
+				decades[int(math.Log10(float64(s.Args.Delay.Milliseconds())))] = true
+			}
+		}
+	}
+	if !decades[1] || !decades[2] || !decades[3] || !decades[4] {
+		t.Errorf("the delays have the powers %v of 10 ms, want 1 to 4", decades)
+	}
+
+	space.Lease = time.Hour
+	long := make(map[string]bool)
+	for seed := range uint64(100) {
+		for _, s := range Draw(ForMessages(seed), space) {
+			long[s.Kind] = long[s.Kind] || s.For > Duration(space.Lease)
+		}
+	}
+	if !long[fault.Kill] || !long[fault.Cut] || !long[Wait] {
+		t.Errorf("the kinds that outlast the lease: %v", long)
 	}
 }

@@ -24,6 +24,12 @@ func TestText(t *testing.T) {
 		{0, `{"kind":"preempt","nodes":["leader"],"across":true,"for":"5ms"}`, "at 0s: preempt the leader, until the next step ends, then for 5ms"},
 		{0, `{"kind":"preempt","nodes":["leader"],"rounds":3,"until":{"answers":2},"for":"5ms"}`, "at 0s: preempt the leader, 3 times for 2 operations"},
 		{0, `{"kind":"action","action":"compact","nodes":["all"],"rounds":2}`, "at 0s: run compact on all nodes, 2 times"},
+		{0, `{"kind":"late-message","nodes":["all"],"args":{"message":"POST /install from ctl to store","delay":4000000000}}`,
+			"at 0s: POST /install from ctl to store arrives 4s late"},
+		{0, `{"kind":"lost-message","nodes":["leader"],"args":{"message":"reply to COMMIT from db to api","window":1000000000}}`,
+			"at 0s: at the leader, the reply to COMMIT from db to api is lost with its connection, like its retries in the next 1s"},
+		{1, `{"then":true,"kind":"kill","nodes":["the sender"]}`, "then: kill the sender"},
+		{0, `{"kind":"wait","for":"17m"}`, "at 0s: let 17m0s pass"},
 	} {
 		var s Step
 		if err := json.Unmarshal([]byte(test.step), &s); err != nil {

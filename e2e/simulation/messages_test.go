@@ -1,0 +1,68 @@
+//go:build linux && (amd64 || arm64)
+
+package simulation
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/faultplan"
+)
+
+// give saves a plan with one step for a test, as its subtest "given".
+func (p project) give(test string, s faultplan.Step) {
+	p.t.Helper()
+	file := faultplan.File{Plan: faultplan.Plan{Seed: 1, Steps: []faultplan.Step{s}}}
+	if err := file.Write(filepath.Join(p.dir, "testdata/dist", test, "given.json")); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func TestRequestArrivesAfterItsRetry(t *testing.T) {
+	p := newProject(t, searches)
+	const sentence = `POST /install/… from ctl to store arrives \S+ late`
+	p.run("TestLateInstall", "DIST_SEED=1 DIST_EXPLORE=10m DIST_EXPLORE_PARALLEL=1", 1,
+		`an old version was installed`, `1 step, shrunk`, sentence, `message points: \d of 8 hit`, `!hunter`, `!hits:.*(kill|power-off|cut)`)
+	p.run("TestLateInstall/^[0-9a-f]+$", "FIXED=1", 0, `late-message [1-9]`)
+	plan := p.takePlan()
+	if text := string(plan.Format()); strings.Contains(text, "hunter") {
+		t.Errorf("the plan has a value:\n%s", text)
+	}
+
+	step := plan.Steps[0]
+	step.Args = fault.Args{Message: step.Args.Message, Delay: 5 * time.Second} // a busy machine needs that margin
+	p.give("TestLateInstall", step)
+	p.run("TestLateInstall/given", "DIST_SIMULATE=off", 1, `an old version was installed`, sentence, `!simulated`)
+}
+
+func TestOnlyLeavesMessagesAlone(t *testing.T) {
+	newProject(t, searches).run("TestLateInstall", fmt.Sprint("ONLY=reset DIST_SEED=", faultplan.ForMessages(1)), 0, `hits:.*reset`, `!-message`)
+}
+
+func TestStepsKeepTheBytesOfConnections(t *testing.T) {
+	for mode, seeds := range map[string]uint64{"twice": 4, "off": 1} {
+		t.Run(mode, func(t *testing.T) {
+			p := newProject(t, searches)
+			for seed := range seeds {
+				env := fmt.Sprintf("DIST_SIMULATE=%s DIST_SEED=%d", mode, faultplan.ForMessages(seed+1))
+				p.run("TestBytesStay", env, 0, `late-message [1-9]`, `lost-message [1-9]`)
+			}
+		})
+	}
+}
+
+func TestDatagramsStray(t *testing.T) {
+	p := newProject(t, searches)
+	all := []faultplan.Target{faultplan.All}
+	for _, kind := range []string{fault.ReorderDatagrams, fault.DuplicateDatagrams} {
+		args := fault.Args{Fraction: 0.5, Delay: 200 * time.Millisecond}
+		p.give("TestStrayDatagrams", faultplan.Step{Kind: kind, Nodes: all, Peers: all, Args: args, For: faultplan.Duration(time.Second)})
+		for _, mode := range []string{"on", "off"} {
+			p.run("TestStrayDatagrams/given", "ONLY="+kind+" DIST_SIMULATE="+mode, 0, kind+` [1-9]`)
+		}
+	}
+}
