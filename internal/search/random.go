@@ -26,7 +26,7 @@ type Random struct {
 	trials     int
 	stale      int // the number of trials since a trial last hit a new point
 
-	hasMessages  bool // trials can aim at messages
+	messageShare float64 // of all trials
 	messageSeeds *rand.Rand
 	messagesDue  float64 // in trials
 }
@@ -62,9 +62,9 @@ func (r *Random) Next() (trial.Spec, bool) {
 }
 
 func (r *Random) nextSeed() uint64 {
-	if r.hasMessages && r.trials >= plainTrials {
-		r.messagesDue += r.messageShare()
-		if r.messagesDue > 0 {
+	if r.trials >= plainTrials {
+		r.messagesDue += r.messageShare
+		if r.messagesDue >= 1 {
 			r.messagesDue--
 			return faultplan.ForMessages(NewSeed(r.messageSeeds.Uint64()))
 		}
@@ -77,13 +77,16 @@ func (r *Random) nextSeed() uint64 {
 	return seed
 }
 
-// messageShare returns the share of trials that aim at messages. It grows with the number of points: under an unknown protocol there
-// are only two, and faults of whole links find nearly as much.
-func (r *Random) messageShare() float64 {
-	const least, most, fewPoints, perPoint = 0.04, 0.75, 3, 0.2
+// shareOfMessages returns the share of trials that aim at messages. The other episodes are made for one group with elections, so
+// they keep most trials there, and nearly all if an unknown protocol leaves only a few points.
+func (r *Random) shareOfMessages(space faultplan.Space) float64 {
+	if space.Groups || len(space.Roles) == 0 {
+		return 0.5
+	}
+	const least, most, perPoint = 0.04, 0.25, 0.01
 	seen := r.points[point.Anywhere]
 	points := max(len(seen[fault.LateMessage]), len(seen[fault.LostMessage]))
-	return min(max(perPoint*float64(points-fewPoints), least), most)
+	return min(max(perPoint*float64(points), least), most)
 }
 
 func (r *Random) wants(theme faultplan.Theme) bool {
@@ -102,7 +105,9 @@ func (r *Random) wants(theme faultplan.Theme) bool {
 func (r *Random) Observe(_ trial.Spec, o Outcome) {
 	covered := r.points.Covered()
 	r.points = point.Sum(r.points, o.Points)
-	r.hasMessages = r.hasMessages || o.Space.HasMessages()
+	if o.Space.HasMessages() {
+		r.messageShare = r.shareOfMessages(o.Space)
+	}
 	r.trials++
 	r.stale++
 	if r.points.Covered() > covered {

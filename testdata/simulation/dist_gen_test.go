@@ -37,7 +37,7 @@ func init() {
 			{Name: "TestDeadSleepers", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestStartTimes", Requirement: requirement.Requirement{Nodes: 8, Simulate: true}},
 			{Name: "TestLimit", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
-			{Name: "TestLateInstall", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "ctl", Nodes: 1, Ports: []string{"peer"}}, {Name: "store", Nodes: 1, Ports: []string{"peer"}}}}, Faults: true, Disks: true},
+			{Name: "TestLateInstall", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "ctl", Nodes: 1}, {Name: "store", Nodes: 1, Ports: []string{"peer"}}}}, Faults: true, Disks: true},
 			{Name: "TestBytesStay", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestStrayDatagrams", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestSubtests", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}, Simulated: true},
@@ -64,7 +64,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "8b23fb3a906c48ba",
+		Digest: "aeed10bc26b72c84",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.awaitLargeLock", awaitLargeLock) // undefined? run: go generate

@@ -70,7 +70,7 @@ func storeVersions(ctx context.Context) error {
 	return http.Serve(must(dist.Self(ctx).Listen("peer")), mux)
 }
 
-//dist:nodes=1 group=ctl ports=peer simulate
+//dist:nodes=1 group=ctl simulate
 //dist:nodes=1 group=store ports=peer
 func TestLateInstall(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {

@@ -81,7 +81,6 @@ type Clients interface {
 	Hurry() (end func())
 	Halt() (end func())
 	Doze(after time.Duration) (end func())
-	Taper() (end func())
 	Refill()
 }
 

@@ -21,6 +21,25 @@ type messages struct {
 	last    atomic.Pointer[message.Catch] // of the latest step; nil while that waits, or if it has missed
 }
 
+// Virtual time is free, but traffic is not, and dist can throttle only its own clients. These are the reads that a drawn trial
+// may cost, and that one of its delays may.
+const (
+	trialTraffic = 6000
+	stepTraffic  = 2000
+)
+
+// isTrafficSpent reports whether a simulated trial should leave out the rest of its steps.
+func (x *Executor) isTrafficSpent() bool {
+	return x.drawn && x.Virtual && x.messages.watcher.Count() > trialTraffic
+}
+
+// affordable shortens a drawn duration if the nodes would send too much meanwhile.
+func (x *Executor) affordable(d time.Duration) time.Duration {
+	const alwaysAffordable = 3 * time.Second
+	perRead := time.Since(x.created) / time.Duration(1+x.messages.watcher.Count())
+	return min(d, max(alwaysAffordable, (stepTraffic*perRead).Round(time.Millisecond)))
+}
+
 // watch shows the connections that the targets dial to the watcher, until stop is called. A simulation has its own record of
 // messages, and so watches only for the steps that need it.
 func (x *Executor) watch(steps []faultplan.Step) (stop func()) {
@@ -73,6 +92,10 @@ func (x *Executor) notePassedMessages() []string {
 
 // aimAtMessages chooses what a step waits for. If no point is known yet, that stays any message.
 func (x *Executor) aimAtMessages(s *step) {
+	if x.Virtual {
+		s.Args.Delay = x.affordable(s.Args.Delay)
+		s.Args.Window = x.affordable(s.Args.Window)
+	}
 	expected := x.notePassedMessages()
 	x.journal.update(func(r *Report) {
 		if picked := point.Sum(x.Points, r.Points).Pick(x.chance(s), s.Aim, s.Kind, expected); picked != nil {
@@ -141,7 +164,7 @@ func (x *Executor) opOf(s *step, c *message.Catch, nodes []string) fault.Op {
 // A step stops waiting for a message after faultplan.Patience. In a simulation it waits for periodic work too, as long as that is
 // cheap.
 const (
-	maxVirtualWait = 2 * time.Minute
+	maxVirtualWait = 70 * time.Second
 	maxPassing     = 300 // reads of all connections
 )
 

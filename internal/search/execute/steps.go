@@ -37,9 +37,6 @@ func (x *Executor) run(planned []faultplan.Step) {
 			s.across = &steps[i+1]
 		}
 	}
-	if slices.ContainsFunc(planned, faultplan.Step.IsOnMessages) {
-		defer x.Clients.Taper()()
-	}
 	dismiss := x.supervise()
 	var wg sync.WaitGroup
 	for i := range steps {
@@ -74,7 +71,7 @@ func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
 			<-earlier[i].healed.Done()
 		}
 	}
-	if !x.mayBegin() {
+	if !x.mayBegin() || len(earlier) > 0 && x.isTrafficSpent() {
 		return false
 	}
 	// The step counts as reached before it waits: the operations that it waits for may be what causes a crash.

@@ -96,7 +96,7 @@ func (x *Executor) supervise() (dismiss func()) {
 	for _, n := range x.Lenient.Nodes() {
 		m := cmp.Or(x.members[n.Name], &member{name: n.Name, turn: newTurn()})
 		wg.Go(func() {
-			for ; x.supervising.Load() && x.ctx.Err() == nil; x.sleep(2 * slowPoll) {
+			for ; x.supervising.Load() && x.ctx.Err() == nil; x.sleep(x.supervisionInterval()) {
 				if x.Nodes.Exit(m.name).Deprived() && !x.deprivedWithin(m.name, 0) {
 					x.restartDeprived(m)
 				}
@@ -111,6 +111,14 @@ func (x *Executor) supervise() (dismiss func()) {
 		x.supervising.Store(false)
 		wg.Wait()
 	}
+}
+
+// supervisionInterval is longer during a long fault in virtual time, where the checks would cost a tenth of the trial.
+func (x *Executor) supervisionInterval() time.Duration {
+	if time.Until(x.RecessEnd()) > time.Minute {
+		return time.Second
+	}
+	return 2 * slowPoll
 }
 
 func (x *Executor) restartDeprived(m *member) {

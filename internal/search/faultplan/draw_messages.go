@@ -16,8 +16,8 @@ const (
 	virtualInterceptions = 12
 )
 
-// maxRealLateness replaces fault.MaxLateness on real processes.
-const maxRealLateness = 6 * time.Second
+// usualLateness outlasts most timeouts of requests. Only a simulation goes beyond it, up to fault.MaxLateness.
+const usualLateness = 6 * time.Second
 
 // HasMessages reports whether steps can wait for messages.
 func (s Space) HasMessages() bool {
@@ -100,8 +100,8 @@ func (d *drawer) intercept() {
 
 // lateness draws the delay of a message. Short ones let other messages overtake it, and long ones its own retry.
 func (d *drawer) lateness() time.Duration {
-	longest := maxRealLateness
-	if d.Virtual {
+	longest := usualLateness
+	if d.Virtual && d.chance(0.4) {
 		longest = fault.MaxLateness
 	}
 	return time.Duration(d.between(oneOf(d, 20*time.Millisecond, time.Second), longest))

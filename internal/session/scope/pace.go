@@ -13,11 +13,10 @@ import (
 // operations still overlap. The zero Pace throttles no client. A Pace is safe for concurrent use.
 type Pace struct {
 	mu       sync.Mutex
-	limits   int // calls of Limit, Hurry, Halt, Doze and Taper that have not ended
+	limits   int // calls of Limit, Hurry, Halt and Doze that have not ended
 	hurries  int
 	halts    int
 	dozes    int
-	tapers   int
 	awake    time.Duration // see Doze
 	refilled time.Time
 	empty    time.Time     // the time at which the bucket has zero tokens; it fills from then on
@@ -25,9 +24,8 @@ type Pace struct {
 }
 
 const (
-	minTokenTime = 30 * time.Millisecond
-	maxTokenTime = 300 * time.Millisecond
-	burst        = 10 // the bucket's capacity, in tokens
+	tokenTime = 30 * time.Millisecond // the time in which the bucket gains one token
+	burst     = 10                    // the bucket's capacity, in tokens
 )
 
 // Limit begins to pace the clients, until end is called.
@@ -45,21 +43,6 @@ func (p *Pace) Doze(after time.Duration) (end func()) {
 	return p.during(&p.dozes)
 }
 
-// Taper makes the clients of a limited Pace slower, the longer ago the last Refill is. They then have about as many operations in each
-// order of magnitude of time, which suits faults whose durations are drawn that way.
-func (p *Pace) Taper() (end func()) {
-	p.Refill()
-	return p.during(&p.tapers)
-}
-
-// tokenTime returns the time in which the bucket gains one token. p.mu is held.
-func (p *Pace) tokenTime() time.Duration {
-	if p.tapers == 0 {
-		return minTokenTime
-	}
-	return min(max(time.Since(p.refilled)/burst, minTokenTime), maxTokenTime)
-}
-
 func (p *Pace) during(count *int) (end func()) {
 	p.change(func() { *count++ })
 	return func() { p.change(func() { *count-- }) }
@@ -75,7 +58,6 @@ func (p *Pace) Answered(wrote bool) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	tokenTime := p.tokenTime()
 	if full := time.Now().Add(-burst * tokenTime); p.empty.Before(full) || p.limits == 0 {
 		p.empty = full
 	}
