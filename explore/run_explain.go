@@ -39,7 +39,7 @@ func (e *exploration) markInevitable(ctx context.Context, t testing.TB, f *disco
 	}
 	switch {
 	case err == nil:
-		f.inevitable = fmt.Sprintf("inevitable after %v on the report's timeline: from there, all %d continuations with other schedules and no new faults fail", max(at, 0).Round(time.Millisecond), sim.Continuations)
+		f.inevitable = fmt.Sprintf("inevitable after %v on the report's timeline: from there, all %d continuations with other schedules and no new faults fail", at.Round(time.Millisecond), sim.Continuations)
 	case ctx.Err() != nil:
 		f.note("there was no time to find out when the failure became inevitable: raise %s", envShrink)
 	default:

@@ -77,22 +77,29 @@ func Analyze(r *Run) *Analysis {
 	a := &Analysis{}
 	a.place(r.Events)
 	a.assign(r.Events)
-	of := make([][]int, len(a.Tests))
-	for i, t := range a.test {
-		if t >= 0 {
-			of[t] = append(of[t], i)
-		}
-	}
+	of := a.eventsByTest()
 	source := newSources(r)
 	for i := range a.Tests {
+		a.Tests[i].Begin = events.Begin(r.Events, of[i])
 		a.Tests[i].conclude(r.Events, of[i])
-		a.Tests[i].setZero(r.Events, of[i])
+		a.Tests[i].Zero = events.Zero(r.Events, of[i])
 		if len(a.Tests[i].Failures) > 0 {
 			a.Tests[i].tell(r.Events, of[i], source)
 		}
 	}
 	a.order()
 	return a
+}
+
+// eventsByTest returns the indexes of each test's events.
+func (a *Analysis) eventsByTest() [][]int {
+	of := make([][]int, len(a.Tests))
+	for i, t := range a.test {
+		if t >= 0 {
+			of[t] = append(of[t], i)
+		}
+	}
+	return of
 }
 
 // place gives each event its lane: one for each node of each cluster.
@@ -198,7 +205,7 @@ func (a *Analysis) assign(events []Event) {
 		if !ok {
 			i = len(a.Tests)
 			index[turn{owner, n}] = i
-			a.Tests = append(a.Tests, Test{Name: owner, Begin: -1})
+			a.Tests = append(a.Tests, Test{Name: owner})
 		}
 		return i
 	}
@@ -253,9 +260,6 @@ func (t *Test) conclude(events []Event, own []int) {
 	skipped := false
 	for _, i := range own {
 		e := &events[i]
-		if (t.Begin < 0 || e.At < t.Begin) && e.Kind != "start" { // nodes may be started ahead of time
-			t.Begin = e.At
-		}
 		t.End = max(t.End, e.End())
 		switch {
 		case e.Kind == "test" && e.Test == t.Name:
@@ -264,7 +268,6 @@ func (t *Test) conclude(events []Event, own []int) {
 			skipped = true
 		}
 	}
-	t.Begin = max(t.Begin, 0)
 	if slices.ContainsFunc(own, func(i int) bool { return events[i].Kind == "said" && events[i].Decisive }) {
 		t.Outcome = "failed" // even by a cleanup that ran after the end of its lease
 	}
@@ -283,33 +286,10 @@ func (t *Test) conclude(events []Event, own []int) {
 	}
 }
 
-// setZero chooses the origin of the test's clock. Of several histories, the one with the anomaly counts.
-func (t *Test) setZero(all []Event, own []int) {
-	t.Zero = t.Begin
-	anomaly := firstAnomaly(all, own)
-	for _, i := range own {
-		if e := &all[i]; e.Kind == events.History && (anomaly < 0 || e.File == all[anomaly].File) {
-			t.Zero = e.At
-			return
-		}
-	}
-}
-
-// firstAnomaly returns the anomaly that was complete first; -1 if there is none.
-func firstAnomaly(all []Event, own []int) int {
-	first := -1
-	for _, i := range own {
-		if e := &all[i]; e.Kind == events.Anomaly && (first < 0 || e.End() < all[first].End()) {
-			first = i
-		}
-	}
-	return first
-}
-
 // anomalyOf returns the anomaly that a failure is likely to report; -1 if there is none. A history is
 // checked long after the fact, and what happened in between explains nothing.
 func anomalyOf(all []Event, own []int, failed int) int {
-	if i := firstAnomaly(all, own); i >= 0 && grade(&all[failed]) <= said && all[i].End() <= all[failed].End() {
+	if i := events.FirstAnomaly(all, own); i >= 0 && grade(&all[failed]) <= said && all[i].End() <= all[failed].End() {
 		return i
 	}
 	return -1

@@ -43,7 +43,13 @@ func TestReportOrdersLogsAndMarksTheCause(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantText(t, fmt.Append(nil, report.Analyze(run).Tests[0].Story.Steps), `the failure is inevitable`)
+	test := report.Analyze(run).Tests[0]
+	wantText(t, fmt.Append(nil, test.Story.Steps), `the failure is inevitable`)
+	for _, step := range test.Story.Steps {
+		if strings.Contains(step.Text, "inevitable") {
+			wantText(t, []byte(out), fmt.Sprintf("inevitable after %v on", (step.At-test.Zero).Round(time.Millisecond)))
+		}
+	}
 }
 
 func TestDelve(t *testing.T) {

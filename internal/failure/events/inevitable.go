@@ -20,16 +20,22 @@ const inevitable = "inevitable"
 // IsInevitable reports whether an event is the mark of [MarkInevitable].
 func IsInevitable(e *Event) bool { return e.Kind == Print && e.What == inevitable }
 
-// MarkInevitable adds the moment at which its failure became inevitable to the closed recording of a trial. It returns that moment as
-// events have it, which is not positive if the recording began later.
+// MarkInevitable adds the moment at which its failure became inevitable to the closed recording of a trial. It returns that moment on
+// the report's clock, which is negative before the trial's history begins.
 func MarkInevitable(dir string, at time.Time) (time.Duration, error) {
 	name := filepath.Join(dir, FileName)
 	r, err := Open(name)
 	if err != nil {
 		return 0, err
 	}
-	since := at.Sub(r.Header.Start)
-	mark := Event{Kind: Print, What: inevitable, At: max(since, 1), Text: "from here on, the failure is inevitable"}
+	var own []int
+	for i, e := range r.Events {
+		if e.Test != "" || e.Cluster != "" {
+			own = append(own, i)
+		}
+	}
+	since := max(at.Sub(r.Header.Start), Begin(r.Events, own)) // an earlier mark would move the clock's origin
+	mark := Event{Kind: Print, What: inevitable, At: since, Text: "from here on, the failure is inevitable"}
 	if i := slices.IndexFunc(r.Events, func(e Event) bool { return e.Kind == Test }); i >= 0 {
 		mark.Test, mark.Cluster = r.Events[i].Test, r.Events[i].Cluster
 	}
@@ -43,5 +49,5 @@ func MarkInevitable(dir string, at time.Time) (time.Duration, error) {
 	r.Events = append(r.Events, mark)
 	var merged bytes.Buffer
 	r.Merge(&merged)
-	return since, os.WriteFile(filepath.Join(dir, MergedName), merged.Bytes(), 0o600)
+	return since - Zero(r.Events, own), os.WriteFile(filepath.Join(dir, MergedName), merged.Bytes(), 0o600)
 }
