@@ -8,6 +8,7 @@
 //	excuse                    the table of everything that dist forgives
 //	unattended                marks calls whose errors the test never sees
 //	events, artifacts         the files that a run leaves for people to read
+//	traffic                   the file of a run's messages
 //
 // [github.com/distkit/dist/runtime/diagnostics] belongs to the same layer.
 package failure

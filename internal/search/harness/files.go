@@ -93,6 +93,7 @@ func (t *Trial) closeArtifacts(r trial.Result) string {
 	// As with all artifacts, an error here must not change the verdict.
 	os.WriteFile(filepath.Join(dir, logArtifact), []byte(r.Log), 0o600)
 	os.WriteFile(filepath.Join(dir, replay.PlanFile), faultplan.File{Plan: r.Plan}.Format(), 0o600)
+	t.saveMessages(dir)
 	if text := r.Race(); text != "" {
 		os.WriteFile(filepath.Join(dir, replay.ParkedFile), []byte(text), 0o600)
 	}

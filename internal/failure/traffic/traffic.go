@@ -1,0 +1,65 @@
+// Package traffic stores the messages of a run beside its events, for the report. It keeps their labels, and never their contents.
+// docs/reference/events.md has the format.
+package traffic
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// A Record is the contents of a file.
+type Record struct {
+	Messages []Message // in order of At
+	Notes    []string  // sentences that say what the record lacks
+}
+
+// A Message is a request, a reply or a datagram.
+type Message struct {
+	At      time.Duration `json:"t"`              // when it was sent, on the clock of the events
+	Dur     time.Duration `json:"dur,omitempty"`  // until it arrived, if that is known
+	From    string        `json:"from,omitempty"` // "": the test process
+	To      string        `json:"to,omitempty"`
+	Label   string        `json:"label"`
+	IsReply bool          `json:"reply,omitempty"`
+	IsPing  bool          `json:"ping,omitempty"`
+	Fate    Fate          `json:"fate,omitempty"`
+}
+
+// A Fate says what has become of a message.
+type Fate string
+
+// The fates of messages.
+const (
+	OnTime  Fate = ""
+	Late    Fate = "late"
+	Lost    Fate = "lost"
+	Pending Fate = "pending" // it had not arrived when the record ended, and may have been on its way
+)
+
+// End returns when the message arrived, or else when it was sent.
+func (m *Message) End() time.Duration { return m.At + m.Dur }
+
+// Arrives reports whether the message has reached its receiver.
+func (m *Message) Arrives() bool { return m.Fate == OnTime || m.Fate == Late }
+
+// IsLateOrLost reports whether a fault is known to have affected the message.
+func (m *Message) IsLateOrLost() bool { return m.Fate == Late || m.Fate == Lost }
+
+// Outcome describes the message's fate: "arrives 4s late".
+func (m *Message) Outcome() string {
+	switch m.Fate {
+	case Late:
+		return fmt.Sprintf("arrives %v late", m.Dur.Round(time.Millisecond))
+	case Lost:
+		return "is lost"
+	case Pending:
+		return "has not arrived by the end"
+	}
+	return "arrives"
+}
+
+// String returns "POST /install from ctl-1 to store-2 is lost".
+func (m *Message) String() string {
+	return fmt.Sprintf("%s from %s to %s %s", m.Label, cmp.Or(m.From, "the test"), cmp.Or(m.To, "the test"), m.Outcome())
+}
