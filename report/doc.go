@@ -28,7 +28,8 @@
 // one that crashed.
 //
 // A history is checked long after the fact, so the story of a test with an anomaly ends with the last
-// operation that proves it. Power failures that lost data are preferred to other faults.
+// operation that proves it. Power failures that lost data are preferred to other faults. Rare log lines
+// between the first and the last of those operations belong to the story too.
 //
 // Each other failure has the last that happened to the nodes concerned (calls, barriers,
 // lines of logs, starts and exits), with the last faults, whatever node they were done to.
@@ -48,6 +49,11 @@
 // An event of kind history names a file in the run's directory. Its anomalies are drawn as SVG, which
 // needs no JavaScript. Its operations are counted in at most 400 buckets of time, from which uPlot, in
 // assets/uplot, plots latency and throughput. Only a page with such a chart carries that library.
+//
+// # Messages
+//
+// If the run's directory has a file of messages, an excerpt of it is drawn as a sequence diagram, like a failed run of a
+// sweep. The other messages are only counted, so the page does not grow with them.
 //
 // # JSON
 //

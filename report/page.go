@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/traffic"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/replay"
 )
@@ -104,7 +105,7 @@ type pageMore struct {
 }
 
 // Write writes the page of a run. dir is where the run was kept, for the reader
-// to find the rest of it; "" if that is not known. Histories that the run has saved, and
+// to find the rest of it; "" if that is not known. Histories and messages that the run has saved, and
 // a trial's plan, are read from dir; one that cannot be read gets a note on the page and is no error.
 func Write(w io.Writer, run *Run, dir string) error {
 	a := Analyze(run)
@@ -114,7 +115,8 @@ func Write(w io.Writer, run *Run, dir string) error {
 	}
 	script := strings.Join([]string{modelJS, timelineJS, listJS, panelJS, mainJS}, "\n")
 	css, histories, sequences := pageCSS, historiesOf(run, a, dir), sequencesOf(run, a)
-	if len(histories)+len(sequences) > 0 {
+	diagrams := diagramsOf(run, a, histories, traffic.Load(dir))
+	if len(histories)+len(sequences)+len(diagrams) > 0 {
 		css += historyCSS + sequenceCSS
 	}
 	if slices.ContainsFunc(histories, func(h pageHistory) bool { return h.Chart != nil }) {
@@ -126,11 +128,12 @@ func Write(w io.Writer, run *Run, dir string) error {
 		"Title":     title(run, a),
 		"Run":       run,
 		"Dir":       printable(dir),
-		"Stories":   storiesOf(a, replay.Read(dir)),
+		"Stories":   storiesOf(a, replay.Read(dir), diagrams),
 		"Gaps":      events.Gaps(run.Events),
 		"CSS":       template.CSS(css),
 		"Histories": histories,
 		"Sequences": sequences,
+		"Diagrams":  diagrams,
 		"Script":    template.JS(script),
 		"Data":      template.JS(data),
 		// Nothing but these two may run or be fetched, whatever the events say.

@@ -26,6 +26,8 @@ type pageStory struct {
 	Trial *replay.Trial // nil for an ordinary test
 	Folds []fold
 	Steps []pageStep
+
+	HasMessages bool // the page has a diagram of them
 }
 
 // A fold is a list of other failures that is initially collapsed.
@@ -42,13 +44,14 @@ type pageStep struct {
 	Marked template.HTML
 }
 
-func storiesOf(a *Analysis, trial *replay.Trial) (stories []pageStory) {
+func storiesOf(a *Analysis, trial *replay.Trial, diagrams []sequence) (stories []pageStory) {
 	for i := range a.Tests {
 		t := &a.Tests[i]
 		if len(t.Failures) == 0 || len(stories) == mostStories {
 			continue
 		}
 		s := pageStory{Index: i, Test: t, Trial: trial}
+		s.HasMessages = slices.ContainsFunc(diagrams, func(d sequence) bool { return d.Test == i && len(d.Rows) > 0 })
 		root := &t.Failures[0]
 		// The test's message is more informative than the call or the fault whose error it reports, but
 		// less informative than a crash.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/traffic"
 	"github.com/distkit/dist/internal/search/exchange"
 )
 
@@ -15,13 +16,18 @@ const (
 	maxSequenceEvents = 200
 )
 
-// A sequence is a failed run of explore.Exchanges, as the template in sequence.html draws it.
+// A sequence is a failed run of explore.Exchanges, or an excerpt of a test's messages, as the template in sequence.html draws it.
 type sequence struct {
-	Test               int    // index in Analysis.Tests; -1: none
-	Label, Way, Result string // of the broken exchange
+	Test               int      // index in Analysis.Tests; -1: none
+	Label, Way, Result string   // of the broken exchange
+	Counts             string   // of an excerpt
+	Notes              []string // what its record lacks
 	Lifelines          []lifeline
 	Rows               []sequenceRow
 }
+
+// IsCrowded reports whether the names of the lifelines need two lines.
+func (s sequence) IsCrowded() bool { return len(s.Lifelines) > 10 }
 
 // A lifeline is a column of a sequence. Positions are in percent of the width.
 type lifeline struct {
@@ -35,6 +41,31 @@ type sequenceRow struct {
 	Class, Text    string
 	Left           int
 	Request, Reply *arrow
+
+	// The rest is for the rows of an excerpt.
+	order          int              // among the rows of the same time
+	message        *traffic.Message // may be nil
+	When, Title    string
+	HasDot         bool // on the lifeline at Left
+	IsRightAligned bool // the text ends at Left
+	Waits          []wait
+}
+
+// Height is in pixels.
+func (r sequenceRow) Height() int {
+	switch {
+	case r.Request == nil && r.Reply == nil:
+		return 20
+	case r.Request != nil && r.Reply != nil:
+		return 35
+	}
+	return 26
+}
+
+// A wait is one row's part of the vertical line of a late message.
+type wait struct {
+	X            int
+	Begins, Ends bool
 }
 
 type arrow struct {
@@ -79,9 +110,14 @@ func (s *sequence) place(run []*Event) (x map[string]int) {
 			}
 		}
 	}
+	return s.spread(names, 4, 82) // the last lifeline needs room for notes
+}
+
+// spread makes evenly spaced lifelines, and returns their positions.
+func (s *sequence) spread(names []string, first, last int) (x map[string]int) {
 	x = make(map[string]int)
 	for i, name := range names {
-		x[name] = 4 + i*78/max(len(names)-1, 1) // the last lifeline needs room for notes
+		x[name] = first + i*(last-first)/max(len(names)-1, 1)
 		s.Lifelines = append(s.Lifelines, lifeline{oneLine(cmp.Or(name, "test")), x[name]})
 	}
 	return x

@@ -78,7 +78,7 @@ func withoutTime(s string) string {
 
 // tell builds the story of a failed test. It includes an event if the event shares words with the failure, with
 // rare words counting most; if the event is itself a failure, or shows where a node hangs; or if it is one of the
-// last faults. The story of an anomaly ends with the anomaly.
+// last faults. The story of an anomaly ends with the anomaly, and has the rare log lines during its witness.
 func (t *Test) tell(all []Event, own []int, source *sources) {
 	s := &t.Story
 	root := &t.Failures[0]
@@ -124,6 +124,10 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 	r := newRelevance(about.String(), all, own)
 
 	last := lastWords(all, own, rootEvent)
+	var rare []int
+	if anomaly >= 0 && !swept {
+		rare = rareLines(all, own, since, until)
+	}
 	var steps, faults []Step
 	for k := len(own) - 1; k >= 0; k-- {
 		i := own[k]
@@ -144,6 +148,9 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 		switch e.Kind {
 		case events.Log:
 			step.Bad = false
+			if slices.Contains(rare, i) {
+				step.score = certain
+			}
 			if what, place, ok := panicked(all, own, k); ok {
 				step.Text, step.Source, step.Bad = what, source.line(place), true
 				step.score = certain

@@ -38,6 +38,7 @@ type witnessFault struct {
 
 type witnessOp struct {
 	bar
+	call             time.Duration
 	Label, Who, When string
 	Text, Error      string
 	Outcome          string
@@ -88,7 +89,7 @@ func witnessOf(log *oplog.Log, a oplog.Anomaly) witness {
 		o := &log.Ops[i]
 		op := witnessOp{
 			bar: scale.bar(o.Call, endOf(o)), Label: fmt.Sprint(k+1, "."), Who: fmt.Sprint("client ", o.Client),
-			When: seconds(o.Call) + " + " + brief(endOf(o)-o.Call), Text: oneLine(log.Describe(o)),
+			call: o.Call, When: seconds(o.Call) + " + " + brief(endOf(o)-o.Call), Text: oneLine(log.Describe(o)),
 			Outcome: o.Outcome.String(), Error: oneLine(o.Error), Closes: w.Cycle && k == len(shown)-1,
 		}
 		if end := o.Call + log.TTL; startsLease(o) && end > o.Return {

@@ -20,6 +20,8 @@ func init() {
 		Package: "github.com/distkit/dist/testdata/simulation",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestOvertakenParcel", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}, SimulateOnly: true}, Faults: true, Simulated: true},
+			{Name: "TestParcelsDuringFaults", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestGamble", Requirement: requirement.Requirement{Nodes: 3, Simulate: true}},
 			{Name: "TestLongLease", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestSpeeds", Requirement: requirement.Requirement{Nodes: 8, Simulate: true}, Disks: true},
@@ -61,8 +63,9 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "15b41dc75082beea",
+		Digest: "45f3012b03297e91",
 	})
+	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.awaitLargeLock", awaitLargeLock) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.changeSettings", changeSettings) // undefined? run: go generate
@@ -87,6 +90,7 @@ func init() {
 	dist.RegisterFuncArg(runFaulty)                                                            // undefined? run: go generate
 	dist.RegisterFuncArg(runRace)                                                              // undefined? run: go generate
 	dist.RegisterFuncArg(say)                                                                  // undefined? run: go generate
+	dist.RegisterFunc(sendParcel)                                                              // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.sleep", sleep)                   // undefined? run: go generate
 	dist.RegisterFunc(sleepInKernel)                                                           // undefined? run: go generate
 	dist.RegisterFunc(startHog)                                                                // undefined? run: go generate

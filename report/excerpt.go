@@ -1,0 +1,228 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/failure/traffic"
+)
+
+// This file chooses what the diagram of a test's messages shows. Each sort of row has a quota, so that the page does not grow with
+// the traffic. A quota goes to what is nearest to the moments that matter.
+
+const (
+	maxDisturbed   = 6  // messages that were not on time
+	maxOccasional  = 32 // messages that are not routine
+	maxPerLabel    = 4  // of those
+	maxBesideMark  = 3  // any messages, within besideMark of each mark
+	maxWitnessRows = 4
+	maxFaultRows   = 8
+	maxLogRows     = 8 // besides the rare ones
+
+	besideMark = 20 * time.Millisecond
+
+	// Messages are routine, as heartbeats are, if more than routineCount have their label, and more than one in routineShare.
+	routineCount = 20
+	routineShare = 50
+)
+
+// An excerpt is what a diagram shows of a test.
+type excerpt struct {
+	messages []*traffic.Message // all until the failure, in order
+	shown    map[*traffic.Message]bool
+	next     map[*traffic.Message]*traffic.Message // for a late or lost one, what is probably its retry
+	remarks  []remark
+}
+
+// A remark is a row that is not a message.
+type remark struct {
+	at                time.Duration
+	class, node, text string
+}
+
+// moments are the times that matter.
+type moments []time.Duration
+
+func (ms moments) distance(t time.Duration) time.Duration {
+	least := time.Duration(math.MaxInt64)
+	for _, m := range ms {
+		least = min(least, (t - m).Abs())
+	}
+	return least
+}
+
+// nearest returns the messages that pass a filter, by their distance.
+func (ms moments) nearest(all []*traffic.Message, passes func(*traffic.Message) bool) []*traffic.Message {
+	distance := func(m *traffic.Message) time.Duration { return min(ms.distance(m.At), ms.distance(m.End())) }
+	found := slices.DeleteFunc(slices.Clone(all), func(m *traffic.Message) bool { return !passes(m) })
+	slices.SortStableFunc(found, func(a, b *traffic.Message) int { return cmp.Compare(distance(a), distance(b)) })
+	return found
+}
+
+func excerptOf(t *Test, all []Event, own []int, witness []witnessOp, messages []traffic.Message) *excerpt {
+	x := &excerpt{shown: make(map[*traffic.Message]bool), next: make(map[*traffic.Message]*traffic.Message)}
+	marks, since, until := marksOf(t, all, own, witness)
+	ready := t.Begin
+	if k := slices.IndexFunc(own, func(i int) bool { return all[i].Kind == events.Lease }); k >= 0 {
+		ready = all[own[k]].At
+	}
+	for i := range messages {
+		m := &messages[i]
+		isProbe := m.At < ready && (m.From == "" || m.To == "")
+		if !isProbe && t.Begin <= m.At && m.At <= until {
+			x.messages = append(x.messages, m)
+		}
+	}
+
+	var focus moments
+	for _, mark := range marks {
+		focus = append(focus, mark.at)
+		x.showBeside(mark.at)
+	}
+	focus = append(focus, x.showDisturbed(focus, until)...)
+	rare := rareLines(all, own, since, until)
+	for _, i := range rare {
+		focus = append(focus, all[i].At)
+		x.remarks = append(x.remarks, logRemark(&all[i], "rare"))
+	}
+	x.showOccasional(focus)
+	others := slices.DeleteFunc(slices.Clone(own), func(i int) bool { return all[i].At > until || slices.Contains(rare, i) })
+	x.showEvents(all, others, focus)
+	x.remarks = append(x.remarks, marks...)
+	return x
+}
+
+// marksOf returns the moments that define a test's failure, and the interval in which it came about.
+func marksOf(t *Test, all []Event, own []int, witness []witnessOp) (marks []remark, since, until time.Duration) {
+	mark := func(at time.Duration, text string) { marks = append(marks, remark{at: at, class: "mark", text: text}) }
+	if len(t.Failures) == 0 {
+		return []remark{{at: t.End, class: "log", text: "the test ends"}}, t.Begin, t.End
+	}
+	for _, i := range own {
+		if e := &all[i]; events.IsInevitable(e) {
+			mark(e.At, e.Text)
+		}
+	}
+	root := t.Failures[0]
+	if i := anomalyOf(all, own, root.Event); i >= 0 {
+		e := &all[i]
+		for _, op := range witness[max(len(witness)-maxWitnessRows, 0):] {
+			mark(t.Zero+op.call, fmt.Sprintf("witness %s %s: %s", op.Label, op.Who, op.Text))
+		}
+		mark(e.End(), Describe(e))
+		return marks, e.At, e.End()
+	}
+	mark(root.At, root.Summary)
+	return marks, t.Begin, root.At
+}
+
+func (x *excerpt) show(messages ...*traffic.Message) {
+	for _, m := range messages {
+		x.shown[m] = true
+	}
+}
+
+func labelOf(m *traffic.Message) string { return m.Label }
+
+// routeOf returns what a message has in common with its retries.
+func routeOf(m *traffic.Message) [3]string { return [3]string{m.From, m.To, m.Label} }
+
+// showBeside shows messages even if they are routine, as those of a witness are.
+func (x *excerpt) showBeside(mark time.Duration) {
+	near := moments{mark}.nearest(x.messages, func(m *traffic.Message) bool {
+		return !m.IsPing && (m.At-mark).Abs() <= besideMark
+	})
+	x.show(varied(near, maxBesideMark, 1, routeOf)...)
+}
+
+// showDisturbed shows messages that were not on time, with their retries, and returns their moments.
+func (x *excerpt) showDisturbed(focus moments, until time.Duration) (added moments) {
+	disturbed := focus.nearest(x.messages, func(m *traffic.Message) bool {
+		isOverdue := m.Fate == traffic.Pending && until-m.At > besideMark
+		return m.IsLateOrLost() || isOverdue
+	})
+	// A cut holds up many heartbeats, and few of the messages that change something.
+	counts := countLabels(x.messages)
+	slices.SortStableFunc(disturbed, func(a, b *traffic.Message) int { return cmp.Compare(counts[a.Label], counts[b.Label]) })
+	for _, m := range varied(disturbed, maxDisturbed, mostAlike, labelOf) {
+		x.show(m)
+		added = append(added, m.At, m.End())
+		if next := x.overtaker(m); next != nil {
+			x.show(next)
+			x.next[m] = next
+			added = append(added, next.At)
+		}
+	}
+	return added
+}
+
+// overtaker returns the first message like m that was sent after it, and arrived before or instead of it; or nil.
+func (x *excerpt) overtaker(m *traffic.Message) *traffic.Message {
+	for _, other := range x.messages[slices.Index(x.messages, m)+1:] {
+		arrivesFirst := other.Arrives() && (!m.Arrives() || other.End() < m.End())
+		if arrivesFirst && routeOf(other) == routeOf(m) {
+			return other
+		}
+	}
+	return nil
+}
+
+func (x *excerpt) showOccasional(focus moments) {
+	counts := countLabels(x.messages)
+	occasional := focus.nearest(x.messages, func(m *traffic.Message) bool {
+		isRoutine := m.IsPing || counts[m.Label] > max(routineCount, len(x.messages)/routineShare)
+		return !isRoutine
+	})
+	if len(occasional) > maxOccasional {
+		occasional = varied(occasional, maxOccasional, maxPerLabel, labelOf)
+	}
+	x.show(occasional...)
+}
+
+// showEvents shows some of the faults and log lines among the candidates, which it reorders.
+func (x *excerpt) showEvents(all []Event, candidates []int, focus moments) {
+	slices.SortStableFunc(candidates, func(i, j int) int { return cmp.Compare(focus.distance(all[i].End()), focus.distance(all[j].End())) })
+	var faults, lines []remark
+	for _, i := range candidates {
+		switch e := &all[i]; {
+		case e.Kind == events.Fault, isFiring(e):
+			faults = append(faults, remark{at: e.End(), class: "remark", text: Describe(e)})
+		case e.Kind == events.Log && focus.distance(e.At) <= besideMark && !stack.IsTraceLine(e.Text):
+			lines = append(lines, logRemark(e, "log"))
+		}
+	}
+	x.remarks = append(x.remarks, faults[:min(len(faults), maxFaultRows)]...)
+	x.remarks = append(x.remarks, varied(lines, maxLogRows, 2, func(r remark) string { return formOf(r.text) })...)
+}
+
+func logRemark(e *Event, class string) remark {
+	return remark{at: e.At, class: class, node: e.Node, text: e.Node + ": " + withoutTime(Describe(e))}
+}
+
+// nodes returns the names of the lifelines: "" for the test, and then the nodes that have a row.
+func (x *excerpt) nodes() []string {
+	names := make(map[string]bool)
+	for m := range x.shown {
+		names[m.From] = true
+		names[m.To] = true
+	}
+	for _, r := range x.remarks {
+		names[r.node] = true
+	}
+	delete(names, "")
+	return append([]string{""}, slices.SortedFunc(maps.Keys(names), events.CompareNames)...)
+}
+
+func countLabels(messages []*traffic.Message) map[string]int {
+	counts := make(map[string]int)
+	for _, m := range messages {
+		counts[m.Label]++
+	}
+	return counts
+}
