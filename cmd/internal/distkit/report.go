@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/traffic"
 	"github.com/distkit/dist/internal/search/replay"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
@@ -179,6 +180,11 @@ func runReport(r *kept.Run, others []*kept.Run, out string, show, asJSON bool, s
 		}
 	} else {
 		fmt.Fprintln(s.err, "distkit report:", inert.Line(summaryOf(run, a)))
+		if len(a.Tests) > 0 {
+			for _, clue := range cluesOf(&a.Tests[0], traffic.Load(r.Dir).Messages) {
+				fmt.Fprintln(s.err, "    "+inert.Line(clue))
+			}
+		}
 		if trial != nil && trial.Command != "" {
 			fmt.Fprintln(s.err, "distkit report: replay:", trial.Command)
 		}
