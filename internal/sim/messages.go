@@ -1,13 +1,10 @@
 package sim
 
 import (
-	"encoding/json"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/traffic"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/message"
@@ -17,56 +14,27 @@ import (
 
 // This file finds the messages in a trace. It runs outside the simulation, so a trial without artifacts pays nothing for it.
 
-// What a trace looks like.
-const (
-	testHost     = "the test"
-	datagramVerb = "sends a datagram to"
-	fullTrace    = 1 << 19 // effects
-)
-
 // lateAfter is well above the latency of a simulated link without faults.
 const lateAfter = 5 * time.Millisecond
 
 // saveMessages adds the messages of a trial to its artifacts. As with all artifacts, an error must not change the verdict.
 func saveMessages(dir string, epoch time.Time, report job.Report) {
-	if recorded, err := events.Open(filepath.Join(dir, events.FileName)); err == nil {
-		traffic.Save(dir, epoch, messagesOf(report.Trace, report.Length-longestDelay(recorded.Events)))
-	}
+	traffic.Save(dir, epoch, messagesOf(report.Trace))
 }
 
-// longestDelay returns a bound for how long the faults of a trial have delayed a message that was to arrive.
-func longestDelay(all []events.Event) time.Duration {
-	var ofLinks, ofMessages time.Duration
-	for _, e := range all {
-		var op fault.Op
-		if e.Kind != events.Fault || json.Unmarshal(e.Op, &op) != nil {
-			continue
-		}
-		switch delay := op.Args.Delay + op.Args.Jitter; op.Kind {
-		case fault.LostMessage:
-		case fault.LateMessage:
-			ofMessages = max(ofMessages, delay)
-		default:
-			ofLinks = max(ofLinks, delay)
-		}
-	}
-	return lateAfter + ofLinks + ofMessages
-}
-
-// messagesOf returns the messages between the hosts of a trace. No delay explains why one is missing that was sent before overdue.
-func messagesOf(trace []sched.Effect, overdue time.Duration) (r traffic.Record) {
+// messagesOf returns the messages between the hosts of a trace.
+func messagesOf(trace []sched.Effect) (r traffic.Record) {
 	note := func(text string) {
 		if !slices.Contains(r.Notes, text) {
 			r.Notes = append(r.Notes, text)
 		}
 	}
-	if len(trace) >= fullTrace {
+	if len(trace) >= sched.MaxEffects {
 		note("The record is cut off: the simulation's trace was full, so later messages are missing.")
 	}
-	fates := newFates(trace, overdue)
 	labels := make(labeler)
 	for _, e := range trace {
-		isSent := e.Conn != 0 || e.Verb == datagramVerb
+		isSent := e.Conn != 0 || e.Verb == sched.SendsDatagram
 		if !isSent || e.Who == e.Object {
 			continue
 		}
@@ -79,7 +47,7 @@ func messagesOf(trace []sched.Effect, overdue time.Duration) (r traffic.Record) 
 		for _, m := range labels.read(e) {
 			r.Messages = append(r.Messages, traffic.Message{
 				At: e.At, Dur: max(e.Arrived-e.At, 0), From: nodeOf(e.Who), To: nodeOf(e.Object),
-				Label: m.Label, IsReply: m.IsReply, IsPing: m.IsPing, Fate: fates.of(e),
+				Label: m.Label, IsReply: m.IsReply, IsPing: m.IsPing, Fate: fateOf(e),
 			})
 		}
 	}
@@ -88,7 +56,7 @@ func messagesOf(trace []sched.Effect, overdue time.Duration) (r traffic.Record) 
 
 // nodeOf returns the name that events have for a host, such as "node-1#2".
 func nodeOf(host string) string {
-	if host == testHost {
+	if host == job.TestHost {
 		return ""
 	}
 	node, _, _ := strings.Cut(host, "#")
@@ -99,7 +67,7 @@ func nodeOf(host string) string {
 type labeler map[uint32]*message.Reader
 
 func (l labeler) read(e sched.Effect) []message.Message {
-	if e.Verb == datagramVerb {
+	if e.Verb == sched.SendsDatagram {
 		return []message.Message{{Label: "a datagram"}}
 	}
 	if _, isKnown := l[e.Conn]; !isKnown {
@@ -115,30 +83,13 @@ func (l labeler) read(e sched.Effect) []message.Message {
 	return l[e.Conn].Read(fault.Requests, e.Data)
 }
 
-// fates tells lost messages from those that may still be on their way. A trace says only that they have not arrived.
-type fates struct {
-	overdue time.Duration
-	worked  map[[2]string]time.Duration // by sender and receiver: when the last message that has arrived was sent
-}
-
-func newFates(trace []sched.Effect, overdue time.Duration) fates {
-	f := fates{overdue: overdue, worked: make(map[[2]string]time.Duration)}
-	for _, e := range trace {
-		if e.Arrived != 0 {
-			f.worked[[2]string{e.Who, e.Object}] = e.At
-		}
-	}
-	return f
-}
-
-func (f fates) of(e sched.Effect) traffic.Fate {
-	mayBeBehindCut := e.Conn != 0 && f.worked[[2]string{e.Who, e.Object}] <= e.At
+func fateOf(e sched.Effect) traffic.Fate {
 	switch {
 	case e.Arrived > e.At+lateAfter:
 		return traffic.Late
 	case e.Arrived != 0:
 		return traffic.OnTime
-	case mayBeBehindCut, e.At >= f.overdue:
+	case e.InFlight:
 		return traffic.Pending
 	}
 	return traffic.Lost

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
@@ -13,15 +14,14 @@ func TestMessagesOfTrace(t *testing.T) {
 	const ms = time.Millisecond
 	get := []byte("GET /key/7 HTTP/1.1\r\nHost: a\r\n\r\n")
 	r := messagesOf([]sched.Effect{
-		{At: 1 * ms, Who: testHost, Verb: "writes locally to", Object: "a", Arrived: 2 * ms},
-		{At: 2 * ms, Who: testHost, Object: "a", Conn: 1, Data: get, Arrived: 3 * ms},
-		{At: 3 * ms, Who: "a", Object: testHost, Conn: 1, IsReply: true, Data: []byte("HTTP/1.1 204 No Content\r\n\r\n"), Arrived: 53 * ms},
+		{At: 1 * ms, Who: job.TestHost, Verb: "writes locally to", Object: "a", Arrived: 2 * ms},
+		{At: 2 * ms, Who: job.TestHost, Object: "a", Conn: 1, Data: get, Arrived: 3 * ms},
+		{At: 3 * ms, Who: "a", Object: job.TestHost, Conn: 1, IsReply: true, Data: []byte("HTTP/1.1 204 No Content\r\n\r\n"), Arrived: 53 * ms},
 		{At: 4 * ms, Who: "a", Object: "b", Conn: 2, Data: get},
-		{At: 5 * ms, Who: "a", Object: "c", Conn: 3, Data: get}, // behind a cut
-		{At: 6 * ms, Who: "a", Verb: datagramVerb, Object: "c", Data: get},
-		{At: 101 * ms, Who: "a", Object: "b", Conn: 4, Data: get}, // still delayed
+		{At: 5 * ms, Who: "a", Object: "c", Conn: 3, Data: get, InFlight: true},
+		{At: 6 * ms, Who: "a", Verb: sched.SendsDatagram, Object: "c", Data: get},
 		{At: 102 * ms, Who: "a", Object: "b", Conn: 5, Arrived: 103 * ms},
-	}, 100*ms)
+	})
 	var got []string
 	for _, m := range r.Messages {
 		got = append(got, m.String())
@@ -32,7 +32,6 @@ func TestMessagesOfTrace(t *testing.T) {
 		"GET /key/… from a to b is lost",
 		"GET /key/… from a to c has not arrived by the end",
 		"a datagram from a to c is lost",
-		"GET /key/… from a to b has not arrived by the end",
 		"a write from a to b arrives",
 	}
 	if !slices.Equal(got, want) {
@@ -44,12 +43,7 @@ func TestMessagesOfTrace(t *testing.T) {
 }
 
 func TestFullTraceIsNoted(t *testing.T) {
-	q := sched.NewStepped(1)
-	effects := 0
-	for q.Record("a", "dials", "b", nil) != nil {
-		effects++
-	}
-	if notes := messagesOf(q.Trace.Effects(), 0).Notes; effects != fullTrace || len(notes) != 1 {
-		t.Errorf("a trace is full at %d effects, with the notes %q", effects, notes)
+	if notes := messagesOf(make([]sched.Effect, sched.MaxEffects)).Notes; len(notes) != 1 {
+		t.Errorf("a full trace has the notes %q", notes)
 	}
 }

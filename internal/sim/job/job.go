@@ -77,6 +77,9 @@ type Coverage struct{ Meta, Counters []byte }
 // TestProgram is the name under which the test itself is linked.
 const TestProgram = "main"
 
+// TestHost is the name of the test's host.
+const TestHost = "the test"
+
 // Directories that exist only in a simulation.
 const (
 	BinDir       = "/simulation/bin"

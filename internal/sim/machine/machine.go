@@ -76,7 +76,7 @@ func run() (r job.Report) {
 
 	var err error
 	command := kernel.Command{Executable: Job.Args[0], Dir: Job.Dir, Stdout: testLogName, Stderr: testLogName}
-	if Test, err = Start(Kernel.NewHost("the test", true), job.TestProgram, command, Job.Args, Job.Env); err != nil {
+	if Test, err = Start(Kernel.NewHost(job.TestHost, true), job.TestProgram, command, Job.Args, Job.Env); err != nil {
 		return job.Report{Problem: "the test cannot start: " + err.Error()}
 	}
 	select {

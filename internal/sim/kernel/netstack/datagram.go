@@ -5,6 +5,7 @@ package netstack
 import (
 	"net/netip"
 	"syscall"
+	"time"
 
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
@@ -111,7 +112,7 @@ func (s *Socket) sendDatagram(b []byte, h *Header) syscall.Errno {
 func (s *Socket) transmitDatagram(d *datagram, p *path) {
 	n := s.host.net
 	l := p.there
-	d.effect = n.queue.Record(s.host.Name, "sends a datagram to", p.host.Name, d.data)
+	d.effect = n.queue.Record(s.host.Name, sched.SendsDatagram, p.host.Name, d.data)
 	if p.meetsFaults() {
 		n.carriesDatagrams = true
 		if p.isRouted() || p.host.declared[p.dialed.Port()].IsValid() || s.isToFixedPort(p) {
@@ -133,9 +134,16 @@ func (s *Socket) transmitDatagram(d *datagram, p *path) {
 			l.lastDatagram = min(l.lastDatagram, n.queue.Now()+2*n.latency)
 		}
 		l.lastDatagram = l.arrival(len(d.data), l.lastDatagram, nil)
-		taken := *p // a copy in the closure saves an allocation
-		n.queue.At(l.lastDatagram, func() { s.deliverDatagram(d, taken) })
+		s.deliverAt(l.lastDatagram, d, *p)
 	}
+}
+
+func (s *Socket) deliverAt(when time.Duration, d *datagram, p path) {
+	d.effect.SetInFlight(true)
+	s.host.net.queue.At(when, func() {
+		d.effect.SetInFlight(false)
+		s.deliverDatagram(d, p)
+	})
 }
 
 // happens draws whether a fault hits a datagram.
@@ -146,7 +154,7 @@ func (s *Socket) stray(d datagram, p path, e Effect) {
 	l := p.there
 	l.hit(e, nil)
 	when := l.arrival(len(d.data), 0, nil) + sched.Between(l.random, 0, l.Lag)
-	l.net.queue.At(when, func() { s.deliverDatagram(&d, p) })
+	s.deliverAt(when, &d, p)
 }
 
 // accepts reports whether the socket takes datagrams from an address.

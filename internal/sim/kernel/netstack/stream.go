@@ -177,6 +177,7 @@ func (s *Socket) dropUnaccepted() {
 		last.data = last.data[:len(last.data)-excess]
 		s.inFlight -= excess
 		if len(last.data) == 0 {
+			last.effect.SetInFlight(false)
 			s.out = s.out[:len(s.out)-1]
 		}
 	}
@@ -255,6 +256,7 @@ func (s *Socket) transmit(seg segment) {
 	seg.due = s.link.arrival(len(seg.data), previous, s.conn)
 	s.out = append(s.out, seg)
 	s.inFlight += len(seg.data)
+	seg.effect.SetInFlight(true)
 	s.slowed = s.slowed || s.link.isSlow()
 	s.schedule()
 }
@@ -305,6 +307,9 @@ func (s *Socket) resume() {
 
 func (s *Socket) discard() {
 	s.host.net.queue.Cancel(s.delivery)
+	for _, seg := range s.out {
+		seg.effect.SetInFlight(false)
+	}
 	s.out = nil
 	s.inFlight = 0
 	s.slowed = false
@@ -315,6 +320,7 @@ func (s *Socket) deliver() {
 		seg := s.out[0]
 		s.out = s.out[1:]
 		s.inFlight -= len(seg.data)
+		seg.effect.SetInFlight(false)
 		s.peer.receive(seg)
 	}
 	s.schedule()

@@ -30,9 +30,20 @@ type Effect struct {
 	Data              []byte `json:",omitempty"` // nil once the trace has maxData bytes
 
 	// These are for what is sent over the network. They are no part of the fingerprint.
-	Conn    uint32        `json:",omitempty"` // numbers the TCP connections from 1
-	IsReply bool          `json:",omitempty"` // the server has sent it
-	Arrived time.Duration `json:",omitempty"` // 0 if it has not
+	Conn     uint32        `json:",omitempty"` // numbers the TCP connections from 1
+	IsReply  bool          `json:",omitempty"` // the server has sent it
+	Arrived  time.Duration `json:",omitempty"` // 0 if it has not
+	InFlight bool          `json:",omitempty"` // otherwise it has arrived, or is lost
+}
+
+// SendsDatagram is the Verb of a datagram.
+const SendsDatagram = "sends a datagram to"
+
+// SetInFlight changes an effect, unless that is nil.
+func (e *Effect) SetInFlight(inFlight bool) {
+	if e != nil {
+		e.InFlight = inFlight
+	}
 }
 
 // Arrive notes the arrival of an effect, which may be nil.
@@ -44,7 +55,7 @@ func (q *Queue) Arrive(e *Effect) {
 
 // These bound the memory of a trace, to 70 MiB.
 const (
-	maxEffects = 1 << 19
+	MaxEffects = 1 << 19
 	maxData    = 16 << 20
 )
 
@@ -58,7 +69,7 @@ func (q *Queue) Record(who, verb, object string, data []byte) *Effect {
 			t.mix(uint64(word[i]))
 		}
 	}
-	if t.count == maxEffects {
+	if t.count == MaxEffects {
 		return nil
 	}
 	e := Effect{At: q.Now(), Who: who, Verb: verb, Object: object, Size: uint32(len(data)), Checksum: checksum}
