@@ -21,6 +21,9 @@ import (
 func (e *exploration) keep(ctx context.Context, t testing.TB, f *discovery) {
 	t.Helper()
 	if e.settings.shrink == 0 {
+		if slices.ContainsFunc(f.plan.Steps, faultplan.Step.IsOnMessages) {
+			f.note("the seed alone may aim at other messages: to get a plan that repeats the failure, search without %s=0", envShrink)
+		}
 		return
 	}
 	if twin := e.twin(ctx, t, f); twin != nil {

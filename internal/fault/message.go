@@ -61,7 +61,11 @@ func strayWords(verb string) func(Op) words {
 
 func messageWords(op Op) words {
 	fate := MessageFate(op.Kind, op.Args)
-	return words{do: "intercept " + op.Subject(), done: "intercepted: " + fate, amount: fate}
+	w := words{do: "intercept " + op.Subject(), done: "intercepted: " + fate, amount: fate}
+	if op.Both { // a list of all nodes would push the message off the line
+		w.do = "intercept"
+	}
+	return w
 }
 
 // MessageFate describes a fault of messages: "POST /install from ctl to store arrives 4s late".

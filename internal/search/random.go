@@ -80,12 +80,13 @@ func (r *Random) nextSeed() uint64 {
 // shareOfMessages returns the share of trials that aim at messages. The other episodes are made for one group with elections, so
 // they keep most trials there, and nearly all if an unknown protocol leaves only a few points.
 func (r *Random) shareOfMessages(space faultplan.Space) float64 {
-	if space.Groups || len(space.Roles) == 0 {
-		return 0.5
-	}
-	const least, most, perPoint = 0.04, 0.25, 0.01
+	const least, most, perPoint, usual = 0.04, 0.25, 0.01, 0.6
 	seen := r.points[point.Anywhere]
 	points := max(len(seen[fault.LateMessage]), len(seen[fault.LostMessage]))
+	isSilent := points == 0 && r.trials >= ordinaryTrials
+	if hasElections := !space.Groups && len(space.Roles) > 0; !hasElections && !isSilent {
+		return usual
+	}
 	return min(max(perPoint*float64(points), least), most)
 }
 

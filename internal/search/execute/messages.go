@@ -126,7 +126,7 @@ func (x *Executor) intercept(s *step, nodes []string) {
 	x.messages.last.Store(nil)
 	rule := message.Rule{Args: s.Args, Nodes: x.indexes(nodes), Loses: s.Kind == fault.LostMessage, Random: x.chance(s)}
 	trap := x.messages.watcher.Set(x.ctx, rule)
-	x.awaitMessage(trap)
+	x.awaitMessage(s, trap)
 	c := trap.Caught()
 	x.noteCatch(s, c)
 	if c == nil {
@@ -161,14 +161,14 @@ func (x *Executor) opOf(s *step, c *message.Catch, nodes []string) fault.Op {
 	return op
 }
 
-// A step stops waiting for a message after faultplan.Patience. In a simulation it waits for periodic work too, as long as that is
-// cheap.
+// A step stops waiting for a message after faultplan.Patience. In a simulation it waits longer for a known one, which may be periodic,
+// as long as that is cheap.
 const (
 	maxVirtualWait = 70 * time.Second
 	maxPassing     = 300 // reads of all connections
 )
 
-func (x *Executor) awaitMessage(trap *message.Trap) {
+func (x *Executor) awaitMessage(s *step, trap *message.Trap) {
 	w := x.messages.watcher
 	began, before := time.Now(), w.Count()
 	springsWithin := func(d time.Duration) bool {
@@ -180,7 +180,7 @@ func (x *Executor) awaitMessage(trap *message.Trap) {
 		}
 		return true
 	}
-	if springsWithin(x.paced(faultplan.Patience)) || !x.Virtual {
+	if springsWithin(x.paced(faultplan.Patience)) || !x.Virtual || s.Args.Message == point.AnyMessage {
 		return
 	}
 	defer x.Clients.Doze(shift)()

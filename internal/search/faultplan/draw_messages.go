@@ -90,6 +90,10 @@ func (d *drawer) intercept() {
 		meanwhile = Step{Kind: d.cutOff(), Nodes: []Target{oneOf(d, Sender, Receiver)}, For: d.outageLength()}
 	case n < 7 && d.Actions != nil:
 		meanwhile = d.action()
+	case n == 7 && s.Kind == fault.LateMessage && d.kind(fault.KillAt, fault.PowerOffAt) != "": // halfway through its handler
+		s.Args = fault.Args{Message: point.AnyMessage, Delay: 5 * time.Millisecond}
+		meanwhile = Step{Kind: d.kind(fault.KillAt, fault.PowerOffAt), Nodes: []Target{Receiver}, For: d.ms(0, 50)}
+		meanwhile.Args.At = 1 + d.Int64N(6)
 	}
 	if TakesAway(meanwhile.Kind) {
 		s.Aim = point.Failing
