@@ -36,6 +36,9 @@ func (x *Executor) isTrafficSpent() bool {
 // affordable shortens a drawn duration if the nodes would send too much meanwhile.
 func (x *Executor) affordable(d time.Duration) time.Duration {
 	const alwaysAffordable = 3 * time.Second
+	if x.Lease > 0 && d > x.Lease { // the test has asked for that
+		return d
+	}
 	perRead := time.Since(x.created) / time.Duration(1+x.messages.watcher.Count())
 	return min(d, max(alwaysAffordable, (stepTraffic*perRead).Round(time.Millisecond)))
 }

@@ -71,29 +71,25 @@ func (d *drawer) intercept() {
 		d.add(Step{Kind: d.outage(), Nodes: d.anyNode(), For: d.outageLength()})
 	}
 
-	s := Step{With: true, Kind: d.messageKind(), Nodes: []Target{All}, Aim: point.Working, Args: fault.Args{Message: point.AnyMessage}}
-	if s.Kind == fault.LateMessage || d.chance(0.3) {
-		s.Args.Delay = d.lateness()
-	}
-	if s.Kind == fault.LostMessage && d.chance(0.7) || d.chance(0.2) {
-		s.Aim = point.Retrying
-		s.Args.Window = time.Duration(d.between(200*time.Millisecond, d.longestOutage()))
-		s.Args.Delay = min(s.Args.Delay, d.longestOutage()-s.Args.Window+time.Millisecond) // together they are an outage
-		s.Args.Fraction = oneOf(d, 0, 0, 0.5, 1)
-	}
-
+	s := d.messageStep()
+	s.With = true
+	victim := oneOf(d, []Target{Sender}, []Target{Sender}, []Target{Receiver}, []Target{Receiver}, d.anyNode())
+	armed := d.kind(fault.KillAt, fault.PowerOffAt)
 	var meanwhile Step
 	switch n := d.IntN(10); {
 	case n < 3:
-		meanwhile = Step{Kind: d.crash(), Nodes: []Target{oneOf(d, Sender, Receiver)}, For: oneOf(d, d.ms(0, 50), d.outageLength())}
+		meanwhile = Step{Kind: d.crash(), Nodes: victim, For: oneOf(d, d.ms(0, 50), d.outageLength())}
+		meanwhile.After = oneOf(d, 0, 0, d.ms(0, int(s.Args.Delay.Milliseconds())))
 	case n < 4:
-		meanwhile = Step{Kind: d.cutOff(), Nodes: []Target{oneOf(d, Sender, Receiver)}, For: d.outageLength()}
+		meanwhile = Step{Kind: d.cutOff(), Nodes: victim, For: d.outageLength()}
 	case n < 7 && d.Actions != nil:
 		meanwhile = d.action()
-	case n == 7 && s.Kind == fault.LateMessage && d.kind(fault.KillAt, fault.PowerOffAt) != "": // halfway through its handler
+	case n == 7 && s.Kind == fault.LateMessage && armed != "": // halfway through its handler
 		s.Args = fault.Args{Message: point.AnyMessage, Delay: 5 * time.Millisecond}
-		meanwhile = Step{Kind: d.kind(fault.KillAt, fault.PowerOffAt), Nodes: []Target{Receiver}, For: d.ms(0, 50)}
-		meanwhile.Args.At = 1 + d.Int64N(6)
+		meanwhile = Step{Kind: armed, Nodes: []Target{Receiver}, Args: fault.Args{At: 1 + d.Int64N(6)}, For: d.ms(0, 50)}
+	case n < 9: // often the message that would have put things right
+		meanwhile = d.messageStep()
+		meanwhile.Nodes = victim
 	}
 	if TakesAway(meanwhile.Kind) {
 		s.Aim = point.Failing
@@ -102,11 +98,38 @@ func (d *drawer) intercept() {
 	d.add(meanwhile)
 }
 
+// messageStep returns a step that delays or loses a message, and perhaps its retries.
+func (d *drawer) messageStep() Step {
+	s := Step{Kind: d.messageKind(), Nodes: []Target{All}, Aim: point.Working, Args: fault.Args{Message: point.AnyMessage}}
+	if s.Kind == fault.LateMessage || d.chance(0.3) {
+		s.Args.Delay = d.lateness()
+	}
+	long := &s.Args.Delay
+	if s.Kind == fault.LostMessage && d.chance(0.7) || d.chance(0.2) {
+		s.Aim = point.Retrying
+		s.Args.Window = time.Duration(d.between(200*time.Millisecond, d.longestOutage()-time.Millisecond))
+		s.Args.Delay = min(s.Args.Delay, d.longestOutage()-s.Args.Window) // together they are an outage
+		s.Args.Fraction = oneOf(d, 0, 0, 0.5, 1)
+		long = &s.Args.Window
+	}
+	if past := time.Duration(d.pastLease()); d.Lease > 0 && past <= d.longestLateness() && d.chance(0.3) {
+		*long = past
+	}
+	return s
+}
+
+func (d *drawer) longestLateness() time.Duration {
+	if d.Virtual {
+		return fault.MaxLateness
+	}
+	return usualLateness
+}
+
 // lateness draws the delay of a message. Short ones let other messages overtake it, and long ones its own retry.
 func (d *drawer) lateness() time.Duration {
 	longest := usualLateness
-	if d.Virtual && d.chance(0.4) {
-		longest = fault.MaxLateness
+	if d.chance(0.4) {
+		longest = d.longestLateness()
 	}
 	return time.Duration(d.between(oneOf(d, 20*time.Millisecond, time.Second), longest))
 }

@@ -228,7 +228,7 @@ func TestLengthsInTrialsOfMessages(t *testing.T) {
 			if s.Args.Window > 0 {
 				outage = s.Args.Window + s.Args.Delay + s.Args.Jitter
 			}
-			if outage.Truncate(10*time.Millisecond) > 12*time.Second {
+			if outage > 12*time.Second {
 				t.Fatalf("too long without a lease: %v", s)
 			}
 			if s.Kind == fault.LateMessage {
