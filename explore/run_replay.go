@@ -84,6 +84,9 @@ func (e *exploration) replaySaved(t testing.TB, p *corpus.Entry) {
 	default:
 		e.blocked = e.blocked || verdict == judge.Unusable
 		e.owed = e.owed.With(r.Due()...)
+		if !p.Unshrunk { // otherwise some steps may never have fired
+			e.owed = e.owed.With(r.MissedMessages(p.Name(), p.Steps)...)
+		}
 		if isFragile := p.IsSimulated() && p.IsRare(); isFragile && verdict == judge.Passed {
 			e.owed = e.owed.With(owed.Schedule.Unmet(p.Name(), "its pass proves little, because only "+p.Repeats+" other schedules failed when it was saved"))
 		}

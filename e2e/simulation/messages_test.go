@@ -13,10 +13,10 @@ import (
 	"github.com/distkit/dist/internal/search/faultplan"
 )
 
-// give saves a plan with one step for a test, as its subtest "given".
-func (p project) give(test string, s faultplan.Step) {
+// give saves a plan for a test, as its subtest "given".
+func (p project) give(test string, steps ...faultplan.Step) {
 	p.t.Helper()
-	file := faultplan.File{Plan: faultplan.Plan{Seed: 1, Steps: []faultplan.Step{s}}}
+	file := faultplan.File{Plan: faultplan.Plan{Seed: 1, Steps: steps}}
 	if err := file.Write(filepath.Join(p.dir, "testdata/dist", test, "given.json")); err != nil {
 		p.t.Fatal(err)
 	}
@@ -37,6 +37,15 @@ func TestRequestArrivesAfterItsRetry(t *testing.T) {
 	step.Args = fault.Args{Message: step.Args.Message, Delay: 5 * time.Second} // a busy machine needs that margin
 	p.give("TestLateInstall", step)
 	p.run("TestLateInstall/given", "DIST_SIMULATE=off", 1, `an old version was installed`, sentence, `!simulated`)
+}
+
+func TestRenamedMessageIsAGap(t *testing.T) {
+	p := newProject(t, searches)
+	all := []faultplan.Target{faultplan.All}
+	p.give("TestLateInstall",
+		faultplan.Step{Kind: fault.Pause, Nodes: all},
+		faultplan.Step{Kind: fault.LostMessage, Nodes: all, Args: fault.Args{Message: "POST /heart from ctl to store"}})
+	p.run("TestLateInstall/given", "DIST_STRICT=1", 1, `not covered: .*step 2.*nearest message was "POST /heartbeat from ctl to store"`)
 }
 
 func TestOnlyLeavesMessagesAlone(t *testing.T) {

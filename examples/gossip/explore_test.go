@@ -18,7 +18,7 @@ func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
 		dist.Serve(t.Context(), c, startAndJoin, explore.Choose(t, hasty, patient))
-		t.Faults(c, explore.Also("loss", "partition"), explore.Action("say", func(ctx context.Context, n *dist.Node) error {
+		t.Faults(c, explore.Also("loss", "reorder-datagrams", "duplicate-datagrams", "partition"), explore.Action("say", func(ctx context.Context, n *dist.Node) error {
 			return dist.Do(ctx, n, say, fmt.Sprint("it is ", time.Now().UnixNano()))
 		}))
 		dist.Eventually(t, time.Minute, func(t testing.TB) {

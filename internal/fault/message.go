@@ -22,6 +22,8 @@ func checkMessage(a Args) error {
 	switch {
 	case a.Message == "":
 		return errors.New(`no message is selected: add "message" to "args", such as "POST /install from ctl to store" or "*"`)
+	case a.Fraction != 0 && a.Window == 0:
+		return errors.New(`a "fraction" applies to the messages after the first: add a "window" to "args", in nanoseconds`)
 	case a.Window < 0 || a.Window > MaxLateness:
 		return fmt.Errorf("the window must be from 0s to %v, and is %v", MaxLateness, a.Window)
 	}
@@ -73,10 +75,8 @@ func MessageFate(kind string, a Args) string {
 	text := a.Message
 	if n := strings.Count(text, point.Or); n > 0 {
 		text = "a message at any of " + plural.Of(n+1, "point")
-	} else if route, ok := strings.CutPrefix(text, point.AnyMessage); ok {
+	} else if route, ok := strings.CutPrefix(text, point.AnyMessage); ok && (route == "" || route[0] == ' ') {
 		text = "a message" + route
-	} else if strings.HasPrefix(text, point.ReplyTo) {
-		text = "the " + text
 	}
 
 	switch {

@@ -12,15 +12,16 @@ import (
 // coverage sums up what trials have tested.
 type coverage struct {
 	Totals
-	exposed int         // the number of operations during Faults
-	planned flags       // the kinds and actions that had a step
-	offered flags       // the actions that the test has defined
-	idle    map[int]int // by step index: the number of trials in which the step did not hit
+	exposed int            // the number of operations during Faults
+	planned flags          // the kinds and actions that had a step
+	offered flags          // the actions that the test has defined
+	idle    map[int]int    // by step index: the number of trials in which the step did not hit
+	whyIdle map[int]string // by step index: the last reason
 	adapted flags
 }
 
 func newCoverage() coverage {
-	return coverage{Totals: NewTotals(), idle: map[int]int{}, planned: flags{}, offered: flags{}, adapted: flags{}}
+	return coverage{Totals: NewTotals(), idle: map[int]int{}, whyIdle: map[int]string{}, planned: flags{}, offered: flags{}, adapted: flags{}}
 }
 
 func (c *coverage) cover(r trial.Result) {
@@ -39,6 +40,7 @@ func (c *coverage) cover(r trial.Result) {
 	for i, step := range r.Steps {
 		if step.Note() != "" {
 			c.idle[i]++
+			c.whyIdle[i] = step.Note()
 		}
 	}
 	for kind, n := range r.Hits {

@@ -355,3 +355,34 @@ func TestPlainSeedsKeepTheirFaults(t *testing.T) {
 		}
 	}
 }
+
+func TestShareOfMessages(t *testing.T) {
+	kinds := map[string][]string{fault.LateMessage: {"node-1"}}
+	talkative := point.Table{point.Anywhere: {fault.LateMessage: {"a write from node to node": 0}}}
+	withRole := faultplan.Cluster{Roles: []string{"leader"}}
+	for name, c := range map[string]struct {
+		result      trial.Result
+		least, most int
+	}{
+		"a service":     {trial.Result{Space: faultplan.Space{Kinds: kinds}, Points: talkative}, 50, 60},
+		"elections":     {trial.Result{Space: faultplan.Space{Kinds: kinds, Cluster: withRole}, Points: talkative}, 1, 5},
+		"silent nodes":  {trial.Result{Space: faultplan.Space{Kinds: kinds}}, 1, 8},
+		"no such kinds": {trial.Result{}, 0, 0},
+	} {
+		r, count := NewRandom(1), 0
+		for i := range 100 {
+			spec, _ := r.Next()
+			r.Observe(spec, Outcome{Result: c.result})
+			if faultplan.ThemeOf(spec.Plan.Seed) != faultplan.Messages {
+				continue
+			}
+			count++
+			if i < plainTrials {
+				t.Errorf("%s: a plain go test aims at messages", name)
+			}
+		}
+		if count < c.least || count > c.most {
+			t.Errorf("%s: %d of 100 trials aim at messages, want %d to %d", name, count, c.least, c.most)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -66,9 +67,22 @@ func line(label, text string) string {
 // IdleSteps returns a line for each step of a plan that had no effect in any replay. Each line begins with a newline.
 func (t *Tally) IdleSteps(steps []faultplan.Step) (lines string) {
 	for i, step := range steps {
-		if t.Trials() > 0 && t.idle[i] == t.Trials() {
-			lines += fmt.Sprintf("\nstep %d had no effect in any try, so the plan may no longer test the original failure: %s", i+1, step.Text(i))
+		if t.isIdle(i) {
+			lines += fmt.Sprintf("\nstep %d had no effect in any try, so the plan may no longer test the original failure: %s   [%s]", i+1, step.Text(i), t.whyIdle[i])
 		}
 	}
 	return lines
+}
+
+func (t *Tally) isIdle(step int) bool { return t.Trials() > 0 && t.idle[step] == t.Trials() }
+
+// MissedMessages returns a gap for each step of a saved plan whose message no replay has caught, as after a rename.
+func (t *Tally) MissedMessages(name string, steps []faultplan.Step) (gaps owed.List) {
+	for i, step := range steps {
+		if step.IsOnMessages() && t.isIdle(i) {
+			why := fmt.Sprintf("it waits for %q, and %s", step.Args.Message, t.whyIdle[i])
+			gaps = append(gaps, owed.Plan.Unmet(fmt.Sprintf("%s, step %d", name, i+1), why))
+		}
+	}
+	return gaps
 }

@@ -51,7 +51,7 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 		return judge.Unknown, strings.Join(unchecked, "\n")
 	case t.goal.MayMiss && (t.goal.Least == 0 || t.With(judge.Passed) < t.goal.Least):
 	case t.missedAll() && t.goal.Tries > 0:
-		reason = "no step of the plan hit anything: correct its files or nodes, or delete it and search again"
+		reason = "no step of the plan hit anything: correct its files, messages or nodes, or delete it and search again"
 	case t.missedAll():
 		reason = "no fault hit anything: run a workload during Faults, or allow other kinds of faults"
 	case len(t.planned) > 0 && t.Operations > 0 && t.exposed == 0:

@@ -34,7 +34,7 @@ var (
 	}
 	Plan = &Kind{
 		Name:   "plan",
-		Missed: "A saved plan is not replayed, or not with all new choices.",
+		Missed: "A saved plan is not replayed, or not with all new choices, or its message no longer occurs.",
 		Remedy: "run, move or delete the plan",
 	}
 	Schedule = &Kind{

@@ -1,6 +1,7 @@
 package execute
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/message"
+	"github.com/distkit/dist/internal/text/spelling"
 )
 
 // This file executes the steps that wait for a message, and aims them at the points that the search has tried least.
@@ -124,7 +126,22 @@ func (x *Executor) noteCatch(s *step, c *message.Catch) {
 	})
 }
 
-// intercept executes a step that waits for a message of some nodes. It returns when the last that it has held is on its way again.
+// nearestPoint returns a clause with the point that a saved step may mean, if the nodes have sent nothing like its own.
+func (x *Executor) nearestPoint(s *step) string {
+	points := point.Generalize(x.messages.watcher.Points())
+	if x.drawn || slices.ContainsFunc(points, func(p string) bool { return point.Matches(s.Args.Message, p) }) {
+		return ""
+	}
+	if nearest, _ := spelling.Closest(s.Args.Message, points); nearest != "" {
+		return fmt.Sprintf("; the nearest message was %q", nearest)
+	}
+	return ""
+}
+
+// arrivalTime is how long a message takes to reach its handler, once it is no longer held.
+const arrivalTime = 20 * time.Millisecond
+
+// intercept executes a step that waits for a message of some nodes. It returns when the last that it has held has arrived.
 func (x *Executor) intercept(s *step, nodes []string) {
 	x.messages.last.Store(nil)
 	rule := message.Rule{Args: s.Args, Nodes: x.indexes(nodes), Loses: s.Kind == fault.LostMessage, Random: x.chance(s)}
@@ -134,7 +151,7 @@ func (x *Executor) intercept(s *step, nodes []string) {
 	x.noteCatch(s, c)
 	if c == nil {
 		trap.Close()
-		x.journal.miss(s.index, "never fired")
+		x.journal.miss(s.index, "never fired"+x.nearestPoint(s))
 		return
 	}
 
@@ -147,6 +164,7 @@ func (x *Executor) intercept(s *step, nodes []string) {
 	x.Clients.Refill()
 	x.endure(max(s.Args.Window, s.Args.Delay))
 	trap.Close()
+	x.sleep(arrivalTime)
 	s.undo()
 	x.undo(tracked.Op)
 	x.Clients.Refill()

@@ -31,7 +31,7 @@ func TestCrashAtAMessage(t *testing.T) {
 		w.replay(lateThenKill)
 		w.want("the receiver", w.node("a3").ops, "[kill@2s restart@3s]")
 		w.want("held", w.events, "[/b@5s]")
-		w.want("the steps took", time.Since(w.began), "5s")
+		w.want("the steps took", time.Since(w.began), "5.02s")
 	})
 }
 
@@ -39,7 +39,7 @@ func TestMessageThatNeverComes(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.requests = []string{"/a"}
 		r := w.replay(lateThenKill)
-		w.want("the steps", r.Results[0].Missed+"; "+r.Results[1].Missed, "never fired; skipped: no target")
+		w.want("the steps", r.Results[0].Missed+"; "+r.Results[1].Missed, `never fired; the nearest message was "GET /a from node to node"; skipped: no target`)
 		w.wantOps("", "", "")
 	})
 }

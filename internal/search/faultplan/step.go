@@ -205,6 +205,7 @@ func (s Step) Simpler() (steps []Step) {
 	})
 	try(s.IsOnMessages() && s.Args.Window > 0, func(s *Step) { s.Args.Window, s.Args.Fraction = 0, 0 })
 	try(s.IsOnMessages() && s.Args.Fraction > 0, func(s *Step) { s.Args.Fraction = 0 })
+	try(s.IsOnMessages() && !slices.Contains(s.Nodes, All), func(s *Step) { s.Nodes = []Target{All} })
 	try(s.Kind == fault.LostMessage && s.Args.Delay > 0, func(s *Step) { s.Args.Delay = 0 })
 	try(unarmed != "", func(s *Step) { s.Kind, s.Args = unarmed, fault.Args{} })
 	try(s.Kind == fault.PowerOff && !s.Reorder, func(s *Step) { s.Kind = fault.Kill })
