@@ -53,15 +53,19 @@ func TestOnlyLeavesMessagesAlone(t *testing.T) {
 }
 
 func TestStepsKeepTheBytesOfConnections(t *testing.T) {
-	for mode, seeds := range map[string]uint64{"twice": 4, "off": 1} {
-		t.Run(mode, func(t *testing.T) {
-			p := newProject(t, searches)
-			for seed := range seeds {
-				env := fmt.Sprintf("DIST_SIMULATE=%s DIST_SEED=%d", mode, faultplan.ForMessages(seed+1))
-				p.run("TestBytesStay", env, 0, `late-message [1-9]`, `lost-message [1-9]`)
-			}
-		})
+	p := newProject(t, searches)
+	for seed, mode := range []string{"twice", "on", "on", "off"} {
+		env := fmt.Sprintf("DIST_SIMULATE=%s DIST_SEED=%d", mode, faultplan.ForMessages(uint64(seed)))
+		p.run("TestBytesStay", env, 0, `-message [1-9]`)
 	}
+
+	// A drawn trial on real processes has few steps. These two hit many writes, at random.
+	all := []faultplan.Target{faultplan.All}
+	args := fault.Args{Message: "*", Jitter: 50 * time.Millisecond, Window: 2 * time.Second, Fraction: 0.3}
+	p.give("TestBytesStay",
+		faultplan.Step{Kind: fault.LateMessage, Nodes: all, Args: args},
+		faultplan.Step{At: faultplan.Duration(time.Second), Kind: fault.LostMessage, Nodes: all, Args: args})
+	p.run("TestBytesStay/given", "DIST_SIMULATE=off", 0, `late-message [1-9]`, `lost-message [1-9]`)
 }
 
 func TestDatagramsStray(t *testing.T) {

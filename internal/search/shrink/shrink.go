@@ -147,7 +147,7 @@ func (k *shrinker) candidate(p faultplan.Plan) *candidate {
 	key := p.Key()
 	c := k.byKey[key]
 	if c == nil {
-		c = &candidate{plan: p, variants: varyVariants(p)}
+		c = &candidate{plan: p, variants: slices.Concat(shorterVariants(p), varyVariants(p))}
 		for i, step := range p.Steps {
 			for _, simpler := range step.Simpler() {
 				v := p
@@ -159,6 +159,20 @@ func (k *shrinker) candidate(p faultplan.Plan) *candidate {
 		k.byKey[key], k.candidates = c, append(k.candidates, c)
 	}
 	return c
+}
+
+// shorterVariants returns a short plan of messages without each of its steps. Such steps take each other's messages, so the passes of
+// longer plans mislead a reducer.
+func shorterVariants(p faultplan.Plan) (variants []faultplan.Plan) {
+	if len(p.Steps) > fewSteps || !slices.ContainsFunc(p.Steps, faultplan.Step.IsOnMessages) {
+		return nil
+	}
+	for deleted := range p.Steps {
+		v := p
+		v.Steps = keepSteps(p.Steps, func(i int) bool { return i != deleted })
+		variants = append(variants, v)
+	}
+	return variants
 }
 
 // best returns the candidate that is worth most at the given rates, among the candidates that have failed.
