@@ -14,8 +14,8 @@ import (
 
 func init() {
 	runtime.Load(requirement.Plan{
-		Package: "github.com/distkit/dist/bench/systems/scheduler",
-		Config:  "../../../distributed.toml",
+		Package: "github.com/distkit/dist/bench/systems/internal/scheduler",
+		Config:  "../../../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestDirected", Requirement: requirement.Requirement{SimulateOnly: true, Groups: []requirement.Group{{Name: "scheduler", Nodes: 1, Ports: []string{"http"}}, {Name: "store", Nodes: 1, Ports: []string{"http"}}, {Name: "worker", Nodes: 2}}}, Faults: true, Disks: true, Simulated: true},
 			{Name: "TestSearch", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "scheduler", Nodes: 1, Ports: []string{"http"}}, {Name: "store", Nodes: 1, Ports: []string{"http"}}, {Name: "worker", Nodes: 2}}}, Faults: true, Disks: true},

@@ -14,8 +14,8 @@ import (
 
 func init() {
 	runtime.Load(requirement.Plan{
-		Package: "github.com/distkit/dist/bench/systems/shards",
-		Config:  "../../../distributed.toml",
+		Package: "github.com/distkit/dist/bench/systems/internal/shards",
+		Config:  "../../../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestDirected", Requirement: requirement.Requirement{SimulateOnly: true, Groups: []requirement.Group{{Name: "ctl", Nodes: 1, Ports: []string{"http"}}, {Name: "store", Nodes: 3, Ports: []string{"http"}}}}, Faults: true, Simulated: true},
 			{Name: "TestSearch", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "ctl", Nodes: 1, Ports: []string{"http"}}, {Name: "store", Nodes: 3, Ports: []string{"http"}}}}, Faults: true, Disks: true},

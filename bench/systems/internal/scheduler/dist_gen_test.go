@@ -15,9 +15,9 @@ import (
 
 func init() {
 	runtime.Load(requirement.Plan{
-		Package: "github.com/distkit/dist/bench/systems/scheduler",
-		Config:  "../../../distributed.toml",
-		Digest:  "d6d9f3d070c5eb56",
+		Package: "github.com/distkit/dist/bench/systems/internal/scheduler",
+		Config:  "../../../../distributed.toml",
+		Digest:  "e912b8a74a584d29",
 	})
 }
 
