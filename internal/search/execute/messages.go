@@ -23,11 +23,11 @@ type messages struct {
 	last    atomic.Pointer[message.Catch] // of the latest step; nil while that waits, or if it has missed
 }
 
-// Virtual time is free, but traffic is not, and dist can throttle only its own clients. These are the reads that a drawn trial
-// may cost, and that one of its delays may.
+// Virtual time is free, but traffic is not, and dist can throttle only its own clients. So a drawn trial has a budget, in
+// reads of all watched connections.
 const (
-	trialTraffic = 6000
-	stepTraffic  = 2000
+	trialTraffic = 6000 // for all its steps
+	stepTraffic  = 2000 // during one delay
 )
 
 // isTrafficSpent reports whether a simulated trial should leave out the rest of its steps.
@@ -111,7 +111,9 @@ func (x *Executor) aimAtMessages(s *step) {
 
 // noteCatch records the outcome of a step that was aimed. c is nil if it has missed.
 func (x *Executor) noteCatch(s *step, c *message.Catch) {
-	if !x.drawn || s.Aim == "" || c == nil && s.Args.Message == point.AnyMessage {
+	wasAimed := x.drawn && s.Aim != ""
+	hasPoint := c != nil || s.Args.Message != point.AnyMessage
+	if !wasAimed || !hasPoint {
 		return
 	}
 	spent := strings.Split(s.Args.Message, point.Or)
@@ -128,8 +130,11 @@ func (x *Executor) noteCatch(s *step, c *message.Catch) {
 
 // nearestPoint returns a clause with the point that a saved step may mean, if the nodes have sent nothing like its own.
 func (x *Executor) nearestPoint(s *step) string {
+	if x.drawn {
+		return ""
+	}
 	points := point.Generalize(x.messages.watcher.Points())
-	if x.drawn || slices.ContainsFunc(points, func(p string) bool { return point.Matches(s.Args.Message, p) }) {
+	if slices.ContainsFunc(points, func(p string) bool { return point.Matches(s.Args.Message, p) }) {
 		return ""
 	}
 	if nearest, _ := spelling.Closest(s.Args.Message, points); nearest != "" {

@@ -71,7 +71,8 @@ func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
 			<-earlier[i].healed.Done()
 		}
 	}
-	if !x.mayBegin() || len(earlier) > 0 && x.isTrafficSpent() {
+	isFirst := len(earlier) == 0 // as is each step that proves an action, which no budget may prevent
+	if !x.mayBegin() || !isFirst && x.isTrafficSpent() {
 		return false
 	}
 	// The step counts as reached before it waits: the operations that it waits for may be what causes a crash.

@@ -61,8 +61,9 @@ const minTimeout = 100 * time.Millisecond
 
 func separates(op fault.Op, node, dependency string) bool {
 	from := func(a, b string) bool { return slices.Contains(op.Nodes, a) && slices.Contains(op.Peers, b) }
+	isBriefDelay := op.Kind != fault.LostMessage && op.Args.Delay > 0 && op.Args.Delay < minTimeout
 	switch layer := fault.Lookup(op.Kind).Layer; {
-	case layer == fault.Clock, op.Kind != fault.LostMessage && op.Args.Delay > 0 && op.Args.Delay < minTimeout:
+	case layer == fault.Clock, isBriefDelay:
 		return false
 	case layer != fault.Network:
 		return op.Nodes[0] == dependency
@@ -113,7 +114,7 @@ func (x *Executor) supervise() (dismiss func()) {
 	}
 }
 
-// supervisionInterval is longer during a long fault in virtual time, where the checks would cost a tenth of the trial.
+// supervisionInterval is longer during a long fault in virtual time, where the checks would add up to many thousands.
 func (x *Executor) supervisionInterval() time.Duration {
 	if time.Until(x.RecessEnd()) > time.Minute {
 		return time.Second
