@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // This file names message points. In the name of one, the last * may stand for any text.
@@ -37,8 +39,16 @@ func Matches(pattern, point string) bool {
 	return ok && strings.HasSuffix(rest, pattern[i+1:])
 }
 
-// maxSiblings is how many different words may follow the same part of a path or a key. If there are more, they are values.
-const maxSiblings = 12
+// maxSiblings returns how many different words may stand in the place of a pattern's *. If there are more, they are values.
+// The root of an API is followed by its endpoints, of which there may be many.
+func maxSiblings(pattern string) int {
+	if apiRoot().MatchString(pattern) {
+		return 100
+	}
+	return 12
+}
+
+var apiRoot = lazy.Regexp(` (/(api|rpc|internal|admin|v\d))*/\*`)
 
 // Generalize returns message points, sorted, with one pattern for those that differ in a value: "GET /users/* from api to db".
 // A name such as alice cannot be told from a command in any other way.
@@ -46,7 +56,7 @@ func Generalize(points []string) []string {
 	siblings := make(map[string][]string) // by pattern
 	for _, p := range points {
 		forEachWord(p, func(pattern, word string) bool {
-			if words := siblings[pattern]; len(words) <= maxSiblings && !slices.Contains(words, word) {
+			if words := siblings[pattern]; !slices.Contains(words, word) && len(words) <= maxSiblings(pattern) {
 				siblings[pattern] = append(words, word)
 			}
 			return true
@@ -55,7 +65,7 @@ func Generalize(points []string) []string {
 	general := slices.Clone(points)
 	for i, p := range points {
 		forEachWord(p, func(pattern, _ string) bool {
-			isValue := len(siblings[pattern]) > maxSiblings || slices.Contains(siblings[pattern], AnyMessage)
+			isValue := len(siblings[pattern]) > maxSiblings(pattern) || slices.Contains(siblings[pattern], AnyMessage)
 			if isValue {
 				general[i] = pattern
 			}

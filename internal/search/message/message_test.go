@@ -81,6 +81,21 @@ func TestPointsAreLimited(t *testing.T) {
 	}
 }
 
+func TestEndpointsAreNotValues(t *testing.T) {
+	for _, c := range []struct {
+		prefix      string
+		words, want int
+	}{{"POST /", 40, 40}, {"reply to POST /api/v1/", 40, 40}, {"POST /", 101, 1}, {"POST /api/users/", 12, 12}, {"POST /api/users/", 13, 1}} {
+		var points []string
+		for i := range c.words {
+			points = append(points, point.Message(fmt.Sprintf("%s%c%c", c.prefix, 'a'+i%26, 'a'+i/26), "ctl", "store"))
+		}
+		if got := point.Generalize(points); len(got) != c.want {
+			t.Errorf("%d words after %s: got %d points, want %d", c.words, c.prefix, len(got), c.want)
+		}
+	}
+}
+
 func TestTraps(t *testing.T) {
 	// One of these is sent each second, on a connection of its own.
 	traffic := []struct {
