@@ -473,9 +473,6 @@ func (r *route) send(b []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.condition
-	if !r.ended && !c.Cut && r.direction.chance.picks(c.Duplicate) {
-		r.stray(b, fault.Duplicated)
-	}
 	switch {
 	case r.ended:
 	case c.Cut:
@@ -486,6 +483,17 @@ func (r *route) send(b []byte) {
 		r.direction.hit(fault.Dropped, nil)
 	case r.direction.chance.picks(c.Reorder):
 		r.stray(b, fault.Reordered)
+	default:
+		if r.direction.chance.picks(c.Duplicate) {
+			r.stray(b, fault.Duplicated)
+		}
+		r.forward(b)
+	}
+}
+
+// forward writes a datagram in its turn. r.mu is held.
+func (r *route) forward(b []byte) {
+	switch c := r.condition; {
 	case !shaped(c) && len(r.queue) == 0:
 		r.write(b)
 	case len(r.queue) > 0 && r.queued+len(b) > capacity(c):

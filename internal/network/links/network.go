@@ -114,14 +114,18 @@ func newNetwork(dial dialFunc) (*Network, error) {
 
 // CheckLoss returns an error if a condition loses, reorders or duplicates packets, and no node receives datagrams.
 func CheckLoss(conditions map[network.Pair]network.Condition, receives func() bool) error {
-	loses := false
+	name := ""
 	for _, c := range conditions {
-		loses = loses || picksDatagrams(c)
+		if c.Loss > 0 {
+			name = "packet loss"
+		} else if name == "" && picksDatagrams(c) {
+			name = "reordering or duplicating datagrams"
+		}
 	}
-	if !loses || receives() {
+	if name == "" || receives() {
 		return nil
 	}
-	return &network.Unsupported{Fault: "packet loss", Backend: Backend, Why: "no node has a UDP socket at its ports (yet), and in a stream nothing can be lost: have what receives datagrams started first, or delay or cut the link instead"}
+	return &network.Unsupported{Fault: name, Backend: Backend, Why: "no node has a UDP socket at its ports (yet), and in a stream nothing can be lost: have what receives datagrams started first, or delay or cut the link instead"}
 }
 
 // Between returns a Network with a link to every port of every node: from addr
