@@ -164,7 +164,7 @@ func (s *ordinarySeeds) Observe(_ trial.Spec, o search.Outcome) {
 	if o.Verdict != judge.Passed && o.Verdict != judge.Skipped {
 		return
 	}
-	if strings.Count(s.fingerprints, "\n") < plainSeeds {
+	if strings.Count(s.fingerprints, "\n") < search.PlainTrials {
 		s.fingerprints += fmt.Sprintf("\nDIST_SEED=%d: %v of virtual time, fingerprint %s", o.Plan.Seed, o.Length.Round(time.Millisecond), o.Fingerprint)
 	}
 	if s.shown == nil || (s.shown.Verdict == judge.Skipped && o.Verdict == judge.Passed) {

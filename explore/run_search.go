@@ -92,7 +92,7 @@ func (e *exploration) beginSearch(ctx context.Context, t testing.TB) (_ context.
 	s := e.settings
 	goal := search.Goal{For: s.search, MayMiss: s.search == 0}
 	if hasMinimum := e.isOrdinary || (e.isSimulated() && s.search == 0); hasMinimum && s.seed == 0 {
-		goal.Least = plainSeeds
+		goal.Least = search.PlainTrials
 	}
 	if s.search == 0 {
 		return ctx, search.NewTally(goal), logf(t), func() {}

@@ -30,12 +30,8 @@ var guest interface {
 	BeginSweep()
 }
 
-const (
-	// plainSeeds is the number of simulated trials of a plain go test. Together they cost about as much as a real one.
-	plainSeeds = 5
-	// minSchedules is how many tries a saved plan gets at least. After an edit, its own schedule is no likelier to fail than any.
-	minSchedules = 20
-)
+// minSchedules is how many tries a saved plan gets at least. After an edit, its own schedule is no likelier to fail than any.
+const minSchedules = 20
 
 // simulate switches the search to simulated trials, if the test asks for them.
 func (e *exploration) simulate() error {

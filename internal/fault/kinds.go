@@ -184,12 +184,10 @@ var Kinds = []Kind{
 			switch {
 			case a.Window <= 0 || a.Window > MaxWindow:
 				return fmt.Errorf("the window must be above 0 and at most %v, and is %v", MaxWindow, a.Window)
-			case !(a.Fraction >= 0 && a.Fraction <= 1):
-				return fmt.Errorf("the fraction must be from 0 to 1, and is %v", a.Fraction)
 			case a.Goroutines < 0:
 				return fmt.Errorf("the number of goroutines must not be negative, and is %d", a.Goroutines)
 			}
-			return nil
+			return checkFraction(a)
 		},
 		random: func(Args) bool { return true }, say: verb("preempt", "preempted"),
 	},
@@ -373,12 +371,7 @@ var Kinds = []Kind{
 		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "datagrams dropped", Band: BandSlow, Effect: Dropped,
 		Drawn: OnRequest,
 		cover: links, ends: only(Loss),
-		check: func(a Args) error {
-			if !(a.Fraction >= 0 && a.Fraction <= 1) {
-				return fmt.Errorf("the fraction must be from 0 to 1, and is %v", a.Fraction)
-			}
-			return nil
-		},
+		check:  checkFraction,
 		off:    func(a Args) bool { return a.Fraction == 0 },
 		random: func(Args) bool { return true },
 		say: func(op Op) words {
@@ -516,4 +509,11 @@ func (a Args) Moment() string {
 	default:
 		return nth + names + " of " + a.Files
 	}
+}
+
+func checkFraction(a Args) error {
+	if !(a.Fraction >= 0 && a.Fraction <= 1) { // NaN too
+		return fmt.Errorf("the fraction must be from 0 to 1, and is %v", a.Fraction)
+	}
+	return nil
 }

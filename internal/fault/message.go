@@ -45,13 +45,10 @@ func checkStrays(a Args) error {
 }
 
 func checkLateness(a Args) error {
-	switch {
-	case a.Delay < 0 || a.Jitter < 0 || a.Jitter > MaxLateness-a.Delay:
+	if a.Delay < 0 || a.Jitter < 0 || a.Jitter > MaxLateness-a.Delay {
 		return fmt.Errorf("by %v and up to %v more: the delay must be from 0s to %v in all", a.Delay, a.Jitter, MaxLateness)
-	case !(a.Fraction >= 0 && a.Fraction <= 1):
-		return fmt.Errorf("the fraction must be from 0 to 1, and is %v", a.Fraction)
 	}
-	return nil
+	return checkFraction(a)
 }
 
 func strayWords(verb string) func(Op) words {

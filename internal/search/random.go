@@ -34,9 +34,12 @@ type Random struct {
 // saturation is the number of trials without a new crash point after which the search turns to other faults.
 const saturation = 20
 
+// PlainTrials is the number of simulated trials of a plain go test. Together they cost about as much as a real one. None of them is
+// about messages.
+const PlainTrials = 5
+
 // Most bugs show within a few ordinary trials, so other themes wait until this many trials have ended.
 const (
-	plainTrials    = 5 // before the first about messages; a plain go test has no more
 	ordinaryTrials = 10
 	cheapTrials    = 150 // before the first long lag, which in bench/zoo costs as much as six other trials
 )
@@ -62,7 +65,7 @@ func (r *Random) Next() (trial.Spec, bool) {
 }
 
 func (r *Random) nextSeed() uint64 {
-	if r.trials >= plainTrials {
+	if r.trials >= PlainTrials {
 		r.messagesDue += r.messageShare
 		if r.messagesDue >= 1 {
 			r.messagesDue--

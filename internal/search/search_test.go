@@ -377,7 +377,7 @@ func TestShareOfMessages(t *testing.T) {
 				continue
 			}
 			count++
-			if i < plainTrials {
+			if i < PlainTrials {
 				t.Errorf("%s: a plain go test aims at messages", name)
 			}
 		}

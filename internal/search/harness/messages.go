@@ -28,7 +28,7 @@ func (t *Trial) saveMessages(dir string) error {
 // recordOf returns the record of a trial, with times that count from its beginning.
 func recordOf(passages []message.Passage, nodes []fault.Node, began, ended time.Time) (r traffic.Record) {
 	r.Notes = []string{"On real processes, messages are recorded only during Faults, and only faults of single messages mark them as late or lost."}
-	if len(passages) == message.MaxPassages {
+	if len(passages) == traffic.Max {
 		r.Notes = append(r.Notes, fmt.Sprintf("The record is cut off: it has only the last %d messages.", len(passages)))
 	}
 	name := func(node int) string {

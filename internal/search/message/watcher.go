@@ -6,12 +6,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/traffic"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 )
-
-// MaxPassages is how many of the latest messages a Watcher remembers.
-const MaxPassages = 100_000
 
 // A Watcher sees the connections that are passed to Open. It is safe for concurrent use.
 type Watcher struct {
@@ -44,7 +42,7 @@ func (w *Watcher) Count() int {
 	return w.count
 }
 
-// Passages returns the latest messages in order, those of the test's clients included.
+// Passages returns the latest messages in order, up to traffic.Max, those of the test's clients included.
 func (w *Watcher) Passages() []Passage {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -111,7 +109,7 @@ func (w *Watcher) remember(p Passage) {
 	if !w.remembers || min(p.Link.From, p.Link.To) < fault.Client {
 		return
 	}
-	if len(w.passages) == MaxPassages {
+	if len(w.passages) == traffic.Max {
 		w.passages = w.passages[1:]
 	}
 	w.passages = append(w.passages, p)

@@ -161,8 +161,8 @@ func (k *shrinker) candidate(p faultplan.Plan) *candidate {
 	return c
 }
 
-// shorterVariants returns a short plan of messages without each of its steps. Such steps take each other's messages, so the passes of
-// longer plans mislead a reducer.
+// shorterVariants returns a short plan of messages without each of its steps. A reducer assumes that a plan fails if a part of it
+// does. That does not hold for these steps, since a message that one has caught is not offered to another.
 func shorterVariants(p faultplan.Plan) (variants []faultplan.Plan) {
 	if len(p.Steps) > fewSteps || !slices.ContainsFunc(p.Steps, faultplan.Step.IsOnMessages) {
 		return nil

@@ -70,20 +70,19 @@ func (s *Splitter) Split(d fault.Direction, b []byte, flush bool) (pieces []Piec
 	return pieces, nil
 }
 
-// CatchUp reads what the connection has carried before.
+// CatchUp reads what the connection has carried before. Call it first.
 func (s *Splitter) CatchUp(past []fault.Burst) {
-	var rests [2][]byte // a frame may go on after bytes in the other direction
+	var f Follower
 	for _, b := range past {
-		d := b.Direction
-		if _, rests[d] = s.Split(d, slices.Concat(rests[d], b.Bytes), false); s.parser == nil && rests[d] != nil {
-			_, rests[d] = s.Split(d, rests[d], true)
-		}
+		f.Follow(b.Direction, b.Bytes)
 	}
 	for _, d := range []fault.Direction{fault.Replies, fault.Requests} {
-		if rests[d] != nil {
-			s.Split(d, rests[d], true)
+		if f.rests[d] != nil {
+			f.splitter.Split(d, f.rests[d], true)
 		}
 	}
+	f.splitter.Impatient = s.Impatient
+	*s = f.splitter
 }
 
 // Patience returns how long to wait for what follows the rest.
