@@ -107,8 +107,15 @@ func (r *run) call(ctx context.Context, n *dist.Node, timeout time.Duration) *ca
 
 func (r *run) last() *call { return r.calls[len(r.calls)-1] }
 
-// took returns the time from the first call to the end of the last.
-func (r *run) took() time.Duration { return r.last().ended.Sub(r.calls[0].began) }
+// began returns when the earliest call did.
+func (r *run) began() time.Time {
+	return slices.MinFunc(r.calls, func(a, b *call) int { return a.began.Compare(b.began) }).began
+}
+
+// took returns the time from then until all calls had ended.
+func (r *run) took() time.Duration {
+	return slices.MaxFunc(r.calls, func(a, b *call) int { return a.ended.Compare(b.ended) }).ended.Sub(r.began())
+}
 
 func (r *run) succeeded() bool {
 	return slices.ContainsFunc(r.calls, func(c *call) bool { return c.isDone() && c.err == nil })

@@ -34,6 +34,11 @@ func (s *sweep) nameOf(end int) string {
 	return s.faults.Nodes()[end].Name
 }
 
+// indexOf returns the number by which links name a node.
+func (s *sweep) indexOf(n *dist.Node) int {
+	return slices.IndexFunc(s.faults.Nodes(), func(other fault.Node) bool { return other.Name == n.Name() })
+}
+
 // memberAt returns the node of the group that takes part in an exchange.
 func (s *sweep) memberAt(e *exchange.Exchange) *dist.Node {
 	name := s.nameOf(e.Link.From)

@@ -45,7 +45,7 @@ func selectionOf(n int) (selection, error) {
 	return selection{way: exchange.Way(way), key: key}, nil
 }
 
-// replayCommand returns the command that breaks only this target.
-func (s *sweep) replayCommand(t target) string {
-	return fmt.Sprintf("%s=%s:%v:%d %s", envExchange, t.way, s.script.Key(t.turn), s.number, scope.Identify(s.t).Command())
+// replayCommand returns the command that selects only one run.
+func (s *sweep) replayCommand(kind string, key fmt.Stringer) string {
+	return fmt.Sprintf("%s=%s:%v:%d %s", envExchange, kind, key, s.number, scope.Identify(s.t).Command())
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/exchange"
 	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -63,9 +62,9 @@ func (s *sweep) showProgress() (stop func()) {
 }
 
 // announce lists what the sweep is going to do. Without -v that waits for the first progress, so a quick sweep stays silent.
-func (s *sweep) announce(targets int) {
+func (s *sweep) announce(agenda string) {
 	s.t.Helper()
-	text := fmt.Sprintf("explore: %s: breaking %s takes at least %s:\n%s", s.t.Name(), plural.Of(len(s.script.Turns), "exchange"), plural.Of(targets, "run"), s.table(nil))
+	text := "explore: " + s.t.Name() + ": " + agenda
 	if testing.Verbose() {
 		capture.Notef(s.t, "%s", text)
 	} else {
@@ -84,27 +83,32 @@ func (r *run) symptom() string {
 	return finding.Gist(zero().ReplaceAllString(r.ownWords(r.failure), " zero "))
 }
 
+// bySymptom groups the failed runs, and keeps their order.
+func (s *sweep) bySymptom() (groups [][]*run) {
+	places := make(map[string]int)
+	for _, r := range s.failures {
+		symptom := r.symptom()
+		if _, ok := places[symptom]; !ok {
+			places[symptom] = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[places[symptom]] = append(groups[places[symptom]], r)
+	}
+	return groups
+}
+
 // report fails the test once for each symptom, and logs the summary.
 func (s *sweep) report(targets int) {
 	s.t.Helper()
-	var symptoms []string
-	groups := make(map[string][]*run)
-	for _, r := range s.failures {
-		symptom := r.symptom()
-		if groups[symptom] == nil {
-			symptoms = append(symptoms, symptom)
-		}
-		groups[symptom] = append(groups[symptom], r)
-	}
-	for i, symptom := range symptoms {
-		example := groups[symptom][0]
+	for i, group := range s.bySymptom() {
+		example := group[0]
 		text := s.headline(example)
 		if i < maxGroups {
-			text += "\n" + s.table(groups[symptom]) + example.describe()
+			text += "\n" + s.table(group) + example.describe()
 			s.draw(example)
 		}
-		text += "\nreplay: " + s.replayCommand(example.target)
-		capture.Errorf(s.t, "%v", finding.New(finding.Violation, "a broken exchange: "+symptom).Text(text))
+		text += "\nreplay: " + s.replayCommand(string(example.way), s.script.Key(example.turn))
+		capture.Errorf(s.t, "%v", finding.New(finding.Violation, "a broken exchange: "+example.symptom()).Text(text))
 	}
 	capture.Notef(s.t, "%s", s.summary(targets))
 }
@@ -132,7 +136,6 @@ func (s *sweep) table(failures []*run) string {
 		failed = append(failed, r.target)
 	}
 	neverHit := slices.DeleteFunc(slices.Clone(s.missed), func(t target) bool { return slices.Contains(s.hit, t) })
-	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for i, t := range s.script.Turns {
 		fails, mark := waysOf(t, "fails: ", failed), " "
 		if failures != nil {
@@ -145,7 +148,7 @@ func (s *sweep) table(failures []*run) string {
 			}
 		}
 		remarks := []string{fails, waysOf(t, "hangs: ", s.hung), waysOf(t, "not hit: ", neverHit)}
-		if s.leavesOut(t) {
+		if s.leavesOut(t.Exchange) {
 			remarks = append(remarks, "left out")
 		}
 		if !t.Regular {
@@ -155,8 +158,16 @@ func (s *sweep) table(failures []*run) string {
 			remarks = append(remarks, "after request returned")
 		}
 		remarks = slices.DeleteFunc(remarks, func(r string) bool { return r == "" })
-		fmt.Fprintf(w, "%s %2d\t%s → %s\t%s\t%s\n", mark, i+1, s.nameOf(t.Link.From), s.nameOf(t.Link.To), t.Label(), strings.Join(remarks, "; "))
+		fmt.Fprintf(&b, "%s %2d\t%s → %s\t%s\t%s\n", mark, i+1, s.nameOf(t.Link.From), s.nameOf(t.Link.To), t.Label(), strings.Join(remarks, "; "))
 	}
+	return aligned(b.String())
+}
+
+// aligned returns lines with their tabs replaced by padding.
+func aligned(table string) string {
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	fmt.Fprint(w, table)
 	w.Flush()
 	var lines []string
 	for line := range strings.Lines(b.String()) {
@@ -223,13 +234,29 @@ func (s *sweep) summary(targets int) string {
 	if announced := testing.Verbose() && s.missed == nil && s.hung == nil; s.failures == nil && !announced {
 		b.WriteString("\n" + s.table(nil))
 	}
-	if s.Except != nil && s.leftOut() == nil {
+	var exchanges []*exchange.Exchange
+	for _, t := range s.script.Turns {
+		exchanges = append(exchanges, t.Exchange)
+	}
+	return b.String() + s.notes(exchanges)
+}
+
+// notes returns the last lines of a summary, for a scenario with these exchanges.
+func (s *sweep) notes(exchanges []*exchange.Exchange) string {
+	var b strings.Builder
+	var leftOut owed.List
+	for _, e := range exchanges {
+		if s.leavesOut(e) {
+			leftOut = append(leftOut, owed.Exchange.Unmet(e.Label(), "it is not broken"))
+		}
+	}
+	if s.Except != nil && leftOut == nil {
 		fmt.Fprintf(&b, "\nnote:   no label contains any of %q, so Except has left nothing out", s.Except)
 	}
 	if s.standbys != nil {
 		fmt.Fprintf(&b, "\nnote:   other nodes stood in for %s, which cannot serve alone", strings.Join(s.standbys, " and "))
 	}
-	for _, line := range (owed.Policy{Accept: []string{owed.Exchange.Name}}).Settle("", s.leftOut()).Accepted {
+	for _, line := range (owed.Policy{Accept: []string{owed.Exchange.Name}}).Settle("", leftOut).Accepted {
 		b.WriteString("\n" + line)
 	}
 	if s.excused != nil {
@@ -238,73 +265,3 @@ func (s *sweep) summary(targets int) string {
 	return b.String()
 }
 
-// owed returns what the sweep had to exercise, beyond what lackOfEvidence requires.
-func (s *sweep) owed() owed.List {
-	dials := func(t target) bool { return t.way == exchange.Refused && t.turn.Regular }
-	list := owed.List{
-		owed.Fault.Item(string(exchange.Refused), slices.ContainsFunc(s.hit, dials) || !slices.ContainsFunc(s.missed, dials), "no dial could be refused: the nodes' system calls are not traced"),
-		owed.Worker.Item("", s.unproven == "", "a node was not seen to recover, since others did its work, and "+s.unproven),
-		owed.Server.Item("", s.elsewhere == nil, s.untapped()),
-		owed.Encrypted.Item("", !s.script.Blurred, "some encrypted exchanges look like polls or pings, and were left out"),
-		owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"),
-	}
-	for _, t := range s.script.Turns {
-		isNodeRequest := !t.Pushed && !t.OfClient()
-		hasUnknownCommand := t.IsUnnamed() && t.Regular && isNodeRequest
-		if hasUnknownCommand && !s.leavesOut(t) && slices.Contains(s.Ways, exchange.ErrorReply) {
-			list = append(list, owed.Unnamed.Unmet("", fmt.Sprintf("the command of exchange %d (%s) is unknown, so no error was tried for it", s.numberOf(t), t.Label())))
-		}
-	}
-	for _, t := range s.missed {
-		if t.way == exchange.ErrorReply && t.turn.Regular && !slices.Contains(s.hit, t) {
-			list = append(list, owed.Fault.Unmet(string(t.way), fmt.Sprintf("exchange %d (%s) was never caught whole", s.numberOf(t.turn), t.turn.Label())))
-		}
-	}
-	if t := s.unsettled; t != nil {
-		list = append(list, owed.Redelivery.Unmet("", fmt.Sprintf("exchange %d (%s) was lost, and its message was not delivered again before the check", s.numberOf(t), t.Label())))
-	}
-	if t := s.unjudged; t != nil {
-		list = append(list, owed.Refusal.Unmet("", fmt.Sprintf("the request never succeeds once the server has refused exchange %d (%s), and check assumes that it does", s.numberOf(t), t.Label())))
-	}
-	return list
-}
-
-// leftOut returns the gaps that the test has accepted by the option Except.
-func (s *sweep) leftOut() (list owed.List) {
-	for _, t := range s.script.Turns {
-		if s.leavesOut(t) {
-			list = append(list, owed.Exchange.Unmet(t.Label(), "it is not broken"))
-		}
-	}
-	return list
-}
-
-func (s *sweep) untapped() string {
-	return fmt.Sprintf("the group also dials %v, which is not a node, so those exchanges cannot be broken", s.elsewhere)
-}
-
-func (s *sweep) untappedLine() string {
-	if s.elsewhere == nil {
-		return ""
-	}
-	return "\nnote:   " + s.untapped()
-}
-
-// lackOfEvidence returns an error if a sweep without failures has tested too little to count as a pass.
-func (s *sweep) lackOfEvidence() error {
-	if s.failures != nil {
-		return nil
-	}
-	unknown := finding.Finding{Kind: finding.Unknown}
-	if err := scope.CheckLogs(); err != nil {
-		return unknown.Mark(err)
-	}
-	if t := s.vanished; t != nil {
-		return unknown.Mark(fmt.Errorf("not checked: exchange %d (%s) was recorded, and then missing from %d runs: the request has to do the same for each new id; if a node only backs off, pass explore.Lease",
-			s.numberOf(t), t.Label(), regularTries))
-	}
-	if s.hit == nil {
-		return unknown.Mark(errors.New("not checked: no exchange was broken in the ways that were asked for"))
-	}
-	return nil
-}

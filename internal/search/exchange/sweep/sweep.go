@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/sleep"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
 // A Scenario has the arguments of explore.Exchanges.
@@ -73,6 +74,27 @@ var sweeps scope.Counter
 // error that has prevented a verdict.
 func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 	t.Helper()
+	return conduct(t, scenario, func(s *sweep, chosen selection) error {
+		t.Helper()
+		if err := s.record(ctx); err != nil {
+			return err
+		}
+		targets, err := s.targets(chosen)
+		if err != nil {
+			return err
+		}
+		s.announce(fmt.Sprintf("breaking %s takes at least %s:\n%s", plural.Of(len(s.script.Turns), "exchange"), plural.Of(len(targets), "run"), s.table(nil)))
+		err = s.breakAll(ctx, targets, chosen)
+		err = cmp.Or(err, s.findUntapped()) // a retry may dial other addresses
+		s.report(len(targets))
+		account.Settle(t, s.owed()...)
+		return cmp.Or(err, s.lackOfEvidence())
+	})
+}
+
+// conduct calls runs with a sweep whose group is tapped, and shows its progress meanwhile.
+func conduct(t testing.TB, scenario Scenario, runs func(*sweep, selection) error) error {
+	t.Helper()
 	s := &sweep{Scenario: scenario, t: t, number: sweeps.Next(t), began: time.Now(), retried: make(map[retry]bool)}
 	chosen, err := selectionOf(s.number)
 	if err != nil {
@@ -85,19 +107,7 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 	defer remove()
 	defer s.showProgress()()
 	defer scope.Of(t).Measure(minPatience).Stop()
-	if err := s.record(ctx); err != nil {
-		return err
-	}
-	targets, err := s.targets(chosen)
-	if err != nil {
-		return err
-	}
-	s.announce(len(targets))
-	err = s.breakAll(ctx, targets, chosen)
-	err = cmp.Or(err, s.findUntapped()) // a retry may dial other addresses
-	s.report(len(targets))
-	account.Settle(t, s.owed()...)
-	return cmp.Or(err, s.lackOfEvidence())
+	return runs(s, chosen)
 }
 
 // install taps the connections of the group.
@@ -110,7 +120,7 @@ func (s *sweep) install() (remove func(), err error) {
 	all := s.faults.Nodes()
 	var indexes []int
 	for _, n := range s.Group.Nodes() {
-		i := slices.IndexFunc(all, func(other fault.Node) bool { return other.Name == n.Name() })
+		i := s.indexOf(n)
 		indexes = append(indexes, i)
 		if all[i].Group != all[indexes[0]].Group {
 			return nil, errors.New("the cluster has several groups: pass the service's, as c.Group(name)")
@@ -143,7 +153,7 @@ func (s *sweep) targets(chosen selection) (targets []target, err error) {
 	add := func(such func(*exchange.Turn) bool) {
 		for _, way := range ways {
 			for _, turn := range turns {
-				if such(turn) && turn.Allows(way) && (chosen.isReplay() || !s.leavesOut(turn)) {
+				if such(turn) && turn.Allows(way) && (chosen.isReplay() || !s.leavesOut(turn.Exchange)) {
 					targets = append(targets, target{turn, way})
 				}
 			}
@@ -163,15 +173,15 @@ func (s *sweep) targets(chosen selection) (targets []target, err error) {
 	return targets, nil
 }
 
-// leavesOut reports whether the test has asked not to break a turn.
-func (s *sweep) leavesOut(t *exchange.Turn) bool {
-	return slices.ContainsFunc(s.Except, func(part string) bool { return strings.Contains(t.Label(), part) })
+// leavesOut reports whether the test has asked to leave an exchange alone.
+func (s *sweep) leavesOut(e *exchange.Exchange) bool {
+	return slices.ContainsFunc(s.Except, func(part string) bool { return strings.Contains(e.Label(), part) })
 }
 
 func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection) error {
 	for i, t := range targets {
 		if s.stopped == "" && !chosen.all && s.hasEnough() {
-			s.stopped = fmt.Sprintf("%s=%s goes on after a failure", envExchange, everything)
+			s.stopped = stoppedEarly
 		}
 		reproduced := chosen.isReplay() && s.failures != nil
 		if s.stopped != "" || reproduced {
@@ -212,6 +222,8 @@ func (s *sweep) owesRetry(r *run) bool {
 	s.retried[class] = true
 	return true
 }
+
+const stoppedEarly = envExchange + "=" + everything + " goes on after a failure"
 
 // hasEnough reports whether the sweep should stop and show the failures it has, instead of making the user wait for more.
 func (s *sweep) hasEnough() bool {
