@@ -50,7 +50,7 @@ func (p *http1) request(b []byte) frame {
 	p.last = named(method, strings.TrimSpace(target+" "+amazonOperation(header)), text)
 	p.last.Refuse = func([]byte) Refusal { return refuseHTTP1(method) }
 	p.chunked, p.answered = headerField(header, "Transfer-Encoding") != "", false
-	return opening(size, p.last)
+	return frame{size: size, of: p.last, opens: true, payload: true, header: len(header)}
 }
 
 // amazonOperation returns the command of a request to DynamoDB or SQS, which all have the same path.
@@ -79,7 +79,7 @@ func (p *http1) chunk(b []byte) frame {
 	case err != nil:
 		return confused
 	case n > 0:
-		return frame{size: len(line) + int(n) + len("\r\n"), of: p.last}
+		return frame{size: len(line) + int(n) + len("\r\n"), of: p.last, payload: true, header: len(line)}
 	}
 	trailer, problem := through(b, "\r\n\r\n")
 	if trailer == nil {

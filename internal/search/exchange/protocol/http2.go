@@ -134,10 +134,11 @@ func (p *http2) request(b []byte) frame {
 		delete(p.streams, f.stream)
 	case f.kind != h2Data, s == nil:
 	case s.last == nil, s.replied && len(f.body) > 0: // the other messages of an upload are its pieces
-		return opening(result.size, s.message(f))
+		result = opening(result.size, s.message(f))
 	default:
 		result.of = s.last
 	}
+	result.payload = result.of != nil && len(f.body) > 0
 	return result
 }
 

@@ -98,7 +98,7 @@ func (p *postgres) request(b []byte) frame {
 	case batch.end == 'X', (batch.end == 'c' || batch.end == 'f') && len(p.waiting) == 0: // the COPY has failed already
 		return frame{size: batch.size}
 	case continues, batch.end == 'd':
-		return frame{size: batch.size, of: p.last}
+		return frame{size: batch.size, of: p.last, payload: batch.end == 'd'}
 	case replaces && len(p.waiting) > 0:
 		p.waiting = p.waiting[:len(p.waiting)-1]
 	}

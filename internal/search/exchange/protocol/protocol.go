@@ -25,6 +25,11 @@ type Request struct {
 
 	// Refuse, unless it is nil, says how to refuse the request. It gets the bytes of the opening piece.
 	Refuse func(opening []byte) Refusal
+	// Deadlock is like Refuse, for an error that rolls back the whole transaction where that of Refuse undoes one statement.
+	// It is nil outside a transaction.
+	Deadlock func(opening []byte) Refusal
+	// Oversized says that Refuse is nil only because the request is too large.
+	Oversized bool
 }
 
 // A Command is what a request asks for.
@@ -59,6 +64,7 @@ type frame struct {
 	of      *Request // see Piece
 	opens   bool
 	payload bool
+	header  int // so many bytes at the beginning are not payload, and get a piece of their own
 }
 
 var (

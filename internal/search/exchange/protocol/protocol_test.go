@@ -143,7 +143,7 @@ func summarize(t *testing.T, bursts []string, size func() int, flush bool) strin
 				if d == fault.Replies {
 					replies[p.Of] += len(p.Bytes)
 				}
-				if p.Payload {
+				if p.Payload && d == fault.Replies {
 					payloads[p.Of] += len(p.Bytes)
 				}
 			}
@@ -183,6 +183,38 @@ func TestMessagesDoNotDependOnPackets(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestPayloadOfRequests(t *testing.T) {
+	const put = "PUT /a HTTP/1.1\r\n"
+	headers := func(contentType string) string {
+		block := headerBlock(":method", "POST", ":scheme", "http", ":path", "/a", "content-type", contentType)
+		return h2Preface + h2(h2Headers, h2EndHeaders, 1, string(block))
+	}
+	data := h2(h2Data, 0, 1, "\x00a")
+	end := h2(h2Data, h2EndStream, 1, "")
+	for _, c := range []conversation{
+		{"no body", []string{put + "\r\n"}, ""},
+		{"length", []string{put + "Content-Length: 4\r\n\r\nbody"}, "body"},
+		{"100-continue", []string{put + "Expect: 100-continue\r\nContent-Length: 4\r\n\r\n", "HTTP/1.1 100 Continue\r\n\r\n", "body"}, "body"},
+		{"chunks", []string{put + "Transfer-Encoding: chunked\r\n\r\n2\r\nbo\r\n2\r\ndy\r\n0\r\n\r\n"}, "bo\r\ndy\r\n"},
+		{"HTTP/2", []string{headers("text/plain") + data + data + end}, data + data},
+		{"gRPC", []string{headers("application/grpc") + data + data + end}, data + data},
+		{"COPY", []string{pg('Q', "begin\x00"), pg('Z', "T"), pg('Q', "COPY a\x00") + pg('d', "row") + pg('c', "")}, pg('d', "row")},
+	} {
+		var f Follower
+		var got []byte
+		for i, burst := range c.bursts {
+			for _, p := range f.Follow(fault.Direction(i%2), []byte(burst)) {
+				if p.Payload {
+					got = append(got, p.Bytes...)
+				}
+			}
+		}
+		if string(got) != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
 	}
 }
 

@@ -18,7 +18,7 @@ type Piece struct {
 	// window update, and for the beginning of a message that cannot be named yet.
 	Of      *Request
 	Opens   bool // it is the first piece of Of
-	Payload bool // it has rows or a body, which a client may use before the reply is complete
+	Payload bool // it has rows or a body, which the receiver may use before the message is complete
 }
 
 // A Splitter follows one connection. The zero Splitter is ready for use.
@@ -63,11 +63,25 @@ func (s *Splitter) Split(d fault.Direction, b []byte, flush bool) (pieces []Piec
 		case h.rest == short:
 			return pieces, b
 		}
-		n := min(h.rest.size, len(b))
-		pieces = append(pieces, Piece{b[:n], h.rest.of, h.rest.opens, h.rest.payload})
-		h.rest.size, h.rest.opens, b = h.rest.size-n, false, b[n:]
+		p := h.rest.take(b)
+		pieces = append(pieces, p)
+		b = b[len(p.Bytes):]
 	}
 	return pieces, nil
+}
+
+// take returns the frame's next piece, with which b begins, and leaves in f what is still to come.
+func (f *frame) take(b []byte) Piece {
+	n := min(cmp.Or(f.header, f.size), len(b))
+	p := Piece{Bytes: b[:n], Of: f.of, Opens: f.opens, Payload: f.payload && f.header == 0}
+	f.skip(n)
+	f.opens = false
+	return p
+}
+
+func (f *frame) skip(n int) {
+	f.size -= n
+	f.header = max(f.header-n, 0)
 }
 
 // CatchUp reads what the connection has carried before. Call it first.
@@ -141,10 +155,11 @@ func (s *Splitter) parse(d fault.Direction, b []byte) frame {
 		return confused
 	case f.opens && d == fault.Requests:
 		if f.of.Size = f.size; h.passed != nil {
-			f.of.Refuse, f.of.Movable = nil, false
+			f.of.Refuse, f.of.Deadlock, f.of.Movable = nil, nil, false
 		}
 	}
-	f.size, h.passed = f.size-len(h.passed), nil
+	f.skip(len(h.passed))
+	h.passed = nil
 	return f
 }
 
