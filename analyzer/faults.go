@@ -51,7 +51,7 @@ func needsOf(fn *types.Func) fault.Need {
 	if isCrashes(fn) {
 		return fault.NeedDisk
 	}
-	if exploreName(fn) == "Exchanges" {
+	if isServiceSweep(fn) {
 		return fault.NeedNetwork
 	}
 	if exploreName(fn) == "Faults" { // a search or a saved plan may use any kind of fault

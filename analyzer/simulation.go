@@ -56,7 +56,13 @@ func (p *planPass) obstacleToSimulation(fn *function, r requirement.Requirement)
 	return ""
 }
 
-func isSweep(fn *types.Func) bool { return isCrashes(fn) || exploreName(fn) == "Exchanges" }
+func isSweep(fn *types.Func) bool { return isCrashes(fn) || isServiceSweep(fn) }
+
+// isServiceSweep reports whether fn taps the connections of a service.
+func isServiceSweep(fn *types.Func) bool {
+	name := exploreName(fn)
+	return name == "Exchanges" || name == "Interleavings"
+}
 
 // reaches reports whether a test leads to a function that satisfies is, within this package. It may do so through the methods of a suite.
 func (s *source) reaches(test *function, is func(callee *types.Func) bool) bool {

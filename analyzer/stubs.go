@@ -9,7 +9,7 @@ import (
 // checkStubs reports the servers of package httptest that a test with a sweep starts in its own process.
 func (c *callsPass) checkStubs() {
 	sweeping := c.leadingTo(func(fn *function) bool {
-		return slices.ContainsFunc(fn.edges, func(e edge) bool { return e.callee != nil && exploreName(e.callee) == "Exchanges" })
+		return slices.ContainsFunc(fn.edges, func(e edge) bool { return e.callee != nil && isServiceSweep(e.callee) })
 	})
 	notCalled := func(e *edge) bool { return e.call == nil } // it may run on a node
 	for _, fn := range c.funcs {
@@ -19,7 +19,7 @@ func (c *callsPass) checkStubs() {
 		c.each(fn, notCalled, func(at *function, _ *edge) {
 			for _, e := range at.edges {
 				if e.call != nil && isTestServer(e.callee) {
-					c.reportOnce(OutsideServer, e.call, "explore.Exchanges cannot break calls to an httptest.Server: pass its handler to stub.Serve")
+					c.reportOnce(OutsideServer, e.call, "a sweep cannot break or hold calls to an httptest.Server: pass its handler to stub.Serve")
 				}
 			}
 		})

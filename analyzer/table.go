@@ -217,7 +217,7 @@ var Findings = []Finding{
 	{
 		Code:  OutsideServer,
 		Title: "httptest.Server in a test that sweeps",
-		Text:  "`explore.Exchanges` breaks only the calls to nodes. `stub.Serve` puts the same handler behind one.",
+		Text:  "`explore.Exchanges` and `Interleavings` see only the calls to nodes. `stub.Serve` puts the same handler behind one.",
 		Bad:   "pay := httptest.NewServer(http.NotFoundHandler())",
 		Good:  "stub.Serve(t, c.Group(\"pay\"), http.NotFoundHandler())",
 	},

@@ -24,5 +24,9 @@
 //
 //	explore.Exchanges(t, c.Group("api"), placeOrder, chargedOnce)
 //
-// See docs/reference/explore.md, docs/reference/crashes.md and docs/reference/exchanges.md for details.
+// [Interleavings] tries two requests in each order of their queries and calls:
+//
+//	explore.Interleavings(t, c.Group("api"), book, book, oneSeatSold)
+//
+// For details, see explore.md, crashes.md, exchanges.md and interleavings.md in docs/reference.
 package explore

@@ -50,15 +50,20 @@ func Exchanges(t testing.TB, group *dist.Cluster,
 	opts ...Option,
 ) {
 	t.Helper()
+	sweepService(t, forExchanges, sweep.Scenario{Group: group, Request: request, Check: check}, opts, sweep.Run)
+}
+
+// sweepService applies the options of a function to its scenario, and fails t if run reaches no verdict.
+func sweepService(t testing.TB, function string, scenario sweep.Scenario, opts []Option, run func(context.Context, testing.TB, sweep.Scenario) error) {
+	t.Helper()
 	ctx, cancel := sweepContext(t)
 	defer cancel()
-	scenario := sweep.Scenario{Group: group, Request: request, Check: check}
-	err := configure(&scenario, opts)
+	err := configure(&scenario, collect(function, opts))
 	if err == nil {
-		err = sweep.Run(ctx, t, scenario)
+		err = run(ctx, t, scenario)
 	}
 	if err != nil {
-		capture.Errorf(t, "%v", finding.Classify(finding.Unusable, err).Text("explore.Exchanges: "+err.Error()))
+		capture.Errorf(t, "%v", finding.Classify(finding.Unusable, err).Text("explore."+function+": "+err.Error()))
 	}
 }
 
@@ -69,8 +74,8 @@ func AllowErrors() Option {
 	return func(o *options) { o.allowErrors = true }
 }
 
-// Before calls f before each run of [Exchanges], with the run's id and the node that gets its request. Nothing is broken
-// meanwhile, so this is the place to log in, or to create what the request changes. If f fails after an earlier fault, it is
+// Before calls f before each run of [Exchanges] or [Interleavings], with the run's id and the group's first node. Nothing is
+// broken or held meanwhile, so this is the place to log in, or to create what the request changes. If f fails after an earlier fault, it is
 // called again with a new id.
 func Before(f func(ctx context.Context, n *dist.Node, id string) error) Option {
 	return func(o *options) {
@@ -81,8 +86,8 @@ func Before(f func(ctx context.Context, n *dist.Node, id string) error) Option {
 	}
 }
 
-// Except makes [Exchanges] leave out each exchange whose label contains one of the texts, such as "POST /metrics". They are
-// logged as accepted gaps. The output of go test -v has the labels.
+// Except makes [Exchanges] or [Interleavings] leave out each exchange whose label contains one of the texts, such as
+// "POST /metrics". They are logged as accepted gaps. The output of go test -v has the labels.
 func Except(labels ...string) Option {
 	return func(o *options) {
 		if o.except = append(o.except, labels...); slices.Contains(labels, "") {
@@ -92,11 +97,10 @@ func Except(labels ...string) Option {
 }
 
 // configure validates a scenario and applies the options to it.
-func configure(s *sweep.Scenario, opts []Option) error {
+func configure(s *sweep.Scenario, o options) error {
 	if s.Group == nil || s.Request == nil || s.Check == nil {
 		return errors.New("the group, request or check is nil")
 	}
-	o := collect(forExchanges, opts)
 	ways, err := selectWays(exchange.Ways, o, "way to break an exchange")
 	if err != nil {
 		return err

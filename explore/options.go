@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist"
 )
 
-// An Option changes what [T.Faults], [Exchanges] or [DiskErrors] does. An invalid option fails the test.
+// An Option changes what [T.Faults], [Exchanges], [Interleavings] or [DiskErrors] does. An invalid option fails the test.
 type Option func(*options)
 
 type options struct {
@@ -30,9 +30,10 @@ type options struct {
 
 // The functions that take options, as errors name them.
 const (
-	forFaults     = "Faults"
-	forExchanges  = "Exchanges"
-	forDiskErrors = "DiskErrors"
+	forFaults        = "Faults"
+	forExchanges     = "Exchanges"
+	forInterleavings = "Interleavings"
+	forDiskErrors    = "DiskErrors"
 )
 
 // collect applies the options that were passed to one of those functions. The result's err says whether any is invalid, or
@@ -44,20 +45,21 @@ func collect(function string, opts []Option) (o options) {
 		}
 		opt(&o)
 	}
-	// Only and Without are for all three.
 	for _, option := range []struct {
 		name      string
 		given     bool
 		functions []string
 	}{
+		{"Only", o.only != nil, []string{forFaults, forExchanges, forDiskErrors}},
+		{"Without", o.without != nil, []string{forFaults, forExchanges, forDiskErrors}},
 		{"Started", o.started != nil, []string{forFaults, forExchanges}},
-		{"Lease", o.lease != 0, []string{forFaults, forExchanges}},
+		{"Lease", o.lease != 0, []string{forFaults, forExchanges, forInterleavings}},
 		{"Role", o.roles != nil, []string{forFaults}},
 		{"Action", o.actions != nil, []string{forFaults}},
 		{"Also", o.also != nil, []string{forFaults}},
 		{"AllowErrors", o.allowErrors, []string{forExchanges}},
-		{"Before", o.before != nil, []string{forExchanges}},
-		{"Except", o.except != nil, []string{forExchanges}},
+		{"Before", o.before != nil, []string{forExchanges, forInterleavings}},
+		{"Except", o.except != nil, []string{forExchanges, forInterleavings}},
 	} {
 		if option.given && !slices.Contains(option.functions, function) {
 			return options{err: fmt.Errorf("the option %s is for %s: remove it", option.name, strings.Join(option.functions, " and "))}

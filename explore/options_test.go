@@ -21,15 +21,15 @@ func TestForeignOptions(t *testing.T) {
 	}{
 		{"Only", Only("kill"), []string{"Faults", "Exchanges", "DiskErrors"}},
 		{"Started", Started(onNode), []string{"Faults", "Exchanges"}},
-		{"Lease", Lease(time.Second), []string{"Faults", "Exchanges"}},
+		{"Lease", Lease(time.Second), []string{"Faults", "Exchanges", "Interleavings"}},
 		{"Role", Role("leader", func(context.Context) (*dist.Node, error) { return nil, nil }), []string{"Faults"}},
 		{"Action", Action("compact", onNode), []string{"Faults"}},
 		{"Also", Also("replace"), []string{"Faults"}},
 		{"AllowErrors", AllowErrors(), []string{"Exchanges"}},
-		{"Before", Before(func(context.Context, *dist.Node, string) error { return nil }), []string{"Exchanges"}},
-		{"Except", Except("/metrics"), []string{"Exchanges"}},
+		{"Before", Before(func(context.Context, *dist.Node, string) error { return nil }), []string{"Exchanges", "Interleavings"}},
+		{"Except", Except("/metrics"), []string{"Exchanges", "Interleavings"}},
 	} {
-		for _, function := range []string{"Faults", "Exchanges", "DiskErrors"} {
+		for _, function := range []string{"Faults", "Exchanges", "Interleavings", "DiskErrors"} {
 			err := collect(function, []Option{test.option}).err
 			if slices.Contains(test.functions, function) {
 				if err != nil {

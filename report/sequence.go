@@ -16,7 +16,7 @@ const (
 	maxSequenceEvents = 200
 )
 
-// A sequence is a failed run of explore.Exchanges, or an excerpt of a test's messages, as the template in sequence.html draws it.
+// A sequence is a failed run of explore.Exchanges or Interleavings, or an excerpt of a test's messages, as the template in sequence.html draws it.
 type sequence struct {
 	Test               int      // index in Analysis.Tests; -1: none
 	Label, Way, Result string   // of the broken exchange
@@ -135,7 +135,7 @@ func (s *sequence) draw(run []*Event) {
 		case e.Out != "":
 			row.Class = "call"
 			s.Rows = append(s.Rows, sequenceRow{at: e.End(), Class: "call", Text: row.Text + ": " + oneLine(e.Out), Left: row.Left, Reply: reply})
-		case way == exchange.ErrorReply:
+		case way == exchange.ErrorReply, way == exchange.Preempted:
 			row.Reply = reply
 		case way.LosesReply():
 			row.Reply = reply

@@ -47,16 +47,19 @@ func (c *catcher) Errorf(format string, args ...any) {
 	}
 }
 
-// Failure calls run, which has to fail its testing.TB by a broken exchange, with a message that matches a regular
-// expression. It logs all such failures.
-func Failure(t testing.TB, pattern string, run func(testing.TB)) {
+// Failure calls run, which has to fail its testing.TB by a broken exchange or an order, with a message that matches a regular
+// expression. It logs all such failures, and returns the first that matches.
+func Failure(t testing.TB, pattern string, run func(testing.TB)) string {
 	t.Helper()
-	c := &catcher{TB: t, want: regexp.MustCompile(`\Aexplore: exchange `)}
+	c := &catcher{TB: t, want: regexp.MustCompile(`\Aexplore: (exchange|the two requests) `)}
 	run(c)
 	t.Logf("found:\n%s", strings.Join(c.found, "\n"))
-	if !slices.ContainsFunc(c.found, regexp.MustCompile(pattern).MatchString) {
+	i := slices.IndexFunc(c.found, regexp.MustCompile(pattern).MatchString)
+	if i < 0 {
 		t.Errorf("no failure matches %#q", pattern)
+		return ""
 	}
+	return c.found[i]
 }
 
 // Deadline lets a sweep stop before -timeout.

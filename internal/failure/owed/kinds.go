@@ -137,7 +137,7 @@ var (
 	}
 	Server = &Kind{
 		Name:   "server",
-		Missed: "In `Exchanges`, the group dials a server that is not a node.",
+		Missed: "In `Exchanges` or `Interleavings`, the group dials a server that is not a node.",
 		Remedy: "run that server as a node, or its handler with stub.Serve",
 	}
 	Exchange = &Kind{
@@ -167,13 +167,23 @@ var (
 	}
 	Encrypted = &Kind{
 		Name:   "encrypted",
-		Missed: "`Exchanges` leaves out encrypted exchanges that look like polls or pings.",
+		Missed: "`Exchanges` or `Interleavings` leaves out encrypted exchanges that look like polls or pings.",
 		Remedy: "turn TLS off in the test",
 	}
 	ID = &Kind{
 		Name:   "id",
-		Missed: "In `Exchanges`, no exchange contains the run's id.",
+		Missed: "In `Exchanges` or `Interleavings`, no exchange contains the run's id.",
 		Remedy: "put the id into the request",
+	}
+	Order = &Kind{
+		Name:   "order",
+		Missed: "`Interleavings` cannot force an order, or has more of them than [its limit](interleavings.md#limits).",
+		Remedy: "use shorter requests that do the same in each run, on a machine that is less busy",
+	}
+	Sender = &Kind{
+		Name:   "sender",
+		Missed: "`Interleavings` cannot tell which request an exchange belongs to.",
+		Remedy: "give the group two nodes, and have each request finish its work on its own node before it returns",
 	}
 	Tear = &Kind{
 		Name:   "tear",
@@ -212,7 +222,7 @@ var Table = []*Kind{
 	Begun, Action, Method,
 	Search, Plan, Schedule, Simulation, Outage, Fault, Hit, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
-	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID,
+	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Order, Sender,
 	Tear, Subsector, Recovery, Verify, DiskError, Restart,
 }
 

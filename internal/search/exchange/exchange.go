@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +15,12 @@ const (
 	MaxTurns     = 200
 	MaxExchanges = 2000 // of one run, including background traffic
 	maxText      = 4096 // the number of bytes that are kept of a request; replies are not kept
+)
+
+// The errors for a scenario beyond those limits.
+var (
+	ErrTooLong  = fmt.Errorf("the request has more than %d exchanges: sweep a part of it", MaxTurns)
+	ErrOverflow = fmt.Errorf("one run has more than %d exchanges: sweep a shorter request, or poll less often", MaxExchanges)
 )
 
 const (
@@ -55,6 +62,7 @@ type Exchange struct {
 	hasID                                        bool
 	restHasID                                    bool // only a later piece of the request has the id, so a trap cannot go by it
 	replyHasID                                   bool
+	gated                                        bool // a gate has seen it
 
 	number int       // among all exchanges of the tap
 	dial   int       // how many dials to the server's group it takes in a run to send the request; 0 if it takes none of its own
@@ -72,6 +80,24 @@ type Recording struct {
 
 // OfClient reports whether the test has sent the request.
 func (e *Exchange) OfClient() bool { return e.Link.From == fault.Client }
+
+// IsWork reports whether a node has sent the request during the run, and not just to maintain its connection.
+func (e *Exchange) IsWork() bool { return !e.OfClient() && !e.Pushed && !e.ping }
+
+// HasID reports whether the beginning of the request contains the run's id.
+func (e *Exchange) HasID() bool { return e.hasID }
+
+// IsEncrypted reports whether the connection uses TLS.
+func (e *Exchange) IsEncrypted() bool { return e.encrypted }
+
+// MayHaveID reports whether the request or the reply contains the run's id, or cannot be read.
+func (e *Exchange) MayHaveID() bool { return e.encrypted || e.concernsID() }
+
+// Prepares reports whether the request only prepares a statement.
+func (e *Exchange) Prepares() bool { return strings.HasPrefix(e.commands, "prepare ") }
+
+// Previous returns the exchange before e on its connection, pings aside; nil if the run has had none.
+func (e *Exchange) Previous() *Exchange { return e.prev }
 
 // fetches reports whether e is the exchange from which a node learns the id, as when a poll finds a job.
 func (e *Exchange) fetches() bool { return e.replyHasID && !e.hasID && !e.restHasID }

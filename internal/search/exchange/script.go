@@ -1,7 +1,6 @@
 package exchange
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -42,7 +41,7 @@ type Turn struct {
 // NewScript finds the turns in some recordings of one request. It fails beyond MaxTurns and MaxExchanges.
 func NewScript(recordings []*Recording) (*Script, error) {
 	if slices.ContainsFunc(recordings, func(r *Recording) bool { return r.Overflow }) {
-		return nil, fmt.Errorf("one run has more than %d exchanges: sweep a shorter request, or poll less often", MaxExchanges)
+		return nil, ErrOverflow
 	}
 	s := &Script{recordings: recordings}
 	s.vocabulary = s.census((*Exchange).words)
@@ -203,5 +202,5 @@ func (s *Script) Select(t *Turn, w Way, later ...*Recording) Selector {
 
 // LacksID reports whether all turns are readable, and none has the id.
 func (s *Script) LacksID() bool {
-	return !slices.ContainsFunc(s.Turns, func(t *Turn) bool { return t.encrypted || t.concernsID() })
+	return !slices.ContainsFunc(s.Turns, (*Turn).MayHaveID)
 }

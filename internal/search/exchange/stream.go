@@ -37,15 +37,12 @@ func (s *stream) filter(d fault.Direction, b []byte) (pass bool) {
 	s.begun[d] = 0
 	for first, flush := true, false; ; first = false {
 		out, rest, patience := s.sift(d, b, flush)
-		if first && rest == nil && out[1-d] == nil && bytes.Equal(out[d], b) {
+		unchanged := out.bytes[1-d] == nil && out.stops == nil && bytes.Equal(out.bytes[d], b)
+		if first && rest == nil && unchanged {
 			s.sent(d)
 			return true
 		}
-		for _, to := range []fault.Direction{fault.Replies, fault.Requests} { // a refusal precedes the server's reaction
-			if len(out[to]) > 0 {
-				s.conn.Send(to, out[to])
-			}
-		}
+		out.sendTo(s.conn)
 		if s.sent(d); rest == nil {
 			return false
 		}
@@ -69,11 +66,6 @@ func (s *stream) sent(d fault.Direction) {
 	}
 }
 
-// An outbox has the bytes to send, by direction.
-type outbox [2][]byte
-
-func (o *outbox) add(d fault.Direction, b []byte) { o[d] = append(o[d], b...) }
-
 // sift records some bytes, and decides what to send for them. rest and patience are those of the splitter.
 func (s *stream) sift(d fault.Direction, b []byte, flush bool) (out outbox, rest []byte, patience time.Duration) {
 	t := s.tap
@@ -91,6 +83,9 @@ func (s *stream) sift(d fault.Direction, b []byte, flush bool) (out outbox, rest
 	}
 	for i, p := range pieces {
 		s.classify(d, p.Of)
+		if t.run != nil && t.run.gate != nil {
+			t.run.showGate(d, p, &out)
+		}
 		switch {
 		case s.trap == nil || i < caught:
 			out.add(d, p.Bytes)

@@ -25,6 +25,7 @@ type run struct {
 	Recording
 	id        string
 	trap      *Trap // may be nil
+	gate      Gate  // may be nil
 	exchanges map[*protocol.Request]*Exchange
 	counted   int // exchanges, with one for a whole pipeline
 	last      map[*stream]*Exchange

@@ -1,7 +1,6 @@
 package exchange
 
 import (
-	"fmt"
 	"slices"
 	"time"
 )
@@ -48,7 +47,7 @@ func (s *Script) findTurns() error {
 				s.Blurred = true
 			}
 			if a.counted > MaxTurns {
-				return fmt.Errorf("the request has more than %d exchanges: sweep a part of it", MaxTurns)
+				return ErrTooLong
 			}
 		}
 	}

@@ -20,6 +20,9 @@ const (
 	Refused      Way = "refused"
 )
 
+// Preempted is what a sweep of two requests does to an exchange. It is not one of Ways.
+const Preempted Way = "preempted"
+
 // Ways lists the ways in the order of a sweep: ways that are quick, and simple to explain, come first.
 var Ways = []Way{LostReply, LostRequest, Kill, Held, EOF, ErrorReply, PartialReply, Late, Outage, ReplyOutage, Refused}
 
@@ -36,6 +39,8 @@ var explanations = map[Way]string{
 	ErrorReply:   "the server refuses it with an error",
 	PartialReply: "its reply ends halfway, and the connection is reset",
 	Refused:      "its dial is refused, and the server stays down",
+
+	Preempted: "it is held while the other request runs",
 }
 
 // Explain returns a clause that says what happens to the exchange; "" for an unknown way.

@@ -92,3 +92,8 @@ func TestSweepInSuite(t *testing.T) {
 	dist.Require(t)
 	_ = &sweeps{t}
 }
+
+func interleave(t *testing.T, c *dist.Cluster) { explore.Interleavings(t, c, nil, nil, nil) }
+
+//dist:nodes=2 simulate // want `TestInterleavings cannot be simulated, because a sweep`
+func TestInterleavings(t *testing.T) { interleave(t, dist.Require(t)) }

@@ -99,7 +99,12 @@ func (r *run) prepare(ctx context.Context, n *dist.Node) error {
 
 // call sends the request to a node.
 func (r *run) call(ctx context.Context, n *dist.Node, timeout time.Duration) *call {
-	c := r.start(ctx, "request", timeout, func(ctx context.Context) error { return r.s.Request(ctx, n.Try(), r.id) })
+	return r.send(ctx, "request", r.s.Request, n, timeout)
+}
+
+// send is like call, for any request. name is that of its function.
+func (r *run) send(ctx context.Context, name string, request Request, n *dist.Node, timeout time.Duration) *call {
+	c := r.start(ctx, name, timeout, func(ctx context.Context) error { return request(ctx, n.Try(), r.id) })
 	c.node = n
 	r.calls = append(r.calls, c)
 	return c

@@ -28,6 +28,12 @@ const (
 	progressEvery = 5 * time.Second
 )
 
+// The limits of a sweep of two requests.
+const (
+	maxOrders  = 2000
+	maxGuesses = 5 // how often an order is tried while its waits are in doubt
+)
+
 // limitsFor returns the limits for a scenario whose usual duration is given.
 func limitsFor(usual, lease, linger time.Duration) limits {
 	hold := lease + max(minHold, 3*usual)

@@ -5,13 +5,15 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/exchange"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/text/plural"
 )
 
-// This file says what a sweep of Exchanges has not tested.
+// This file says what a sweep has not tested.
 
 // owed returns what the sweep had to exercise, beyond what lackOfEvidence requires.
 func (s *sweep) owed() owed.List {
@@ -19,10 +21,8 @@ func (s *sweep) owed() owed.List {
 	list := owed.List{
 		owed.Fault.Item(string(exchange.Refused), slices.ContainsFunc(s.hit, dials) || !slices.ContainsFunc(s.missed, dials), "no dial could be refused: the nodes' system calls are not traced"),
 		owed.Worker.Item("", s.unproven == "", "a node was not seen to recover, since others did its work, and "+s.unproven),
-		owed.Server.Item("", s.elsewhere == nil, s.untapped()),
-		owed.Encrypted.Item("", !s.script.Blurred, "some encrypted exchanges look like polls or pings, and were left out"),
-		owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"),
 	}
+	list = append(list, s.owedTraffic(s.script.Blurred, s.script.LacksID())...)
 	for _, t := range s.script.Turns {
 		isNodeRequest := !t.Pushed && !t.OfClient()
 		hasUnknownCommand := t.IsUnnamed() && t.Regular && isNodeRequest
@@ -42,6 +42,15 @@ func (s *sweep) owed() owed.List {
 		list = append(list, owed.Refusal.Unmet("", fmt.Sprintf("the request never succeeds once the server has refused exchange %d (%s), and check assumes that it does", s.numberOf(t), t.Label())))
 	}
 	return list
+}
+
+// owedTraffic returns what any sweep needs of the service's traffic.
+func (s *sweep) owedTraffic(blurred, lacksID bool) owed.List {
+	return owed.List{
+		owed.Server.Item("", s.elsewhere == nil, s.untapped()),
+		owed.Encrypted.Item("", !blurred, "some encrypted exchanges look like polls or pings, and were left out"),
+		owed.ID.Item("", !lacksID, "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"),
+	}
 }
 
 func (s *sweep) untapped() string {
@@ -72,4 +81,47 @@ func (s *sweep) lackOfEvidence() error {
 		return unknown.Mark(errors.New("not checked: no exchange was broken in the ways that were asked for"))
 	}
 	return nil
+}
+
+// owedOrders is like owed, for two requests.
+func (v *interleaver) owedOrders() owed.List {
+	p := v.profile
+	blurred := slices.ContainsFunc(p.Background, (*exchange.Exchange).IsEncrypted)
+	lacksID := p.Exchanges != nil && !slices.ContainsFunc(p.Exchanges, (*exchange.Exchange).MayHaveID)
+	list := append(v.owedTraffic(blurred, lacksID),
+		owed.Sender.Item("", len(v.members) > 1, "both requests go to one node, so fewer orders can be forced, and a lock in its memory passes"),
+		owed.Order.Item("limit", v.beyond == 0, fmt.Sprintf("%d more orders are beyond the limit of %d", v.beyond, maxOrders)))
+	if e := p.Stray; e != nil && !v.leavesOut(e) {
+		list = append(list, owed.Sender.Unmet("stray", fmt.Sprintf("%s sends %q for the id while it serves no call, so that was not put in order", v.nameOf(e.Link.From), e.Label())))
+	}
+	if v.untried != nil {
+		list = append(list, owed.Order.Unmet("", fmt.Sprintf("%s could not be forced, such as one that holds %q", plural.Of(len(v.untried), "order"), v.untried[0].At.Label())))
+	}
+	return list
+}
+
+// lackOfOrders is like lackOfEvidence, for two requests.
+func (v *interleaver) lackOfOrders() error {
+	if v.failures != nil {
+		return nil
+	}
+	unknown := finding.Finding{Kind: finding.Unknown}
+	if err := scope.CheckLogs(); err != nil {
+		return unknown.Mark(err)
+	}
+	const prefix = "not checked: nothing could be interleaved: "
+	for i, n := range []*dist.Node{v.first(), v.second()} {
+		if v.profile.Length(i) == 0 {
+			return unknown.Mark(fmt.Errorf(prefix+"%s sends nothing through the links for %s: send the request to the node that it is given, "+
+				"run the database as a node, and dial its Addr%s", n.Name(), requestNames[i], v.untappedLine()))
+		}
+	}
+	switch {
+	case v.overlap:
+		return nil
+	case v.untried != nil:
+		return unknown.Mark(errors.New(prefix + "no order could be forced: each request has to do the same for each new id"))
+	}
+	return unknown.Mark(errors.New(prefix + "neither request has two exchanges for the other to come between. " +
+		"A single atomic statement needs no sweep; if the exchange is a call to another service, pass that service's group"))
 }

@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -8,22 +9,28 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/search/exchange"
+	"github.com/distkit/dist/internal/search/exchange/order"
 	"github.com/distkit/dist/internal/session/scope"
 )
 
-// envExchange is the variable that selects targets: "all", or one target as WAY:KEY:SWEEP.
+// envExchange is the variable that selects targets: "all", one target as WAY:KEY:SWEEP, or one order as order:KEY:SWEEP.
 const (
 	envExchange = "DIST_EXCHANGE"
 	everything  = "all"
+	orderKind   = "order"
 )
+
+var errOtherSweep = errors.New(envExchange + " is from a sweep of another kind, so the test has changed since: unset it")
 
 // A selection is what envExchange asks of a sweep.
 type selection struct {
-	all bool
-	way exchange.Way
-	key exchange.Key
+	all   bool
+	way   exchange.Way
+	key   exchange.Key
+	order *order.Order // nil unless one is selected
 }
 
+// isReplay reports whether a target is selected.
 func (s selection) isReplay() bool { return s.way != "" }
 
 // selectionOf returns the selection for a test's nth sweep.
@@ -32,17 +39,26 @@ func selectionOf(n int) (selection, error) {
 	if value == "" || value == everything {
 		return selection{all: value == everything}, nil
 	}
-	way, rest, _ := strings.Cut(value, ":")
+	kind, rest, _ := strings.Cut(value, ":")
 	keyText, numberText, _ := strings.Cut(rest, ":")
-	key, ok := exchange.ParseKey(keyText)
+	chosen, ok := parseSelection(kind, keyText)
 	number, err := strconv.Atoi(numberText)
 	switch {
-	case !ok || err != nil || !slices.Contains(exchange.Ways, exchange.Way(way)):
+	case !ok || err != nil:
 		return selection{}, fmt.Errorf("%s=%q names no exchange: copy the command from a failure, set it to %s, or unset it", envExchange, value, everything)
 	case number != n:
 		return selection{}, nil
 	}
-	return selection{way: exchange.Way(way), key: key}, nil
+	return chosen, nil
+}
+
+func parseSelection(kind, keyText string) (_ selection, ok bool) {
+	if kind == orderKind {
+		o, ok := order.Parse(keyText)
+		return selection{order: &o}, ok && o.Preemptions != nil
+	}
+	key, ok := exchange.ParseKey(keyText)
+	return selection{way: exchange.Way(kind), key: key}, ok && slices.Contains(exchange.Ways, exchange.Way(kind))
 }
 
 // replayCommand returns the command that selects only one run.

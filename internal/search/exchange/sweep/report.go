@@ -264,4 +264,3 @@ func (s *sweep) notes(exchanges []*exchange.Exchange) string {
 	}
 	return b.String()
 }
-

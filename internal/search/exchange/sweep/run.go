@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/search/exchange"
+	"github.com/distkit/dist/internal/search/exchange/order"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/sys/sleep"
@@ -33,10 +34,12 @@ type run struct {
 	exited    bool // a node has exited without an excuse
 	restarted bool // a node was restarted during the run
 	recording *exchange.Recording
+	trace     *order.Trace // of two requests; nil for one, and if Before has failed
 	checkTook time.Duration
 
 	panics  chan error // holds the first panic of a function on a node
 	failure error
+	crashed bool // a node has panicked or exited
 	starved bool // the failure is a timeout on an overloaded machine
 	lasting bool // the failure showed only in the next run
 }
@@ -66,6 +69,7 @@ func (r *run) fail(err error) {
 
 // crash is like fail, for a panic or an exit. That replaces a timeout which the machine's load may yet excuse.
 func (r *run) crash(err error) {
+	r.crashed = true
 	if r.starved {
 		r.failure, r.starved = nil, false
 	}

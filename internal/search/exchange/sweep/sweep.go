@@ -1,5 +1,5 @@
 // Package sweep implements explore.Exchanges: it records a request, runs it again for each exchange and each way to
-// break it, and reports the failures by symptom.
+// break it, and reports the failures by symptom. explore.Interleavings is the same sweep with another list of runs: see orders.go.
 package sweep
 
 import (
@@ -23,10 +23,13 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
+// A Request sends one request to a node, and waits for its result.
+type Request = func(ctx context.Context, n *dist.Node, id string) error
+
 // A Scenario has the arguments of explore.Exchanges.
 type Scenario struct {
 	Group   *dist.Cluster
-	Request func(ctx context.Context, n *dist.Node, id string) error
+	Request Request
 	Check   func(ctx context.Context, id string, calls []error) error
 
 	Started     func(context.Context, *dist.Node) error                  // may be nil
@@ -37,7 +40,7 @@ type Scenario struct {
 	AllowErrors bool
 }
 
-// A sweep is one call of Exchanges.
+// A sweep is one call of Exchanges or Interleavings.
 type sweep struct {
 	Scenario
 	t       testing.TB
@@ -67,7 +70,7 @@ type target struct {
 	way  exchange.Way
 }
 
-// sweeps numbers the calls of Exchanges in a test.
+// sweeps numbers those of a test.
 var sweeps scope.Counter
 
 // Run implements explore.Exchanges, and stops when ctx is done. It fails t for each failure that it finds, and returns any
@@ -76,6 +79,9 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 	t.Helper()
 	return conduct(t, scenario, func(s *sweep, chosen selection) error {
 		t.Helper()
+		if chosen.order != nil {
+			return errOtherSweep
+		}
 		if err := s.record(ctx); err != nil {
 			return err
 		}

@@ -1,0 +1,7 @@
+// Package races has the usual races between two requests on PostgreSQL, MariaDB and Redis, and their usual fixes.
+// explore.Interleavings finds each anomaly at exactly the isolation levels at which the server allows it.
+//
+//	go test -v ./examples/races -args -sweep
+package races
+
+//go:generate go tool distgen

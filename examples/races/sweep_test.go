@@ -1,0 +1,144 @@
+package races
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"flag"
+	"maps"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/examples/internal/expect"
+	"github.com/distkit/dist/explore"
+)
+
+var (
+	sweeps  = flag.Bool("sweep", false, "sweep the races and their fixes")
+	replays = flag.Int("replays", 1, "how often to replay each failure")
+)
+
+//dist:nodes=1 program=postgres group=db
+//dist:nodes=1 program=redis
+//dist:nodes=2 group=api
+func TestPostgreSQL(t *testing.T) {
+	newSuite(t, "pgx").run(t, map[string]sql.IsolationLevel{
+		"lost-update": sql.LevelRepeatableRead,
+		"read-skew":   sql.LevelRepeatableRead,
+		"write-skew":  sql.LevelSerializable,
+		"phantom":     sql.LevelSerializable,
+	})
+}
+
+//dist:nodes=1 program=mariadb group=db
+//dist:nodes=1 program=redis
+//dist:nodes=2 group=api
+func TestMariaDB(t *testing.T) {
+	s := newSuite(t, "mysql")
+	lostUpdate := sql.LevelSerializable
+	var snapshots bool // older servers lack the variable, and newer ones have it on
+	if s.db.QueryRow(`SELECT @@innodb_snapshot_isolation`).Scan(&snapshots) == nil && snapshots {
+		lostUpdate = sql.LevelRepeatableRead
+	}
+	s.run(t, map[string]sql.IsolationLevel{
+		"lost-update": lostUpdate,
+		"read-skew":   sql.LevelRepeatableRead,
+		"write-skew":  sql.LevelSerializable,
+		"phantom":     sql.LevelSerializable,
+	})
+}
+
+var symptoms = map[string]string{
+	"lost-update": "the balance is 110, want 120",
+	"read-skew":   wrongTotal,
+	"write-skew":  "overdrawn by 100",
+	"phantom":     "booked 2 times",
+	"lock-order":  "(?i)deadlock",
+	"get-and-set": "the count is 1",
+	"stale-fill":  "the cache has 100, and the database 110",
+}
+
+type suite struct {
+	*service
+	api *dist.Cluster
+}
+
+func newSuite(t *testing.T, driver string) suite {
+	if !*sweeps {
+		t.Skip("takes a minute: pass -args -sweep")
+	}
+	c := dist.Require(t)
+	servers := config{driver, c.Group("db").URL(), c.Group("redis").Addrs("client")[0]}
+	s, err := connect(servers)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		s.db.Close()
+		s.cache.Close()
+	})
+	for _, statement := range schema {
+		if _, err := s.db.Exec(statement); err != nil {
+			t.Fatal(err)
+		}
+	}
+	dist.Do(t.Context(), c.Group("api"), start, servers)
+	return suite{s, c.Group("api")}
+}
+
+// run sweeps all races. safeFrom has the lowest level that prevents each anomaly.
+func (s suite) run(t *testing.T, safeFrom map[string]sql.IsolationLevel) {
+	for _, name := range slices.Sorted(maps.Keys(safeFrom)) {
+		for _, level := range []sql.IsolationLevel{sql.LevelReadUncommitted, sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable} {
+			t.Run(name+"/"+level.String(), func(t *testing.T) {
+				if level < safeFrom[name] {
+					s.wantFailure(t, name, level)
+				} else {
+					s.sweep(t, name, level)
+				}
+			})
+		}
+	}
+	for _, name := range []string{"lock-order", "get-and-set", "stale-fill"} {
+		t.Run(name, func(t *testing.T) { s.wantFailure(t, name, sql.LevelDefault) })
+	}
+	for _, name := range []string{"for-update", "unique-index", "version-column", "advisory-lock", "redis-lock"} {
+		t.Run("fix/"+name, func(t *testing.T) { s.sweep(t, name, sql.LevelDefault) })
+	}
+	t.Run("fix/retries", func(t *testing.T) { s.sweep(t, "retries", sql.LevelSerializable) })
+}
+
+func (s suite) sweep(t testing.TB, name string, level sql.IsolationLevel) {
+	about := func(ctx context.Context, id string) *request {
+		return &request{service: s.service, call: call{ID: id}, ctx: ctx, conn: s.db}
+	}
+	open := func(ctx context.Context, _ *dist.Node, id string) error {
+		r := about(ctx, id)
+		for n := range 2 {
+			r.exec(`INSERT INTO accounts (id, n, balance) VALUES (?, %d, %d)`, n, opening)
+		}
+		return r.err
+	}
+	check := func(ctx context.Context, id string, calls []error) error {
+		r := about(ctx, id)
+		verdict := races[name].check(r, calls)
+		return cmp.Or(r.err, verdict)
+	}
+	first := call{Race: name, Level: level, Side: 0}
+	second := call{Race: name, Level: level, Side: 1}
+	explore.Interleavings(t, s.api, first.send, second.send, check, explore.Before(open))
+}
+
+func (s suite) wantFailure(t *testing.T, name string, level sql.IsolationLevel) {
+	sweep := func(t testing.TB) { s.sweep(t, name, level) }
+	replay := regexp.MustCompile(`DIST_EXCHANGE=(\S+)`).FindStringSubmatch(expect.Failure(t, symptoms[name], sweep))
+	if replay == nil {
+		t.Fatal("no replay command")
+	}
+	t.Setenv("DIST_EXCHANGE", replay[1])
+	for range *replays {
+		t.Run("replay", func(t *testing.T) { expect.Failure(t, symptoms[name], sweep) })
+	}
+}

@@ -1,0 +1,124 @@
+package order
+
+import (
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/search/exchange"
+)
+
+// A Trace is the course of one run.
+type Trace struct {
+	Order     Order
+	Slices    []*Slice
+	Conflicts []Conflict // one for each slice that has ended in a wait
+	// Unaided is the length of a wait that went on long after the other request had got out of the way. So there was no lock,
+	// and the run has not had the intended order. It is 0 if there was no such wait.
+	Unaided time.Duration
+
+	returned [2]time.Time
+}
+
+// A Slice is a time during which one request runs.
+type Slice struct {
+	Request      int
+	Began, Ended time.Time
+	Steps        []*Step // up to exchange.MaxExchanges
+	Preempted    *Step   // the step that was held instead of following those; nil if the request has finished, or waits
+	Waits        bool    // the request has stopped making progress
+
+	counts     map[uint32]int // of the commands
+	background bool           // the node has sent something else before the first step
+	alone      bool           // the other request had finished
+}
+
+// A Step is an exchange of one of the requests.
+type Step struct {
+	*exchange.Exchange
+	Passed time.Time // when it was let through
+	// Repeats counts how often the slice has had the command beyond what is usual, as when a lock is polled.
+	Repeats int
+
+	point    Point
+	request  int
+	answered time.Time     // zero until the reply begins
+	release  chan struct{} // closed to let it through
+}
+
+// A Conflict describes how far both requests had got when one waited for the other.
+type Conflict struct {
+	waiter    int
+	positions [2]position
+}
+
+// A position is the number of a request's steps without their repeats, and the command of the last.
+type position struct {
+	steps   int
+	command uint32
+}
+
+// Followed reports whether the run has had all preemptions of its order, each after some progress.
+func (t *Trace) Followed() bool {
+	count := 0
+	for _, s := range t.Slices {
+		if s.Preempted != nil && s.Steps != nil {
+			count++
+		}
+	}
+	return count == len(t.Order.Preemptions)
+}
+
+// LongestHold returns the longest time for which a preempted request was held.
+func (t *Trace) LongestHold() (longest time.Duration) {
+	for _, s := range t.Slices {
+		if s.Preempted != nil {
+			longest = max(longest, s.Preempted.Passed.Sub(s.Ended))
+		}
+	}
+	return longest
+}
+
+// A Candidate is an order that is worth a run.
+type Candidate struct {
+	Order
+	At *exchange.Exchange // what its last preemption holds, as seen in an earlier run
+	// Optional says that the exchange may not recur, like the handshake of a new connection, so the order is not owed.
+	Optional bool
+}
+
+// maxRepeats is how many repeats of a command are preempted.
+const maxRepeats = 3
+
+// Successors returns the orders that go like the trace, and have one more preemption after its last.
+func (p *Profile) Successors(t *Trace) (next []Candidate) {
+	earlier := t.Order.Preemptions
+	if len(earlier) == MaxPreemptions {
+		return nil
+	}
+	from := 0
+	if len(earlier) > 0 {
+		from = earlier[len(earlier)-1].Slice + 1
+	}
+	for _, s := range t.Slices[from:] {
+		if s.alone {
+			break
+		}
+		habit := p.habits[s.Request]
+		progressed := false // by a step that will recur
+		for i, step := range s.Steps {
+			polls := step.Repeats > maxRepeats || (step.Repeats > 0 && s.Waits)
+			recurs := step.Repeats == 0 && (step.HasID() || habit.has(step))
+			// To hold a request before it has done anything is only worthwhile if something else of it may get through.
+			differs := s.background || habit.parallel
+			if i > 0 { // some drivers prepare each statement, and one preemption is enough for the two steps
+				differs = !s.Steps[i-1].Prepares() || !habit.has(s.Steps[i-1])
+			}
+			if differs && !polls {
+				o := Order{Leader: t.Order.Leader, Preemptions: append(slices.Clip(earlier), step.point)}
+				next = append(next, Candidate{Order: o, At: step.Exchange, Optional: !recurs || !progressed})
+			}
+			progressed = progressed || recurs
+		}
+	}
+	return next
+}
