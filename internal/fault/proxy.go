@@ -87,6 +87,9 @@ type Conn interface {
 	Abandon()
 	// End closes both ends, with a reset or gracefully.
 	End(reset bool)
+	// Remember leaves a tap's state with the connection, and returns that of the previous tap, or nil. If there is one, the past
+	// begins where that tap was removed. Only Open may call it.
+	Remember(state any) (previous any)
 }
 
 // Proxy returns the cluster's proxy, or an error that says why its nodes do not use a proxy.

@@ -43,7 +43,7 @@ func (n *Network) install(t fault.Tap) (remove func(), err error) {
 		defer n.mu.Unlock()
 		n.tap = nil
 		for l := range n.links {
-			l.filter.Store(nil)
+			l.detach()
 		}
 	}, nil
 }
@@ -92,6 +92,19 @@ func (n *Network) attach(l *link) {
 	}
 }
 
+// detach removes the link's filter. If its tap remembers the traffic so far, the past begins anew.
+func (l *link) detach() {
+	p := &l.past
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l.filter.Store(nil)
+	if p.state != nil {
+		p.drop()
+		p.lost.Store(false)
+		p.previous, p.state = p.state, nil
+	}
+}
+
 // A past is the beginning of a link's traffic. A tap that comes later needs it to understand the rest, which refers to prepared
 // statements and to compressed headers by their numbers.
 type past struct {
@@ -99,6 +112,8 @@ type past struct {
 	bursts []fault.Burst
 	size   int64
 	lost   atomic.Bool // there was too much
+
+	state, previous any // of the current tap, and of the one before the bursts; see fault.Conn.Remember
 }
 
 // allPasts is the size of the pasts of all links in this process.
@@ -108,6 +123,7 @@ var allPasts atomic.Int64
 func (p *past) drop() {
 	allPasts.Add(-p.size)
 	p.bursts, p.size = nil, 0
+	p.previous = nil
 	p.lost.Store(true)
 }
 
@@ -183,6 +199,11 @@ func (t tapped) ReadAhead(d fault.Direction, patience time.Duration) []byte {
 }
 
 func (t tapped) End(reset bool) { t.l.end(reset) }
+
+func (t tapped) Remember(state any) (previous any) {
+	t.l.past.state = state // attach holds the lock
+	return t.l.past.previous
+}
 
 func (t tapped) Abandon() {
 	t.l.client.SetLinger(0)

@@ -41,6 +41,7 @@ func play(tap *Tap, trap *Trap, steps []string) (r *Recording, sprung int) {
 type quiet struct{ fault.Conn }
 
 func (quiet) Send(fault.Direction, []byte)                    {}
+func (quiet) Remember(any) any                                { return nil }
 func (quiet) ReadAhead(fault.Direction, time.Duration) []byte { return nil }
 
 // scriptOf makes five recordings, of the variants in turn.

@@ -51,6 +51,15 @@ func (s *stream) filter(d fault.Direction, b []byte) (pass bool) {
 	}
 }
 
+// takeSplitter returns what the stream has learned of its connection, for a later sweep. The last read may still be under way.
+func (s *stream) takeSplitter() protocol.Splitter {
+	s.tap.mu.Lock()
+	defer s.tap.mu.Unlock()
+	splitter := s.splitter
+	s.splitter = protocol.Splitter{}
+	return splitter
+}
+
 func (s *stream) closed(d fault.Direction) (pass bool) {
 	s.tap.mu.Lock()
 	defer s.tap.mu.Unlock()

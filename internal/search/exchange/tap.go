@@ -43,6 +43,9 @@ func NewTap(nodes []fault.Node) *Tap {
 // Open implements the Open function of a fault.Tap.
 func (t *Tap) Open(link fault.Target, conn fault.Conn, past []fault.Burst) fault.Filter {
 	s := &stream{tap: t, conn: conn, link: link, group: t.nodes[link.To].Group}
+	if previous, ok := conn.Remember(s).(*stream); ok {
+		s.splitter = previous.takeSplitter()
+	}
 	s.splitter.CatchUp(past)
 	t.mu.Lock()
 	defer t.mu.Unlock()

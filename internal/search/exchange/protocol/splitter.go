@@ -84,9 +84,9 @@ func (f *frame) skip(n int) {
 	f.header = max(f.header-n, 0)
 }
 
-// CatchUp reads what the connection has carried before. Call it first.
+// CatchUp reads what the connection has carried while the splitter was not following it.
 func (s *Splitter) CatchUp(past []fault.Burst) {
-	var f Follower
+	f := Follower{splitter: *s}
 	for _, b := range past {
 		f.Follow(b.Direction, b.Bytes)
 	}

@@ -285,6 +285,7 @@ func (c *conn) ReadAhead(fault.Direction, time.Duration) []byte {
 }
 
 func (c *conn) Send(fault.Direction, []byte) { go c.deliver() }
+func (c *conn) Remember(any) any             { return nil }
 func (c *conn) Abandon()                     { c.finish(errReset) }
 
 func (c *conn) End(reset bool) {
