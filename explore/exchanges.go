@@ -32,7 +32,9 @@ import (
 //   - outage, reply-outage: the request or the reply is lost, and the link stays down until the call returns.
 //   - late: the connection is reset, and the request arrives after the retry.
 //   - error-reply: the server refuses the request, with a 503 or a deadlock, if dist knows the protocol.
-//   - partial-reply: the connection is reset in the middle of the rows or the body.
+//   - repeated-error: it also refuses the retries of the client library, until the call returns.
+//   - deadlock: MySQL refuses a statement, and rolls back its transaction.
+//   - partial-request, partial-reply: the connection is reset in the middle of the rows or the body.
 //   - refused: the dial is refused.
 //
 // After an error, Exchanges retries the request with the same id, on another node and in some runs on the same one,

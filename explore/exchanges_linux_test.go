@@ -78,7 +78,7 @@ func TestExchanges(t *testing.T) {
 		"blind":        {`^explore: exchange 1 \(POST /blind/<id>\).*client → api-1.*fails: lost-reply, kill, eof, late\n.*/add/<id> +` + repeated + `call 1 to api-1: .*\ncall 2 to api-2: ok\nreplay: `},
 		"large":        {`/add/<id> +` + repeated},
 		"encrypted":    {`bytes of TLS +` + repeated},
-		"careless":     {`counts 0.*\n>  2 .*/set/<id> +fails: outage, refused\ncall 1 to api-1: ok`},
+		"careless":     {`counts 0.*\n>  2 .*/set/<id> +fails: outage, repeated-error, refused\ncall 1 to api-1: ok`},
 		"checks-first": {`/get/<id>\n>  3 .*fails: held, late\n`},
 		"two-bugs":     {`counts 2`, `counts 0`},
 		"crashes":      {`exchange 2 .*api-1 exited .*nil pointer`},

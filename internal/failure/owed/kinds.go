@@ -175,6 +175,16 @@ var (
 		Missed: "In `Exchanges` or `Interleavings`, no exchange contains the run's id.",
 		Remedy: "put the id into the request",
 	}
+	Limit = &Kind{
+		Name: "limit", Advisory: true,
+		Missed: "A [limit of size or count](exchanges.md#limits-of-size-and-count) cuts a sweep short. This gap fails no test.",
+		Remedy: "sweep a request with fewer or smaller messages",
+	}
+	Way = &Kind{
+		Name: "way", Advisory: true,
+		Missed: "As for `refusal`, but only after `repeated-error` or `deadlock`. This gap fails no test.",
+		Remedy: Refusal.Remedy,
+	}
 	Order = &Kind{
 		Name:   "order",
 		Missed: "`Interleavings` cannot force an order, or has more of them than [its limit](interleavings.md#limits).",
@@ -222,7 +232,7 @@ var Table = []*Kind{
 	Begun, Action, Method,
 	Search, Plan, Schedule, Simulation, Outage, Fault, Hit, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
-	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Order, Sender,
+	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Way, Order, Sender,
 	Tear, Subsector, Recovery, Verify, DiskError, Restart,
 }
 

@@ -48,7 +48,7 @@ type Exchange struct {
 
 	// Pushed says that the request, if any, was sent before the run, as with a subscription or a blocking pop.
 	Pushed bool
-	// Refused says that an outage has kept the request from the server.
+	// Refused says that an outage has kept the request from the server, or that it was refused as a retry.
 	Refused bool
 
 	protocol string // "" if that is unknown
@@ -56,8 +56,12 @@ type Exchange struct {
 	text     string // "" if encrypted
 	read     string // the text of the whole read that had the request; see Script.Find
 	payload  int    // bytes of the reply; see protocol.Piece
+	upload   int    // the same for the request
+	parts    int    // the number of pieces that those have come in
+	folded   int    // how many later requests count as part of this one; see maxPipeline
 
 	encrypted, ping, settles, movable, refusable bool // see protocol.Request
+	mayDeadlock, oversized                       bool // see protocol.Request
 	pipelined                                    bool // an earlier request came in the same read
 	hasID                                        bool
 	restHasID                                    bool // only a later piece of the request has the id, so a trap cannot go by it
@@ -92,6 +96,17 @@ func (e *Exchange) IsEncrypted() bool { return e.encrypted }
 
 // MayHaveID reports whether the request or the reply contains the run's id, or cannot be read.
 func (e *Exchange) MayHaveID() bool { return e.encrypted || e.concernsID() }
+
+// Limit says what a sweep cannot do with the exchange because of its size, if it tries refusals or not; "" if there is nothing.
+func (e *Exchange) Limit(refusals bool) string {
+	switch {
+	case e.folded > 0:
+		return fmt.Sprintf("stands for the last %d commands of a pipeline of over %d", e.folded+1, maxPipeline)
+	case e.oversized && refusals && !e.OfClient():
+		return "is too large to be refused"
+	}
+	return ""
+}
 
 // Prepares reports whether the request only prepares a statement.
 func (e *Exchange) Prepares() bool { return strings.HasPrefix(e.commands, "prepare ") }

@@ -94,15 +94,17 @@ func (p pattern) in(recordings []*Recording) fit {
 // even reports whether all recordings have the same number of matches, which is usually not so for a poll.
 func (f fit) even() bool { return f.least == f.most }
 
-// occurrence returns how many matches precede e in its recording.
-func (f fit) occurrence(e *Exchange) int {
+// before returns the matches that precede e in its recording.
+func (f fit) before(e *Exchange) []*Exchange {
 	for _, found := range f.found {
 		if i := slices.Index(found, e); i >= 0 {
-			return i
+			return found[:i]
 		}
 	}
-	return 0
+	return nil
 }
+
+func (f fit) occurrence(e *Exchange) int { return len(f.before(e)) }
 
 // bestFit returns the narrowest variant of p that is even. Failing that, it returns a variant that matches about equally often in
 // every recording, or else p.
@@ -140,6 +142,7 @@ type expectation struct {
 	silence time.Duration // or else after a pause of this length
 
 	payload int           // the reply has at least so many bytes of rows or of a body
+	upload  int           // the same for the request
 	others  time.Duration // how long parallel requests may take
 }
 

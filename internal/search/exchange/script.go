@@ -16,6 +16,8 @@ type Script struct {
 	Linger time.Duration
 	// Blurred says that encrypted exchanges were treated as noise, perhaps wrongly.
 	Blurred bool
+	// Beyond, unless it is nil, is an irregular exchange that is not a turn only because there are too many.
+	Beyond *Exchange
 
 	withPings  bool // the request makes no other exchanges, as a health check does
 	recordings []*Recording
@@ -118,12 +120,15 @@ func (s *Script) isControl(e *Exchange) bool {
 // Allows reports whether a way applies to the turn, and has a different effect on it than the other ways.
 func (t *Turn) Allows(w Way) bool {
 	switch {
-	case t.OfClient() && (w == Held || w.IsOutage() || w == PartialReply || w == ErrorReply || w == Refused):
+	case t.OfClient() && (w == Held || w.IsOutage() || w == PartialReply || w.IsRefusal() || w == Refused):
 		return false
 	case w == PartialReply:
 		return t.reply.payload >= t.minPayload()
-	case w == ErrorReply:
-		return t.refusable
+	case w == PartialRequest:
+		// A small write of a node fits into one packet. To cut it would test the stubs more than the service.
+		return t.reply.upload >= 2 && (t.OfClient() || t.upload >= large || t.parts > 1)
+	case w.IsRefusal():
+		return t.canRefuse(w)
 	case w == Refused:
 		return t.dial > 0
 	case w.LosesReply():
@@ -161,7 +166,7 @@ func (s *Script) Performers(t *Turn, r *Recording) (nodes []int) {
 // the recordings had equally often by chance, nor for a request that shared a write with another request. hitBefore says that the
 // turn has already been broken in another way.
 func (s *Script) Vanished(t *Turn, w Way, missed []*Recording, hitBefore bool) bool {
-	if w == Refused || w == ErrorReply { // these depend on more than the exchange
+	if w == Refused || w.IsRefusal() { // these depend on more than the exchange
 		return false
 	}
 	if s.isOpaque(t.Exchange) && slices.Max(volumes(t, missed)) > slices.Min(volumes(t, s.recordings))-(t.Size-recordOverhead)*3/4 {

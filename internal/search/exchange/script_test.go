@@ -148,3 +148,33 @@ func TestKeysOfReads(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitsAreReported(t *testing.T) {
+	set := func(i int) string { return fmt.Sprintf("*3\r\n$3\r\nSET\r\n$15\r\nID:%02d\r\n$1\r\n1\r\n", i) }
+	for commands, want := range map[int]string{10: "", maxPipeline: "", maxPipeline + 2: "stands for the last 3 commands of a pipeline of over 32"} {
+		var pipeline strings.Builder
+		for i := range commands {
+			pipeline.WriteString(set(i))
+		}
+		_, s, err := scriptOf("a|" + pipeline.String() + "|" + strings.Repeat("+OK\r\n", commands))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Turns[len(s.Turns)-1].Limit(true); got != want || len(s.Turns) != min(commands, maxPipeline) {
+			t.Errorf("%d commands: got %d turns and the limit %q, want %q", commands, len(s.Turns), got, want)
+		}
+	}
+	for name, stride := range map[string]int{"a poll": 0, "a loop over items": 1} {
+		var steps []string
+		for i := range 6 {
+			steps = append(steps, "a|"+set(i*stride)+"|+OK\r\n")
+		}
+		_, s, err := scriptOf(strings.Join(steps, ", "), strings.Join(steps[:5], ", "))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Beyond != nil; got != (stride > 0) {
+			t.Errorf("%s of varying length is reported as cut short: %v", name, got)
+		}
+	}
+}

@@ -11,7 +11,7 @@ import (
 )
 
 // maxPipeline is how many messages of one read become exchanges. Any more count as part of the last.
-const maxPipeline = 8
+const maxPipeline = 32
 
 // A stream is one connection. It turns pieces into exchanges, and forwards what its trap lets through.
 type stream struct {
@@ -24,8 +24,9 @@ type stream struct {
 
 	// These are guarded by the tap's mu.
 	splitter protocol.Splitter
-	dial     int     // for its first request; see Exchange
-	trap     *Trap   // the trap that has caught the stream; nil if none
+	dial     int   // for its first request; see Exchange
+	trap     *Trap // the trap that has caught the stream; nil if none
+	refusals map[*protocol.Request]*refusal
 	sending  [2]bool // by direction: bytes have been let through, and not yet been written
 }
 
@@ -96,6 +97,8 @@ func (s *stream) sift(d fault.Direction, b []byte, flush bool) (out outbox, rest
 			t.run.showGate(d, p, &out)
 		}
 		switch {
+		case s.refusals[p.Of] != nil:
+			s.refusals[p.Of].sift(d, p, &out)
 		case s.trap == nil || i < caught:
 			out.add(d, p.Bytes)
 		case d == fault.Requests:
@@ -129,8 +132,11 @@ func (s *stream) record(d fault.Direction, pieces []protocol.Piece, read []byte)
 			continue
 		}
 		e, hasID := r.exchanges[p.Of], bytes.Contains(p.Bytes, []byte(r.id))
-		if e == nil && s.begun[d] >= maxPipeline {
+		if e == nil && s.begun[d] >= maxPipeline && r.last[s] != nil {
 			e = r.last[s]
+			if d == fault.Requests && !p.Of.Ping {
+				e.folded++
+			}
 		}
 		isNew := e == nil
 		if isNew {
@@ -139,6 +145,14 @@ func (s *stream) record(d fault.Direction, pieces []protocol.Piece, read []byte)
 		}
 		if r.exchanges[p.Of] = e; d == fault.Requests {
 			e.restHasID = e.restHasID || hasID
+			if isUpload(p) {
+				e.upload += len(p.Bytes)
+				e.parts++
+			}
+			if isNew && r.trap.refusesAgain(e) {
+				e.Refused = true
+				s.refuse(p.Of, RepeatedError)
+			}
 			if isNew && r.trap.offer(s, e, p.Of) {
 				caught = i
 			}
@@ -152,6 +166,9 @@ func (s *stream) record(d fault.Direction, pieces []protocol.Piece, read []byte)
 	}
 	return caught
 }
+
+// isUpload reports whether a server may act on a piece of a request before it has the rest.
+func isUpload(p protocol.Piece) bool { return p.Payload || (p.Of.Protocol == "" && p.Of.Size >= large) }
 
 // begin adds the exchange whose first piece in this run is p.
 func (s *stream) begin(d fault.Direction, p protocol.Piece, read []byte, pipelined bool) *Exchange {
@@ -172,6 +189,8 @@ func (s *stream) begin(d fault.Direction, p protocol.Piece, read []byte, pipelin
 	}
 	e.read, e.hasID = r.masked(string(read[:min(len(read), maxText)])), strings.Contains(text, r.id) || strings.Contains(e.commands, idMark)
 	e.movable, e.refusable, e.Refused = p.Opens && request.Movable, p.Opens && request.Refuse != nil, r.trap.isDown(s.link)
+	e.mayDeadlock = p.Opens && request.Deadlock != nil
+	e.oversized = request.Oversized
 	if e.OfClient() || e.ping {
 		return e
 	}

@@ -31,19 +31,16 @@ type Trap struct {
 	caught   *Exchange
 	stream   *stream // nil if a dial was caught
 	run      *run
-	down     bool // the link of the caught exchange is down
+	down     bool // the link of the caught exchange is down, or its retries are refused
 
 	holding  bool
 	aside    bool // only the caught request is withheld
 	withheld []byte
 	finished bool // the dialer has closed its half after the withheld bytes
 
-	refusal *protocol.Refusal // of the caught request; nil until that has been made
-	refused *protocol.Request
-
 	dropping   bool // replies are being dropped
 	cut        bool // one has been, so nothing may follow
-	allowance  int  // bytes of the reply's payload that still pass
+	allowance  int  // bytes of the payload that still pass, if it is to end halfway
 	replied    int  // bytes of the reply since the request was let through
 	serverGone bool
 }
@@ -65,12 +62,16 @@ func (t *Trap) Caught() *Exchange {
 }
 
 // Repeated reports whether a node has sent the command of the caught exchange again. Call it before the run ends.
-func (t *Trap) Repeated() bool {
+func (t *Trap) Repeated() bool { return t.RepeatedBy(time.Now()) }
+
+// RepeatedBy is like Repeated, up to a time.
+func (t *Trap) RepeatedBy(end time.Time) bool {
 	t.tap.mu.Lock()
 	defer t.tap.mu.Unlock()
 	command := func(e *Exchange) string { return t.selector.script.name(e).command() }
 	return slices.ContainsFunc(t.run.Exchanges, func(e *Exchange) bool {
-		return e.number > t.caught.number && e.sameRoute(t.caught) && command(e) == command(t.caught)
+		isLater := e.number > t.caught.number && !e.At.After(end)
+		return isLater && e.sameRoute(t.caught) && command(e) == command(t.caught)
 	})
 }
 
@@ -79,13 +80,18 @@ func (t *Trap) offer(s *stream, e *Exchange, request *protocol.Request) (sprung 
 	if t == nil || t.disarmed || t.way == Refused || slices.Contains(t.matched, e) || !t.selector.matches(e) {
 		return false
 	}
-	if t.matched = append(t.matched, e); len(t.matched) <= t.selector.skip || t.way == ErrorReply && !e.refusable {
+	t.matched = append(t.matched, e)
+	cannotRefuse := t.way.IsRefusal() && (request == nil || !e.canRefuse(t.way))
+	if len(t.matched) <= t.selector.skip || cannotRefuse {
 		return false
 	}
 	t.stream, s.trap = s, t
 	switch {
-	case t.way == ErrorReply:
-		t.refused = request
+	case t.way.IsRefusal():
+		s.refuse(request, t.way)
+		t.down = t.way == RepeatedError
+	case t.way == PartialRequest:
+		t.allowance = t.selector.reply.upload / 2
 	case e.movable && request != nil:
 		t.holding, t.aside = true, true
 	default:
@@ -117,7 +123,9 @@ func (t *Trap) spring(e *Exchange) {
 }
 
 // isDown reports whether a link is in the outage of the trap, which may be nil.
-func (t *Trap) isDown(link fault.Target) bool { return t != nil && t.down && link == t.caught.Link }
+func (t *Trap) isDown(link fault.Target) bool {
+	return t != nil && t.down && !t.way.IsRefusal() && link == t.caught.Link
+}
 
 // request, reply and closed are the filter of the caught connection. The tap's mu is held.
 func (t *Trap) request(p protocol.Piece, out *outbox) {
@@ -126,12 +134,13 @@ func (t *Trap) request(p protocol.Piece, out *outbox) {
 		<-t.released
 		t.tap.mu.Lock()
 	}
-	switch refused := p.Of != nil && p.Of == t.refused; {
-	case refused && p.Opens:
-		t.refusal = new(p.Of.Refuse(p.Bytes))
-		out.add(fault.Replies, t.refusal.Answer)
-		out.add(fault.Requests, t.refusal.Forward)
-	case refused && !t.refusal.KeepRest:
+	isHalved := t.way == PartialRequest && t.allowance > 0 && t.run.exchanges[p.Of] == t.caught
+	switch {
+	case isHalved && isUpload(p):
+		n := min(t.allowance, len(p.Bytes))
+		out.add(fault.Requests, p.Bytes[:n])
+		t.allowance -= n
+		t.holding = t.allowance == 0
 	case t.holding && (!t.aside || t.run.exchanges[p.Of] == t.caught):
 		t.withheld = append(t.withheld, p.Bytes...)
 	default:
@@ -145,8 +154,6 @@ func (t *Trap) reply(p protocol.Piece, out *outbox) {
 		t.replied += len(b)
 	}
 	switch {
-	case t.refusal != nil && t.refusal.Rewrite != nil && p.Of == t.refused:
-		b = t.refusal.Rewrite(b)
 	case !t.dropping:
 	case t.cut, !t.way.LosesReply():
 		b, t.cut = nil, true
@@ -235,6 +242,17 @@ func (t *Trap) AwaitReply(ctx context.Context, limit time.Duration) {
 	})
 }
 
+// AwaitHalf returns when the server has had time to read the first half of the request, or after limit.
+func (t *Trap) AwaitHalf(ctx context.Context, limit time.Duration) {
+	t.await(ctx, limit, func() time.Duration {
+		if t.holding && !t.stream.sending[fault.Requests] {
+			return 0
+		}
+		return limit
+	})
+	sleep.For(ctx, minSilence)
+}
+
 // End closes the connection. Whatever is withheld is lost.
 func (t *Trap) End(reset bool) {
 	t.stream.conn.End(reset)
@@ -252,7 +270,7 @@ func (t *Trap) release() {
 }
 
 // SetOutage begins or ends an outage, in which each request between the two nodes resets its connection, and each dial is
-// refused.
+// refused. The outage of RepeatedError begins by itself, and refuses only the retries of the caught exchange.
 func (t *Trap) SetOutage(down bool) {
 	t.tap.mu.Lock()
 	defer t.tap.mu.Unlock()

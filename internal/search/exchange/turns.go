@@ -31,7 +31,7 @@ type class struct {
 }
 
 func (s *Script) findTurns() error {
-	s.Turns, s.Blurred = nil, false
+	s.Turns, s.Blurred, s.Beyond = nil, false, nil
 	a := analysis{Script: s, settled: make(map[*Exchange]bool), fits: make(map[class]fit)}
 	for i, r := range s.recordings {
 		for _, e := range r.Exchanges {
@@ -99,7 +99,14 @@ func (a *analysis) turnOf(e *Exchange) *Turn {
 	f := a.fitOf(e, t.minReply)
 	n := f.occurrence(e)
 	positional := f.slack > 1 && !a.isControl(e) // its matches are different requests, not repeats of a poll
-	if !f.even() && n >= maxRepeats && !positional || e.Pushed && e.OfClient() {
+	if e.Pushed && e.OfClient() {
+		return nil
+	}
+	if !f.even() && n >= maxRepeats && !positional {
+		isPoll := slices.ContainsFunc(f.before(e), func(earlier *Exchange) bool { return earlier.text == e.text })
+		if e.hasID && !isPoll {
+			a.Beyond = e
+		}
 		return nil
 	}
 	var counterparts []*Exchange
@@ -121,7 +128,11 @@ func (a *analysis) turnOf(e *Exchange) *Turn {
 		ping := a.isControl(e) && t.minReply <= 1 && (!e.encrypted || f.least == 0 || a.background >= maxBackground/4)
 		// A worker's acknowledgment follows the job, and has no id. It may be missing now and then, as in a rebalance.
 		ack := e.settles && n == 0
-		if ping || t.Trails > 0 && !ack || len(counterparts) == 1 && !e.encrypted || a.background >= maxBackground {
+		if ping || t.Trails > 0 && !ack || len(counterparts) == 1 && !e.encrypted {
+			return nil
+		}
+		if a.background >= maxBackground {
+			a.Beyond = e
 			return nil
 		}
 		a.background++
@@ -148,11 +159,12 @@ func (a *analysis) tellingReply(e *Exchange) int {
 
 // expect returns the expectation for the reply of a turn.
 func (s *Script) expect(t *Turn, counterparts []*Exchange) expectation {
-	want := expectation{size: t.ReplySize, payload: t.payload}
+	want := expectation{size: t.ReplySize, payload: t.payload, upload: t.upload}
 	var latency time.Duration
 	for _, e := range counterparts {
 		want.size, latency = min(want.size, e.ReplySize), max(latency, e.Latency)
 		want.payload = min(want.payload, e.payload)
+		want.upload = min(want.upload, e.upload)
 	}
 	want.certain = want.size > 0 && t.Regular && t.minReply == 0 && !s.isControl(t.Exchange)
 	// An HTTP/2 server may answer with a ping, and its real reply then follows the acknowledgment of the ping.

@@ -18,13 +18,17 @@ const (
 	ErrorReply   Way = "error-reply"
 	PartialReply Way = "partial-reply"
 	Refused      Way = "refused"
+
+	RepeatedError  Way = "repeated-error"
+	Deadlock       Way = "deadlock"
+	PartialRequest Way = "partial-request"
 )
 
 // Preempted is what a sweep of two requests does to an exchange. It is not one of Ways.
 const Preempted Way = "preempted"
 
 // Ways lists the ways in the order of a sweep: ways that are quick, and simple to explain, come first.
-var Ways = []Way{LostReply, LostRequest, Kill, Held, EOF, ErrorReply, PartialReply, Late, Outage, ReplyOutage, Refused}
+var Ways = []Way{LostReply, LostRequest, Kill, Held, EOF, ErrorReply, Deadlock, PartialReply, PartialRequest, Late, Outage, ReplyOutage, RepeatedError, Refused}
 
 var explanations = map[Way]string{
 	LostReply:   "its reply is lost, and the connection is reset",
@@ -40,6 +44,10 @@ var explanations = map[Way]string{
 	PartialReply: "its reply ends halfway, and the connection is reset",
 	Refused:      "its dial is refused, and the server stays down",
 
+	RepeatedError:  "the server refuses it with an error, and its retries too",
+	Deadlock:       "the server reports a deadlock, and rolls back the transaction",
+	PartialRequest: "its request ends halfway, and the connection is reset",
+
 	Preempted: "it is held while the other request runs",
 }
 
@@ -53,3 +61,6 @@ func (w Way) LosesReply() bool {
 
 // IsOutage reports whether the link stays down, so that a client library's own retries fail too.
 func (w Way) IsOutage() bool { return w == Outage || w == ReplyOutage }
+
+// IsRefusal reports whether the server answers with an error.
+func (w Way) IsRefusal() bool { return w == ErrorReply || w == RepeatedError || w == Deadlock }

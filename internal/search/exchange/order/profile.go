@@ -21,6 +21,8 @@ type Profile struct {
 	Background []*exchange.Exchange
 	// Stray, unless it is nil, usually has the id although no request is running on its node.
 	Stray *exchange.Exchange
+	// Folded, unless it is nil, stands for the end of a long pipeline.
+	Folded *exchange.Exchange
 	// Pace is the usual length of the slowest step, up to the next one.
 	Pace time.Duration
 	// Linger is how long a request may go on after its call has returned.
@@ -158,6 +160,9 @@ func (p *Profile) learn(alike []course) {
 				p.Exchanges = append(p.Exchanges, s.Exchange)
 			}
 			h.usual[command] = max(h.usual[command], usual[command])
+			if s.Limit(false) != "" {
+				p.Folded = s.Exchange
+			}
 		}
 		h.parallel = h.parallel || c.isParallel()
 		paces = append(paces, c.pace())

@@ -54,6 +54,9 @@ func (s *sweep) draw(r *run) {
 		switch {
 		case x == r.caught:
 			e.What, e.Reason = string(r.way), excerpt.FirstLine(r.failure.Error())
+		case x.Refused && r.way.IsRefusal():
+			e.What = string(r.way)
+			e.Text += " (refused)"
 		case x.Refused:
 			e.What = string(exchange.Outage)
 		case x.OfClient(): // the event of its call represents it

@@ -24,6 +24,9 @@ func (s *sweep) owed() owed.List {
 	}
 	list = append(list, s.owedTraffic(s.script.Blurred, s.script.LacksID())...)
 	for _, t := range s.script.Turns {
+		if limit := t.Limit(slices.ContainsFunc(s.Ways, exchange.Way.IsRefusal)); limit != "" && !s.leavesOut(t.Exchange) {
+			list = append(list, owed.Limit.Unmet(fmt.Sprint(s.numberOf(t)), fmt.Sprintf("exchange %d (%s) %s", s.numberOf(t), t.Label(), limit)))
+		}
 		isNodeRequest := !t.Pushed && !t.OfClient()
 		hasUnknownCommand := t.IsUnnamed() && t.Regular && isNodeRequest
 		if hasUnknownCommand && !s.leavesOut(t.Exchange) && slices.Contains(s.Ways, exchange.ErrorReply) {
@@ -38,8 +41,15 @@ func (s *sweep) owed() owed.List {
 	if t := s.unsettled; t != nil {
 		list = append(list, owed.Redelivery.Unmet("", fmt.Sprintf("exchange %d (%s) was lost, and its message was not delivered again before the check", s.numberOf(t), t.Label())))
 	}
-	if t := s.unjudged; t != nil {
-		list = append(list, owed.Refusal.Unmet("", fmt.Sprintf("the request never succeeds once the server has refused exchange %d (%s), and check assumes that it does", s.numberOf(t), t.Label())))
+	for _, t := range s.unjudged {
+		kind := owed.Refusal
+		if t.way != exchange.ErrorReply {
+			kind = owed.Way
+		}
+		list = append(list, kind.Unmet("", fmt.Sprintf("the request never succeeds once the server has refused exchange %d (%s), and check assumes that it does", s.numberOf(t.turn), t.turn.Label())))
+	}
+	if e := s.script.Beyond; e != nil && !s.leavesOut(e) {
+		list = append(list, owed.Limit.Unmet("irregular", fmt.Sprintf("too many exchanges differ from run to run, so some were left out, such as %q", e.Label())))
 	}
 	return list
 }
@@ -93,6 +103,9 @@ func (v *interleaver) owedOrders() owed.List {
 		owed.Order.Item("limit", v.beyond == 0, fmt.Sprintf("%d more orders are beyond the limit of %d", v.beyond, maxOrders)))
 	if e := p.Stray; e != nil && !v.leavesOut(e) {
 		list = append(list, owed.Sender.Unmet("stray", fmt.Sprintf("%s sends %q for the id while it serves no call, so that was not put in order", v.nameOf(e.Link.From), e.Label())))
+	}
+	if e := p.Folded; e != nil {
+		list = append(list, owed.Order.Unmet("pipeline", fmt.Sprintf("%q %s", e.Label(), e.Limit(false))))
 	}
 	if v.untried != nil {
 		list = append(list, owed.Order.Unmet("", fmt.Sprintf("%s could not be forced, such as one that holds %q", plural.Of(len(v.untried), "order"), v.untried[0].At.Label())))

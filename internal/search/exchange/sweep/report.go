@@ -27,7 +27,7 @@ type results struct {
 	hit, missed []target
 	hung        []target       // targets whose first or last call timed out
 	vanished    *exchange.Turn // the first turn that was missed although it should have occurred; nil if there is none
-	unjudged    *exchange.Turn // one whose refusal the check cannot judge; nil if there is none
+	unjudged    []target       // refusals that the check cannot judge
 	unsettled   *exchange.Turn // an acknowledgment whose loss had no consequence in time; nil if there is none
 	standbys    []string       // the nodes that cannot serve alone
 	unproven    string         // why no node can be made to serve alone; "" if nothing is known to prevent that

@@ -134,8 +134,19 @@ func (r *run) broken(ctx context.Context, selector exchange.Selector) error {
 		}
 		r.finish(ctx)
 		r.awaitAftermath(ctx, trap)
+		if r.way == exchange.ErrorReply && !r.nodeHasRetried(trap) {
+			s.neverRetried = append(s.neverRetried, r.turn)
+		}
 		return nil
 	})
+}
+
+// nodeHasRetried reports whether the service has repeated the caught exchange, before the test repeated its call.
+func (r *run) nodeHasRetried(trap *exchange.Trap) bool {
+	if len(r.calls) > 1 {
+		return trap.RepeatedBy(r.calls[0].ended)
+	}
+	return trap.Repeated()
 }
 
 // awaitAftermath gives the service time for what no call has waited for, such as a job that is delivered again when its lease
@@ -159,7 +170,7 @@ func (r *run) awaitAftermath(ctx context.Context, trap *exchange.Trap) {
 // faultLimit returns how long the run's fault may last.
 func (r *run) faultLimit() time.Duration {
 	switch r.way {
-	case exchange.Outage, exchange.ReplyOutage, exchange.Refused:
+	case exchange.Outage, exchange.ReplyOutage, exchange.Refused, exchange.RepeatedError:
 		return r.s.limits.outage
 	case exchange.Held, exchange.Late:
 		return r.s.limits.hold
@@ -177,6 +188,10 @@ func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) erro
 	switch r.way {
 	case exchange.LostRequest, exchange.LostReply, exchange.EOF, exchange.PartialReply:
 		trap.End(r.way != exchange.EOF)
+	case exchange.PartialRequest:
+		trap.AwaitHalf(ctx, s.limits.patience)
+		trap.End(true)
+		sleep.For(ctx, minLinger) // for the server to act on the half before the retry
 	case exchange.Kill:
 		victim := s.memberAt(r.caught)
 		err := r.kill(ctx, victim)
@@ -189,14 +204,14 @@ func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) erro
 		trap.SetOutage(true)
 		trap.End(true)
 		fallthrough
-	case exchange.Refused:
+	case exchange.Refused, exchange.RepeatedError:
 		returned := first.done
 		if r.turn.Trails > 0 {
 			returned = nil
 		}
 		sleep.UntilClosed(ctx, returned, r.faultLimit())
 		trap.SetOutage(false)
-		r.note(s.nameOf(r.caught.Link.To), "the link is back")
+		r.note(s.nameOf(r.caught.Link.To), "the outage ends")
 	case exchange.Held, exchange.Late:
 		if r.way == exchange.Late {
 			trap.Abandon(ctx)
@@ -239,7 +254,7 @@ func (r *run) finish(ctx context.Context) {
 }
 
 // mayBeFinal reports whether a server has refused the request, so that the service may give it up for good.
-func (r *run) mayBeFinal() bool { return r.caught != nil && r.way == exchange.ErrorReply }
+func (r *run) mayBeFinal() bool { return r.caught != nil && r.way.IsRefusal() }
 
 // isStarved reports whether the machine was overloaded while the last timeout ran out.
 func (s *sweep) isStarved() bool {
@@ -300,7 +315,7 @@ func (r *run) doubtCheck(ctx context.Context) error {
 	if blank.failure != nil && blank.complaint() == r.complaint() {
 		r.failure = nil
 		r.starved = false
-		r.s.unjudged = r.turn
+		r.s.unjudged = append(r.s.unjudged, r.target)
 	}
 	return err
 }

@@ -57,7 +57,8 @@ type sweep struct {
 	reviewed []int64 // by node, how many bytes of its log have been searched for panics
 	misuse   error   // the first failure that was a misuse of dist
 
-	retried map[retry]bool
+	retried      map[retry]bool
+	neverRetried []*exchange.Turn // the service has taken their first refusal for final
 
 	progress atomic.Pointer[string]
 	agenda   atomic.Pointer[string] // what to show before the next progress
@@ -89,7 +90,8 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 		if err != nil {
 			return err
 		}
-		s.announce(fmt.Sprintf("breaking %s takes at least %s:\n%s", plural.Of(len(s.script.Turns), "exchange"), plural.Of(len(targets), "run"), s.table(nil)))
+		certain := slices.DeleteFunc(slices.Clone(targets), func(t target) bool { return t.way == exchange.RepeatedError }) // see neverRetried
+		s.announce(fmt.Sprintf("breaking %s takes at least %s:\n%s", plural.Of(len(s.script.Turns), "exchange"), plural.Of(len(certain), "run"), s.table(nil)))
 		err = s.breakAll(ctx, targets, chosen)
 		err = cmp.Or(err, s.findUntapped()) // a retry may dial other addresses
 		s.report(len(targets))
@@ -195,6 +197,9 @@ func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection
 		}
 		s.progress.Store(new(fmt.Sprintf("%d of %d runs, %d failed", i, len(targets), len(s.failures))))
 		s.tried++
+		if t.way == exchange.RepeatedError && slices.Contains(s.neverRetried, t.turn) { // it would be the same run
+			continue
+		}
 		r, err := s.breakOne(ctx, attempt{target: t}, chosen.isReplay())
 		if err == nil && r != nil && s.owesRetry(r) {
 			_, err = s.breakOne(ctx, attempt{target: t, sameNode: true}, chosen.isReplay())
@@ -221,7 +226,7 @@ type retry struct {
 // owesRetry reports whether to repeat a run with the retry on the same node, which may remember the id. Once is enough for each
 // class of runs.
 func (s *sweep) owesRetry(r *run) bool {
-	class := retry{r.turn, r.way.LosesReply(), r.way == exchange.ErrorReply}
+	class := retry{r.turn, r.way.LosesReply(), r.way.IsRefusal()}
 	if s.retried[class] || r.failure != nil || r.restarted || r.calls[0].err == nil || r.way == exchange.Held || len(s.members) == 1 {
 		return false
 	}
