@@ -19,7 +19,7 @@ func (c *callsPass) checkStubs() {
 		c.each(fn, notCalled, func(at *function, _ *edge) {
 			for _, e := range at.edges {
 				if e.call != nil && isTestServer(e.callee) {
-					c.reportOnce(OutsideServer, e.call, "a sweep cannot break or hold calls to an httptest.Server: pass its handler to stub.Serve")
+					c.reportOnce(OutsideServer, e.call, "a sweep cannot break calls to an httptest.Server, or hold them: pass its handler to stub.Serve")
 				}
 			}
 		})

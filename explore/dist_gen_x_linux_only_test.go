@@ -38,8 +38,11 @@ func init() {
 			{Name: "TestExchangesBlame", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestInterruptKeepsFailures", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExchangesWithStub", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "pay", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 1}}}, Faults: true},
+			{Name: "TestExchangesOfUploads", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "files", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 1}}}, Faults: true},
 			{Name: "TestServerThatIsNoNodeIsAGap", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestUntornWritesAreAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestInterleavings", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestInterleavingsRefusesBadArguments", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}, Faults: true},
 			{Name: "TestAgainstLive", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSubjectWithPoints", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"unused"}}, Faults: true, Disks: true},
 			{Name: "TestFlawsUnderCrashes", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
@@ -62,6 +65,8 @@ func init() {
 	dist.RegisterFunc(serveCounters)                                                    // undefined? run: go generate
 	dist.RegisterFunc(serveOrders)                                                      // undefined? run: go generate
 	dist.RegisterFuncArg(serveSettings)                                                 // undefined? run: go generate
+	dist.RegisterFuncArg(takeOnce)                                                      // undefined? run: go generate
+	dist.RegisterFuncArg(uploadFiles)                                                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.verify", verify)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.verifyJournal", verifyJournal)   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.verifySnapshot", verifySnapshot) // undefined? run: go generate

@@ -25,12 +25,13 @@ var races = map[string]race{
 	"get-and-set": {count, countIsTwo},
 	"stale-fill":  {readOrUpdate, cacheIsFresh},
 
-	"for-update":     {inTransaction(depositForUpdate), bothAreKept},
-	"unique-index":   {inTransaction(book("seats")), bookedOnce("seats")},
-	"version-column": {retried(depositIfUnchanged), bothAreKept},
-	"advisory-lock":  {depositUnderAdvisoryLock, bothAreKept},
-	"redis-lock":     {countUnderLock, countIsTwo},
-	"retries":        {retried(inTransaction(deposit)), bothAreKept},
+	"for-update":       {inTransaction(depositForUpdate), bothAreKept},
+	"unique-index":     {inTransaction(book("seats")), bookedOnce("seats")},
+	"version-column":   {retried(depositIfUnchanged), bothAreKept},
+	"advisory-lock":    {depositUnderAdvisoryLock, bothAreKept},
+	"redis-lock":       {countUnderLock, countIsTwo},
+	"deadlock-retries": {retried(inTransaction(transfer)), bothSucceed},
+	"retries":          {retried(inTransaction(deposit)), bothAreKept},
 }
 
 func deposit(r *request) { r.setBalance(0, r.balance(0)+10) }

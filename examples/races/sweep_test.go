@@ -104,7 +104,7 @@ func (s suite) run(t *testing.T, safeFrom map[string]sql.IsolationLevel) {
 	for _, name := range []string{"lock-order", "get-and-set", "stale-fill"} {
 		t.Run(name, func(t *testing.T) { s.wantFailure(t, name, sql.LevelDefault) })
 	}
-	for _, name := range []string{"for-update", "unique-index", "version-column", "advisory-lock", "redis-lock"} {
+	for _, name := range []string{"for-update", "unique-index", "version-column", "advisory-lock", "redis-lock", "deadlock-retries"} {
 		t.Run("fix/"+name, func(t *testing.T) { s.sweep(t, name, sql.LevelDefault) })
 	}
 	t.Run("fix/retries", func(t *testing.T) { s.sweep(t, "retries", sql.LevelSerializable) })

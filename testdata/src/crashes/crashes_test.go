@@ -31,7 +31,7 @@ func TestExchanges(t *testing.T) {
 	_ = onNode
 }
 
-func provider() { httptest.NewServer(nil) } // want `cannot break or hold calls to an httptest.Server`
+func provider() { httptest.NewServer(nil) } // want `cannot break calls to an httptest.Server`
 
 func onNode() { httptest.NewServer(nil) }
 

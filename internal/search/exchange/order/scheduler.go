@@ -45,7 +45,7 @@ type request struct {
 	heldSince         time.Time
 	position          position
 	progressed        time.Time // when it last did something other than to repeat itself
-	wait              *Slice    // after which it has shown no sign of life; nil if it is not waiting
+	waiting           []*Slice  // those that have ended in a wait since its last sign of life
 }
 
 // NewScheduler returns a scheduler that holds all exchanges until Run is called.
@@ -169,10 +169,14 @@ func (s *Scheduler) sliceEnd() (due time.Time, ok bool) {
 		return r.progressed.Add(max(s.timeToSettle(), s.Profile.Linger)), true
 	case other.held == nil: // it has not begun, has finished, or is waiting too
 		return time.Time{}, false
-	case other.heldSince.After(r.progressed): // the end of a deadlock frees both, and must not be a race
-		return other.heldSince.Add(s.Patience), true
 	}
-	return r.progressed.Add(s.Patience), true
+	// The end of a deadlock may free both requests, and must not be a race. But a victim that still has its locks has to get its
+	// turn before the wait of the other times out too, which is one patience after its own.
+	stalled, ready := r.progressed.Add(s.Patience), other.heldSince.Add(s.Patience/2)
+	if ready.After(stalled) {
+		return ready, true
+	}
+	return stalled, true
 }
 
 // timeToSettle returns how long the servers may need for the steps of the slice, so that no later step overtakes them. Some never
@@ -197,11 +201,8 @@ func (s *Scheduler) endSlice() {
 	case r.call == nil:
 		r.finished = true
 	default:
-		slice.Waits = true
-		if r.wait == nil {
-			r.wait = slice
-		}
-		s.trace.Conflicts = append(s.trace.Conflicts, Conflict{slice.Request, [2]position{r.position, s.other().position}})
+		slice.Wait = &Wait{Conflict: Conflict{slice.Request, [2]position{r.position, s.other().position}}}
+		r.waiting = append(r.waiting, slice)
 	}
 }
 
@@ -228,8 +229,8 @@ func (s *Scheduler) onArrival(step *Step) {
 	step.request = request
 	step.point.Command = s.Profile.commandOf(step.Exchange)
 	r := &s.requests[request]
-	if polls := r.wait != nil && r.wait.counts[step.point.Command] > 0; polls { // the pause between two tries may be of any length
-		r.wait = nil
+	if polls := r.waiting != nil && r.waiting[0].counts[step.point.Command] > 0; polls { // the pause between two tries may be of any length
+		r.waiting = nil
 	}
 	s.endWait(request)
 	r.hold(step)
@@ -267,16 +268,14 @@ func (s *Scheduler) onReturn(request int) {
 	s.endWait(request)
 }
 
-// endWait notes that a request has shown a sign of life. If it was waiting for a lock, that comes as soon as the other request has
-// released it, or else the two are in a deadlock.
+// endWait notes that a request has shown a sign of life. If it was waiting for a lock, that comes soon after a step of the other
+// request.
 func (s *Scheduler) endWait(request int) {
 	r := &s.requests[request]
-	if r.wait == nil {
-		return
+	if time.Since(s.requests[1-request].progressed) > s.Patience {
+		for _, slice := range r.waiting {
+			slice.Wait.Unaided = s.Patience + time.Since(slice.Ended)
+		}
 	}
-	isLate := r == s.running() && time.Since(s.slice.Began) > s.Patience
-	if isLate && s.other().wait == nil {
-		s.trace.Unaided = max(s.trace.Unaided, time.Since(r.wait.Ended)+s.Patience)
-	}
-	r.wait = nil
+	r.waiting = nil
 }

@@ -9,12 +9,8 @@ import (
 
 // A Trace is the course of one run.
 type Trace struct {
-	Order     Order
-	Slices    []*Slice
-	Conflicts []Conflict // one for each slice that has ended in a wait
-	// Unaided is the length of a wait that went on long after the other request had got out of the way. So there was no lock,
-	// and the run has not had the intended order. It is 0 if there was no such wait.
-	Unaided time.Duration
+	Order  Order
+	Slices []*Slice
 
 	returned [2]time.Time
 }
@@ -25,7 +21,7 @@ type Slice struct {
 	Began, Ended time.Time
 	Steps        []*Step // up to exchange.MaxExchanges
 	Preempted    *Step   // the step that was held instead of following those; nil if the request has finished, or waits
-	Waits        bool    // the request has stopped making progress
+	Wait         *Wait   // nil unless the request has stopped making progress
 
 	counts     map[uint32]int // of the commands
 	background bool           // the node has sent something else before the first step
@@ -43,6 +39,24 @@ type Step struct {
 	request  int
 	answered time.Time     // zero until the reply begins
 	release  chan struct{} // closed to let it through
+}
+
+// A Wait is the guess that a request is waiting for a lock of the other.
+type Wait struct {
+	Conflict Conflict
+	// Unaided is the length of the wait if it has ended long after the last step of the other request, and otherwise 0. There may
+	// then have been no lock, and the run may not have had the intended order.
+	Unaided time.Duration
+}
+
+// Waits returns those of all slices.
+func (t *Trace) Waits() (waits []Wait) {
+	for _, s := range t.Slices {
+		if s.Wait != nil {
+			waits = append(waits, *s.Wait)
+		}
+	}
+	return waits
 }
 
 // A Conflict describes how far both requests had got when one waited for the other.
@@ -106,7 +120,7 @@ func (p *Profile) Successors(t *Trace) (next []Candidate) {
 		habit := p.habits[s.Request]
 		progressed := false // by a step that will recur
 		for i, step := range s.Steps {
-			polls := step.Repeats > maxRepeats || (step.Repeats > 0 && s.Waits)
+			polls := step.Repeats > maxRepeats || (step.Repeats > 0 && s.Wait != nil)
 			recurs := step.Repeats == 0 && (step.HasID() || habit.has(step))
 			// To hold a request before it has done anything is only worthwhile if something else of it may get through.
 			differs := s.background || habit.parallel

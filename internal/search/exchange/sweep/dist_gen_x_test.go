@@ -18,6 +18,14 @@ func init() {
 		Package: "github.com/distkit/dist/internal/search/exchange/sweep_test",
 		Config:  "../../../../distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestAllOrdersReachTheServer", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestLocksPreventOrders", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestRacesAreFound", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestParallelQueriesOvertake", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestBackgroundIsNotInterleaved", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestOrdersWithoutVerdict", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestGapsOfOrders", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestOrdersOnOneNode", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
 			{Name: "TestWorkers", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestRedelivery", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestRetryOnTheSameNode", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
@@ -34,7 +42,7 @@ func init() {
 			{Name: "TestCheckIsRepeatedOnlyIfUnanswered", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestWorkAfterTheResponse", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 		},
-		Digest: "57ddec536b214212",
+		Digest: "44fca9624080c3a6",
 	})
 }
 

@@ -136,7 +136,7 @@ func (v *interleaver) force(ctx context.Context, r *run, o order.Order, patience
 		}
 		return nil
 	})
-	if r.failure != nil && r.hasTimedOut() && !r.crashed && v.isStarved() {
+	if r.hasTimedOut() && !r.crashed && v.isStarved() {
 		r.starved = true
 	}
 	return err
@@ -226,60 +226,72 @@ func (v *interleaver) checkHealth(ctx context.Context) error {
 
 // try runs an order until it has been followed, or the run fails. It returns that run, or nil if there is none.
 //
-// A slow query looks like one that waits for a lock. So a wait counts only if it has ended with the help of the other request, and
-// if it occurs again with more patience.
+// A slow query looks like one that waits for a lock. So a new wait counts only once it has occurred with more patience, and has
+// then ended with the help of the other request.
 func (v *interleaver) try(ctx context.Context, c order.Candidate) (*run, error) {
 	misses, guesses := regularTries, 0
 	if c.Optional {
 		misses = 1
 	}
+	var followed []*run
 	for patience := v.profile.Patience(); misses > 0 && guesses < maxGuesses; {
 		r := v.newRun()
 		if err := v.force(ctx, r, c.Order, patience); err != nil {
 			return nil, err
 		}
 		switch {
-		case r.starved && guesses == 0:
-			guesses++
-		case r.starved, r.trace == nil:
+		case r.trace == nil, r.starved && r.failure != nil && guesses > 0:
 			return nil, r.unprovoked("after " + plural.Of(v.ran, "order"))
-		case r.failure != nil:
-			v.count(r, c)
-			return r, nil
-		case r.trace.Unaided > 0, guesses == 0 && v.hasNewWait(r.trace):
+		case r.starved:
 			guesses++
-			patience = v.longerThan(patience, r.trace.Unaided)
-		case !r.trace.Followed():
-			misses--
-		default:
-			for _, conflict := range r.trace.Conflicts {
-				v.locks[conflict] = true
+			continue
+		case r.failure != nil:
+			return v.count(r, c), nil
+		case r.trace.Followed():
+			followed = append(followed, r)
+		}
+		for _, w := range r.trace.Waits() {
+			if confirmed := guesses > 0 && w.Unaided == 0; confirmed || r.hasTimedOut() {
+				v.locks[w.Conflict] = true
 			}
-			v.count(r, c)
-			return r, nil
+		}
+		// Prefer an early run, whose patience is that of its successors. It may decide who is the victim of a deadlock.
+		if i := slices.IndexFunc(followed, func(r *run) bool { return len(v.newWaits(r)) == 0 }); i >= 0 {
+			return v.count(followed[i], c), nil
+		}
+		if waits := v.newWaits(r); len(waits) > 0 {
+			guesses++
+			patience = v.longerThan(patience, waits)
+		} else {
+			misses--
 		}
 	}
 	return nil, nil
 }
 
-func (v *interleaver) hasNewWait(t *order.Trace) bool {
-	return slices.ContainsFunc(t.Conflicts, func(c order.Conflict) bool { return !v.locks[c] })
+// newWaits returns the waits of a run that are yet to be confirmed.
+func (v *interleaver) newWaits(r *run) []order.Wait {
+	return slices.DeleteFunc(r.trace.Waits(), func(w order.Wait) bool { return v.locks[w.Conflict] })
 }
 
-// longerThan returns the patience for the next try, after a wait that has ended unaided; that may be 0.
-func (v *interleaver) longerThan(patience, unaided time.Duration) time.Duration {
+// longerThan returns the patience with which to confirm some waits.
+func (v *interleaver) longerThan(patience time.Duration, waits []order.Wait) time.Duration {
+	longer := max(2*patience, minHold)
+	for _, w := range waits {
+		longer = max(longer, w.Unaided*3/2)
+	}
 	limit := v.limits.patience
 	if v.Lease > 0 { // the other request is held meanwhile, and its lock must not expire
 		limit = min(limit, v.Lease/(2*order.MaxPreemptions))
 	}
-	return max(patience, min(max(2*patience, minHold, unaided*3/2), limit))
+	return max(patience, min(longer, limit))
 }
 
-// count adds the run that has decided an order to the results.
-func (v *interleaver) count(r *run, c order.Candidate) {
+// count adds the run that has decided an order to the results, and returns it.
+func (v *interleaver) count(r *run, c order.Candidate) *run {
 	v.ran++
 	v.overlap = v.overlap || !c.Optional
-	if r.trace.Conflicts != nil {
+	if r.trace.Waits() != nil {
 		v.prevented++
 	}
 	if r.hasTimedOut() {
@@ -288,6 +300,7 @@ func (v *interleaver) count(r *run, c order.Candidate) {
 	if r.failure != nil {
 		v.failures = append(v.failures, r)
 	}
+	return r
 }
 
 // replay tries one order. It does so a few times, since parallel exchanges with the same label may change places.

@@ -28,7 +28,7 @@ func (v *interleaver) reportOrders() {
 	v.t.Helper()
 	for i, group := range v.bySymptom() {
 		r := slices.MinFunc(group, func(a, b *run) int {
-			return cmp.Or(len(a.trace.Order.Preemptions)-len(b.trace.Order.Preemptions), len(a.trace.Conflicts)-len(b.trace.Conflicts))
+			return cmp.Or(len(a.trace.Order.Preemptions)-len(b.trace.Order.Preemptions), len(a.trace.Waits())-len(b.trace.Waits()))
 		})
 		text := "explore: the two requests fail in this order:\n" + excerpt.Lines(r.failure.Error(), "  ")
 		if i < maxGroups {
@@ -60,7 +60,7 @@ func (v *interleaver) columns(all []*order.Slice) string {
 				row("", "…")
 			}
 		}
-		if s.Waits {
+		if s.Wait != nil {
 			row("", "("+waitRemark(s)+")")
 		}
 	}
@@ -70,7 +70,7 @@ func (v *interleaver) columns(all []*order.Slice) string {
 // shownSteps returns the steps of a slice, without the repeats of a poll, and without preparing what is then executed.
 func shownSteps(s *order.Slice) []*order.Step {
 	return slices.DeleteFunc(slices.Clone(s.Steps), func(step *order.Step) bool {
-		polls := s.Waits && step.Repeats > 0
+		polls := s.Wait != nil && step.Repeats > 0
 		return polls || (step.Prepares() && step != s.Steps[len(s.Steps)-1])
 	})
 }
@@ -127,7 +127,7 @@ func (v *interleaver) drawOrder(r *run) {
 			}
 		}
 		preempted[s.Request] = s.Preempted != nil
-		if s.Waits {
+		if s.Wait != nil {
 			add(s.Ended, events.Event{Node: r.calls[s.Request].node.Name(), Text: waitRemark(s)})
 		}
 	}
