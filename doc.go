@@ -21,7 +21,7 @@
 // Tests import this package and four others:
 //
 //   - [github.com/distkit/dist/explore] searches for faults that break a system. Start with Exchanges
-//     for a service, Run for a replicated system, and Crashes for a storage engine.
+//     and Interleavings for a service, Run for a replicated system, and Crashes for a storage engine.
 //   - [github.com/distkit/dist/workload] runs clients and checks linearizability, durability,
 //     transaction isolation, message delivery or locks.
 //   - [github.com/distkit/dist/history] checks a history against a model of your own.

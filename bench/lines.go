@@ -161,6 +161,20 @@ var lines = slices.Concat([]line{
 		floor:   "the failed request, its retry and the check, without links",
 		measure: one(suite.Job{Kind: suite.LostReply, Nodes: 2, Calls: 5}),
 	},
+	{
+		name:    "order",
+		doc:     "an order of explore.Interleavings in which nothing blocks, for two requests of 6 calls, median",
+		floor:   "the two requests and the check, without links",
+		measure: one(suite.Job{Kind: suite.Order, Nodes: 3, Calls: 6}),
+		rounds:  9,
+	},
+	{
+		name:    "orders_locked",
+		doc:     "all of explore.Interleavings, for two requests of 6 calls that hold a lock from the second to the last",
+		floor:   "the same without the lock",
+		measure: one(suite.Job{Kind: suite.LockedOrders, Nodes: 3, Calls: 6}),
+		rounds:  3,
+	},
 	crashState("crash_state", "64 KiB", 64<<10), crashState("crash_state_4mib", "4 MiB", 4<<20),
 	{
 		name:  "crash_10x",

@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,6 +52,23 @@ func serveService(ctx context.Context, _ struct{}) (string, error) {
 			err = post("%s/write?id=%s&lose=%d", r.FormValue("store"), r.FormValue("id"), lose-i)
 		}
 		return err
+	})
+	var row sync.Mutex
+	handle("/lock", func(*http.Request) error {
+		row.Lock()
+		return nil
+	})
+	handle("/unlock", func(*http.Request) error {
+		row.Unlock()
+		return nil
+	})
+	handle("/calls", func(r *http.Request) error {
+		for path := range strings.SplitSeq(r.FormValue("paths"), ",") {
+			if err := post("%s/%s?id=%s", r.FormValue("store"), path, r.FormValue("id")); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 	l, err := self.Listen("bench")
 	if err != nil {

@@ -31,37 +31,39 @@ type Job struct {
 }
 
 // What processes of the test binary do. Start, Calls, Leases, Link, Stream,
-// Datagram, Talk, Flow, Cut, Heal, DiskWrite, DiskSync, CrashState, CrashSweep, LostReply, Stops, Diagnose and Hold measure or hold a cluster, from inside the test;
+// Datagram, Talk, Flow, Cut, Heal, DiskWrite, DiskSync, CrashState, CrashSweep, LostReply, Order, LockedOrders, Stops, Diagnose and Hold measure or hold a cluster, from inside the test;
 // StartBare and ExitBare measure floors; the others are what these start.
 const (
-	Start      = "start"       // from package initialisation until all nodes have answered a call
-	StartBare  = "start-bare"  // until as many bare processes have written a byte
-	Calls      = "calls"       // round trips of calls, and of frames
-	Leases     = "leases"      // dist.Require, and as many calls as there are nodes
-	Link       = "link"        // round trips between nodes by way of a link, and of a bare proxy
-	Stream     = "stream"      // the same for a stream
-	Datagram   = "datagram"    // the same for a datagram and its answer
-	Talk       = "talk"        // round trips between nodes
-	Flow       = "flow"        // the same for a stream
-	Cut        = "cut"         // a network that is parted, and a call
-	Heal       = "heal"        // a network that is whole again, and a call
-	DiskWrite  = "disk-write"  // a file, synced in the end, on a disk that can lose its power and on another
-	DiskSync   = "disk-sync"   // the same, synced after each write
-	CrashState = "crash-state" // a state of explore.Crashes, and a process that does Verify
-	CrashSweep = "crash-sweep" // all of explore.Crashes
-	LostReply  = "lost-reply"  // a run of explore.Exchanges, and the same without it
-	Verify     = "verify"      // read a store, and exit
-	Clocks     = "clocks"      // time.Now on a node with a clock fault, and on another
-	Stops      = "stops"       // the end of a lease, and of as many bare processes
-	Diagnose   = "diagnose"    // from package initialisation until it is told that the nodes, which exit, do not start
-	ExitBare   = "exit-bare"   // until as many bare processes, which exit, are reaped
-	Exit       = "exit"        // exit
-	Events     = "events"      // record an event, and write as much to a file
-	Hold       = "hold"        // have a cluster, print its process ids, and wait
-	Bare       = "bare"        // write a byte, and exit when the standard input ends
-	Spin       = "spin"        // be a bare process that keeps all processors busy
-	Frames     = "frames"      // answer frames on descriptor 3
-	Serve      = "serve"       // listen on the address in ServeEnv
+	Start        = "start"         // from package initialisation until all nodes have answered a call
+	StartBare    = "start-bare"    // until as many bare processes have written a byte
+	Calls        = "calls"         // round trips of calls, and of frames
+	Leases       = "leases"        // dist.Require, and as many calls as there are nodes
+	Link         = "link"          // round trips between nodes by way of a link, and of a bare proxy
+	Stream       = "stream"        // the same for a stream
+	Datagram     = "datagram"      // the same for a datagram and its answer
+	Talk         = "talk"          // round trips between nodes
+	Flow         = "flow"          // the same for a stream
+	Cut          = "cut"           // a network that is parted, and a call
+	Heal         = "heal"          // a network that is whole again, and a call
+	DiskWrite    = "disk-write"    // a file, synced in the end, on a disk that can lose its power and on another
+	DiskSync     = "disk-sync"     // the same, synced after each write
+	CrashState   = "crash-state"   // a state of explore.Crashes, and a process that does Verify
+	CrashSweep   = "crash-sweep"   // all of explore.Crashes
+	LostReply    = "lost-reply"    // a run of explore.Exchanges, and the same without it
+	Order        = "order"         // a run of explore.Interleavings, and the same without it
+	LockedOrders = "locked-orders" // all of explore.Interleavings, with a lock and without
+	Verify       = "verify"        // read a store, and exit
+	Clocks       = "clocks"        // time.Now on a node with a clock fault, and on another
+	Stops        = "stops"         // the end of a lease, and of as many bare processes
+	Diagnose     = "diagnose"      // from package initialisation until it is told that the nodes, which exit, do not start
+	ExitBare     = "exit-bare"     // until as many bare processes, which exit, are reaped
+	Exit         = "exit"          // exit
+	Events       = "events"        // record an event, and write as much to a file
+	Hold         = "hold"          // have a cluster, print its process ids, and wait
+	Bare         = "bare"          // write a byte, and exit when the standard input ends
+	Spin         = "spin"          // be a bare process that keeps all processors busy
+	Frames       = "frames"        // answer frames on descriptor 3
+	Serve        = "serve"         // listen on the address in ServeEnv
 )
 
 // ServeEnv is the variable that says where a program's node listens, and Program the name of its

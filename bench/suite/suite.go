@@ -119,7 +119,7 @@ func Init() {
 	runtime.Load(requirement.Plan{Package: "bench", Tests: []requirement.Test{{
 		Name:        Test,
 		Requirement: r,
-		Faults:      job.Faults != "" || slices.Contains([]string{Link, Stream, Datagram, Cut, Heal, LostReply}, job.Kind),
+		Faults:      job.Faults != "" || slices.Contains([]string{Link, Stream, Datagram, Cut, Heal, LostReply, Order, LockedOrders}, job.Kind),
 		Disks:       slices.Contains([]string{DiskWrite, DiskSync, CrashState, CrashSweep}, job.Kind),
 	}}})
 }
@@ -167,6 +167,10 @@ func Run(t *testing.T) {
 		crashes(t)
 	case LostReply:
 		lostReplies(t)
+	case Order:
+		freeOrders(t)
+	case LockedOrders:
+		lockedOrders(t)
 	case Clocks:
 		clocks(t)
 	case Cut, Heal:
