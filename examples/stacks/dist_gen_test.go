@@ -25,26 +25,33 @@ func init() {
 			{Name: "TestMongoDB", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "mongodb", Nodes: 1, Program: "mongodb"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestMongoDBIsDurable", Requirement: requirement.Requirement{Nodes: 1, Program: "mongodb"}, Disks: true},
 			{Name: "TestNATS", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats", Nodes: 1, Program: "nats"}, {Name: "mail", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 2}}}, Faults: true},
+			{Name: "TestNoResponders", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats", Nodes: 1, Program: "nats"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestBatches", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "postgres", Nodes: 1, Program: "postgres"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestRabbitMQ", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "rabbitmq", Nodes: 1, Program: "rabbitmq"}, {Name: "mail", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 2}}}, Faults: true},
 			{Name: "TestRabbitMQIsDurable", Requirement: requirement.Requirement{Nodes: 1, Program: "rabbitmq"}, Disks: true},
 			{Name: "TestRedis", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "redis", Nodes: 1, Program: "redis"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
+			{Name: "TestRefusalsOfPostgres", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "postgres"}, {Name: "api", Nodes: 1, Ports: []string{"ready"}}}}, Faults: true},
+			{Name: "TestRefusalsOfMariaDB", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "mariadb"}, {Name: "api", Nodes: 1, Ports: []string{"ready"}}}}, Faults: true},
+			{Name: "TestRefusalsOfMongoDB", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "mongodb", Nodes: 1, Program: "mongodb"}, {Name: "api", Nodes: 1, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestRowsOfPostgres", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "postgres"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestRowsOfMariaDB", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "mariadb"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 		},
-		Digest: "3c2d512f7bfb5cc6",
+		Digest: "6862c199e4bfd58a",
 	})
-	dist.RegisterFuncArg(handleOnNode)  // undefined? run: go generate
-	dist.RegisterFuncArg(serveBatches)  // undefined? run: go generate
-	dist.RegisterFuncArg(serveBookings) // undefined? run: go generate
-	dist.RegisterFunc(serveKafka)       // undefined? run: go generate
-	dist.RegisterFuncArg(serveProfiles) // undefined? run: go generate
-	dist.RegisterFuncArg(serveReceipts) // undefined? run: go generate
-	dist.RegisterFuncArg(serveTopUps)   // undefined? run: go generate
-	dist.RegisterFuncArg(serveTotals)   // undefined? run: go generate
-	dist.RegisterFuncArg(workKafka)     // undefined? run: go generate
-	dist.RegisterFuncArg(workNATS)      // undefined? run: go generate
-	dist.RegisterFuncArg(workRabbitMQ)  // undefined? run: go generate
+	dist.RegisterFuncArg(handleOnNode)        // undefined? run: go generate
+	dist.RegisterFuncArg(serveBatches)        // undefined? run: go generate
+	dist.RegisterFuncArg(serveBookings)       // undefined? run: go generate
+	dist.RegisterFuncArg(serveForm)           // undefined? run: go generate
+	dist.RegisterFunc(serveKafka)             // undefined? run: go generate
+	dist.RegisterFuncArg(serveLargeDocuments) // undefined? run: go generate
+	dist.RegisterFuncArg(serveProfiles)       // undefined? run: go generate
+	dist.RegisterFuncArg(serveQuotes)         // undefined? run: go generate
+	dist.RegisterFuncArg(serveReceipts)       // undefined? run: go generate
+	dist.RegisterFuncArg(serveTopUps)         // undefined? run: go generate
+	dist.RegisterFuncArg(serveTotals)         // undefined? run: go generate
+	dist.RegisterFuncArg(workKafka)           // undefined? run: go generate
+	dist.RegisterFuncArg(workNATS)            // undefined? run: go generate
+	dist.RegisterFuncArg(workRabbitMQ)        // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

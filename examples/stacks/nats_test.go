@@ -2,6 +2,8 @@ package stacks
 
 import (
 	"context"
+	"errors"
+	"sync"
 	"testing"
 	"time"
 
@@ -42,5 +44,45 @@ func TestNATS(t *testing.T) {
 		dist.Serve(t.Context(), c.Group("api"), workNATS, buggy)
 		s.labels, s.options = []string{"MSG jobs", "POST /mails/<id>", "PUB $JS.ACK.jobs.mailer"}, []explore.Option{explore.Lease(ackWait)}
 		return s
+	})
+}
+
+// serveQuotes asks a responder. Its mistake is to take a missing one for an answer.
+func serveQuotes(ctx context.Context, buggy bool) error {
+	conn := must(nats.Connect(dist.Self(ctx).Group("nats").URL()))
+	return serve(ctx, func(ctx context.Context, id string) error {
+		_, err := conn.RequestWithContext(ctx, "quotes", []byte(id))
+		if buggy && errors.Is(err, nats.ErrNoResponders) {
+			return nil
+		}
+		return err
+	})
+}
+
+//dist:nodes=1 program=nats
+//dist:nodes=2 group=api ports=ready
+func TestNoResponders(t *testing.T) {
+	sweepBoth(t, func(t *testing.T, c *dist.Cluster, buggy bool) scenario {
+		conn := must(nats.Connect(c.Group("nats").URL()))
+		t.Cleanup(conn.Close)
+		var asked sync.Map
+		must(conn.Subscribe("quotes", func(m *nats.Msg) {
+			asked.Store(string(m.Data), true)
+			m.Respond(nil)
+		}))
+		must(0, conn.Flush())
+		dist.Serve(t.Context(), c.Group("api"), serveQuotes, buggy)
+		return scenario{
+			request: request,
+			check: func(_ context.Context, id string, _ []error) error {
+				if _, ok := asked.Load(id); !ok {
+					return errors.New("nobody was asked")
+				}
+				return nil
+			},
+			options: []explore.Option{explore.Only("error-reply")},
+			labels:  []string{"PUB quotes"},
+			failure: `refuses it with an error:\s+nobody was asked`,
+		}
 	})
 }

@@ -16,11 +16,14 @@ type amqpChannel struct {
 	asked     *Request // the last method that has a reply
 	published *Request
 	received  *Request // what the broker's content belongs to
+
+	deliveries map[string]string // the exchange and the routing key of each message that is not settled, by its tag
 }
 
 const (
 	amqpGreeting   = "AMQP\x00\x00\x09\x01"
 	amqpHeaderSize = 7 // the frame's type, its channel, and the size of its payload
+	amqpTagSize    = 8
 	amqpFrameEnd   = 0xce
 )
 
@@ -82,7 +85,7 @@ func readAMQP(b []byte) (f amqpFrame, _ frame) {
 
 func (p *amqp) channel(id uint16) *amqpChannel {
 	if p.channels[id] == nil {
-		p.channels[id] = new(amqpChannel)
+		p.channels[id] = &amqpChannel{deliveries: make(map[string]string)}
 	}
 	return p.channels[id]
 }
@@ -94,6 +97,11 @@ func amqpNames(b []byte, skip, n int) string {
 		names = append(names, string(b[1:1+int(b[0])]))
 	}
 	return strings.Join(names, " ")
+}
+
+// amqpTag returns the tag of a delivery that follows skip other bytes.
+func amqpTag(b []byte, skip int) string {
+	return string(b[min(skip, len(b)):min(skip+amqpTagSize, len(b))])
 }
 
 func (p *amqp) request(b []byte) frame {
@@ -116,9 +124,15 @@ func (p *amqp) request(b []byte) frame {
 		c.published = named(name, amqpNames(f.body, 2, 2), b[:min(result.size, window)])
 		return opening(result.size, c.published)
 	case name == "basic.ack", name == "basic.nack", name == "basic.reject":
-		return opening(result.size, &Request{Commands: []Command{{Verb: name}}, Settles: true})
+		tag := amqpTag(f.body, 0)
+		command := Command{Verb: name, Topic: c.deliveries[tag]}
+		delete(c.deliveries, tag)
+		return opening(result.size, &Request{Commands: []Command{command}, Settles: true})
 	case class == "exchange", class == "queue", name == "basic.consume", name == "basic.get":
 		c.asked = named(name, amqpNames(f.body, 2, 1), f.body)
+		if strings.HasSuffix(name, "bind") { // the destination, the source and the routing key
+			c.asked.Commands[0].Topic = amqpNames(f.body, 2, 3)
+		}
 	default:
 		c.asked = named(name, "", nil)
 	}
@@ -155,7 +169,10 @@ func (p *amqp) reply(b []byte) frame {
 	switch name := amqpMethods[f.method]; {
 	case f.kind != amqpMethod:
 	case name == "basic.deliver" && len(f.body) > 0: // the consumer's tag, the delivery's, and a flag come first
-		c.received, result.opens = named(name, amqpNames(f.body, 1+int(f.body[0])+8+1, 2), nil), true
+		tagAt := 1 + int(f.body[0])
+		route := amqpNames(f.body, tagAt+amqpTagSize+1, 2)
+		remember(c.deliveries, amqpTag(f.body, tagAt), route)
+		c.received, result.opens = named(name, route, nil), true
 	case name == "basic.ack", name == "basic.nack", name == "basic.return":
 		c.received = c.published
 	default:

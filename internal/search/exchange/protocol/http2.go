@@ -169,7 +169,8 @@ func (p *http2) headers(f h2Frame, size int) frame {
 		return frame{size: size}
 	}
 	s.last = s.describe()
-	if f.flags&h2EndHeaders != 0 {
+	s.last.Oversized = f.flags&h2EndHeaders == 0
+	if !s.last.Oversized {
 		s.last.Refuse = func(opening []byte) Refusal { return refuseHTTP2(f.stream, opening) }
 	}
 	return opening(size, s.last)

@@ -4,13 +4,20 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"strings"
 )
 
-// kafka parses the headers of Kafka's protocol. It refuses nothing: each version of each response has its errors elsewhere.
+// kafka parses the headers and topics of Kafka's protocol. It refuses nothing: each version of each response has its errors elsewhere.
 // See https://kafka.apache.org/protocol.
 type kafka struct {
-	waiting map[uint32]*Request // by correlation ID
+	waiting map[uint32]kafkaCall // by correlation ID
+	fetched topicSet             // the topics of the fetch session
+}
+
+type kafkaCall struct {
+	request     *Request
+	namesTopics bool // the response has their names and IDs
 }
 
 const (
@@ -29,7 +36,7 @@ var kafkaAPIs = [...]string{
 	127: "",
 }
 
-func newKafka() parser { return &kafka{waiting: make(map[uint32]*Request)} }
+func newKafka() parser { return &kafka{waiting: make(map[uint32]kafkaCall)} }
 
 // kafkaHeader checks the fixed part of a request's header. end is where the client's ID ends.
 func kafkaHeader(b []byte) (size, end int, ok bool) {
@@ -63,8 +70,29 @@ func (p *kafka) request(b []byte) frame {
 	r := named(api, "", message[end:])
 	r.Ping = strings.HasSuffix(api, "Heartbeat") || strings.Contains(api, "Telemetry")
 	r.Settles = strings.HasSuffix(api, "OffsetCommit") || api == "EndTxn" || api == "ShareAcknowledge"
-	remember(p.waiting, binary.BigEndian.Uint32(b[8:]), r)
+	body := &kafkaReader{b: message[end:], version: int(b[7])}
+	r.Commands[0].Topic = p.topics(api, body).String()
+	call := kafkaCall{request: r, namesTopics: api == "Metadata" && body.version >= metadataWithIDs}
+	remember(p.waiting, binary.BigEndian.Uint32(b[8:]), call)
 	return opening(size, r)
+}
+
+// topics returns the topics of a request that writes, reads or settles messages.
+func (p *kafka) topics(api string, body *kafkaReader) topicSet {
+	switch api {
+	case "Produce":
+		return body.produce()
+	case "OffsetCommit":
+		return body.offsetCommit()
+	case "Fetch":
+		topics, incremental := body.fetch()
+		if incremental {
+			maps.Copy(topics, p.fetched)
+		}
+		p.fetched = topics
+		return topics
+	}
+	return nil
 }
 
 func (p *kafka) reply(b []byte) frame {
@@ -72,10 +100,17 @@ func (p *kafka) reply(b []byte) frame {
 		return short
 	}
 	size, id := binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:])
-	r := p.waiting[id]
-	if r == nil || size < 4 || size > kafkaMaxSize {
+	call, ok := p.waiting[id]
+	if !ok || size < 4 || size > kafkaMaxSize {
 		return confused
 	}
+	if call.namesTopics {
+		response, ok := whole(b, 4+int(size))
+		if !ok {
+			return short
+		}
+		learnTopics(response)
+	}
 	delete(p.waiting, id)
-	return frame{size: 4 + int(size), of: r}
+	return frame{size: 4 + int(size), of: call.request}
 }

@@ -36,21 +36,26 @@ func (p *mongodb) request(b []byte) frame {
 	if !beginsMongoDB(b) {
 		return confused
 	}
-	message, ok := head(b, mongoInt(b))
+	message, ok := whole(b, mongoInt(b))
 	if !ok {
 		return short
 	}
 	id, body := mongoInt(b[4:]), message[mongo.HeaderSize:]
-	p.last = &Request{Text: string(body)}
-	name, collection := mongo.Command(mongoDocument(mongoInt(b[12:]), body))
+	p.last = &Request{Text: string(body[:min(len(body), window-mongo.HeaderSize)])}
+	document := mongoDocument(mongoInt(b[12:]), body)
+	name, collection := mongo.Command(document)
 	if name != "" {
-		p.last.Commands = []Command{{name, collection}}
+		p.last.Commands = []Command{{Verb: name, Object: collection}}
 	}
 	p.last.Ping = slices.Contains([]string{"hello", "ismaster", "ping", "endsessions"}, strings.ToLower(name))
-	// In a transaction, a real error would abort that. Its mark may lie beyond the window.
-	alone := len(message) == mongoInt(b) && !mongo.HasBool(body, "autocommit", false)
-	usesData := slices.Contains([]string{"insert", "update", "delete", "findAndModify", "find", "aggregate", "count", "distinct"}, name)
-	if alone && usesData && mongoInt(b[12:]) == mongo.OpMsg && body[0]&mongoMoreToCome == 0 {
+	takesLocks := slices.Contains([]string{"insert", "update", "delete", "findAndModify", "find", "aggregate", "count", "distinct"}, name)
+	awaitsReply := mongoInt(b[12:]) == mongo.OpMsg && body[0]&mongoMoreToCome == 0
+	isCutShort := len(document) < 4 || mongoInt(document) > len(document)
+	switch {
+	case !awaitsReply, mongo.HasBool(document, "autocommit", false): // in a transaction, a real error would abort that
+	case isCutShort: // the mark of a transaction may be still to come
+		p.last.Oversized = takesLocks || name == ""
+	case takesLocks:
 		p.last.Refuse = func([]byte) Refusal { return refuseMongoDB(id) }
 	}
 	return opening(mongoInt(b), p.last)

@@ -5,15 +5,19 @@ import (
 	"strings"
 )
 
-// nats parses the client protocol of NATS. It refuses nothing: the server has no error for a single message.
+// nats parses the client protocol of NATS. It refuses only requests: the server has no error for a message that awaits no reply.
 // See https://docs.nats.io/reference/reference-protocols/nats-protocol.
 type nats struct {
-	inboxes     map[string]*Request // by the subject of their replies
-	unconfirmed *Request            // the last request, if it has no reply of its own
-	flushes     []*Request          // what each PING confirms, in order; nil for a mere ping
+	inboxes      map[string]*Request // by the subject of their replies
+	unconfirmed  *Request            // the last request, if it has no reply of its own
+	flushes      []*Request          // what each PING confirms, in order; nil for a mere ping
+	noResponders bool                // the client has asked to be told when a request reaches nobody
 }
 
-const natsAcks = "$JS.ACK."
+const (
+	natsAcks  = "$JS.ACK."
+	natsPulls = ".CONSUMER.MSG.NEXT."
+)
 
 func newNATS() parser { return &nats{inboxes: make(map[string]*Request)} }
 
@@ -90,7 +94,19 @@ func (p *nats) request(b []byte) frame {
 		r.Text, p.unconfirmed = strings.Replace(r.Text, l.replyTo, "", 1), nil
 		remember(p.inboxes, l.replyTo, r)
 	}
+	if l.verb == "CONNECT" {
+		p.noResponders = strings.Contains(strings.ReplaceAll(string(text), " ", ""), `"no_responders":true`)
+	}
+	// A client library makes its pulls in the background, and may repeat one only when it has expired.
+	if p.noResponders && l.replyTo != "" && !strings.Contains(l.subject, natsPulls) {
+		r.Refuse = func([]byte) Refusal { return refuseNATS(l.replyTo) }
+	}
 	return opening(result.size, r)
+}
+
+// refuseNATS sends an empty request to a subject without subscribers, so that the server itself answers "no responders".
+func refuseNATS(replyTo string) Refusal {
+	return Refusal{Forward: []byte("PUB _INBOX." + missingName + " " + replyTo + " 0\r\n\r\n")}
 }
 
 func (p *nats) reply(b []byte) frame {

@@ -10,7 +10,8 @@ import (
 // postgres parses version 3 of PostgreSQL's protocol. A request is a query, or all messages up to a Sync or a Flush.
 // See https://www.postgresql.org/docs/current/protocol-flow.html.
 type postgres struct {
-	prepared map[string]statement
+	sql      sqlReader
+	prepared map[string]query
 	waiting  []*Request // for ReadyForQuery, in order
 	last     *Request
 
@@ -27,7 +28,9 @@ const (
 	pgReplies    = "RKS123CdcGHWDIEVnNAtsZTv"
 )
 
-func newPostgres() parser { return &postgres{prepared: make(map[string]statement)} }
+func newPostgres() parser {
+	return &postgres{sql: newSQLReader(pgDialect), prepared: make(map[string]query)}
+}
 
 func beginsPostgres(b []byte) bool {
 	if pgStartup(b) != "" {
@@ -38,7 +41,7 @@ func beginsPostgres(b []byte) bool {
 	case size <= pgHeaderSize || size > len(b):
 		return false
 	case b[0] == 'Q':
-		return b[size-1] == 0 && statementOf(string(b[pgHeaderSize:size])).isSQL()
+		return b[size-1] == 0 && pgDialect.isSQL(string(b[pgHeaderSize:size]))
 	}
 	return pgMessage(b[size:], "BDESH").size > 0
 }
@@ -78,19 +81,21 @@ func pgEncode(kind byte, body string) []byte {
 // A pgBatch is the messages of one frame.
 type pgBatch struct {
 	size             int
-	lastExecute      int  // where that message begins
-	end              byte // the type of the last one
-	parses, executes []statement
+	end              byte        // the type of the last one
+	parses, executes []Command   // of those that begin in the window
+	statements       []statement // that are executed, with offsets in the frame
+	isSimple         bool        // its only message is a query
 }
 
 func (p *postgres) request(b []byte) frame {
 	if b[0] == 0 {
 		return p.startup(b)
 	}
-	batch, problem := p.read(b)
-	if batch == nil {
-		return problem
+	measured := pgMeasure(b)
+	if measured.size <= 0 {
+		return measured
 	}
+	batch := p.read(b, measured.size)
 	// A password and the end of a COPY share the ReadyForQuery of the request before them.
 	continues, replaces := p.unfinished, p.flushed || strings.IndexByte("pcf", batch.end) >= 0
 	p.unfinished, p.flushed = strings.IndexByte(pgEnds, batch.end) < 0, batch.end == 'H'
@@ -120,37 +125,72 @@ func (p *postgres) startup(b []byte) frame {
 	return confused
 }
 
-// read reads messages up to the end of a request or of the window. It returns nil with short or confused.
-func (p *postgres) read(b []byte) (*pgBatch, frame) {
-	batch := new(pgBatch)
-	for batch.size < window && strings.IndexByte(pgEnds, batch.end) < 0 {
-		rest := b[batch.size:]
-		f := pgMessage(rest, pgRequests)
+// pgMeasure measures the messages up to the end of a request, or to the one that reaches maxWhole.
+func pgMeasure(b []byte) frame {
+	for size := 0; ; {
+		f := pgMessage(b[size:], pgRequests)
 		if f.size <= 0 {
-			return nil, f
+			return f
 		}
-		message, ok := head(rest, f.size)
-		if !ok {
-			return nil, short
+		kind := b[size]
+		needed := size + min(f.size, window)
+		size += f.size
+		if kind != 'd' { // a COPY is refused at its end
+			needed = max(needed, min(size, maxWhole))
 		}
-		first, more, _ := strings.Cut(string(message[pgHeaderSize:]), "\x00")
-		second, _, _ := strings.Cut(more, "\x00")
-		switch batch.size, batch.end = batch.size+f.size, message[0]; batch.end {
+		if len(b) < needed {
+			return short
+		}
+		if size >= maxWhole || strings.IndexByte(pgEnds, kind) >= 0 {
+			return frame{size: size}
+		}
+	}
+}
+
+// read reads the messages of a frame that pgMeasure has measured.
+func (p *postgres) read(b []byte, size int) *pgBatch {
+	batch := new(pgBatch)
+	for batch.size < size {
+		at := batch.size
+		batch.size += pgMessage(b[at:], pgRequests).size
+		batch.end = b[at]
+		end := min(batch.size, max(maxWhole, at+window), len(b))
+		first, more, _ := bytes.Cut(b[at+pgHeaderSize:end], []byte{0})
+		second, _, _ := bytes.Cut(more, []byte{0})
+		note := func(commands *[]Command, q query) {
+			if at < window {
+				*commands = append(*commands, q.command)
+			}
+		}
+		switch batch.end {
 		case 'Q':
-			batch.executes = append(batch.executes, statementOf(first))
+			q := p.sql.read(string(first))
+			note(&batch.executes, q)
+			batch.isSimple = at == 0
+			for _, s := range q.statements {
+				batch.statements = append(batch.statements, statement{s.role, at + pgHeaderSize + s.at})
+			}
 		case 'P':
-			p.prepared[first] = statementOf(second)
-			batch.parses = append(batch.parses, p.prepared[first])
+			q := p.sql.read(string(second))
+			note(&batch.parses, q)
+			p.prepared[string(first)] = q
 		case 'B':
-			batch.executes = append(batch.executes, p.prepared[second])
+			q := p.prepared[string(second)]
+			note(&batch.executes, q)
+			s := statement{at: at}
+			if q.statements != nil {
+				s.role = q.statements[0].role
+			}
+			batch.statements = append(batch.statements, s)
 		case 'E':
-			batch.lastExecute = batch.size - f.size
-			if batch.executes == nil { // of a portal that an earlier request has bound
-				batch.executes = []statement{""}
+			if n := len(batch.statements); n > 0 {
+				batch.statements[n-1].at = at
+			} else { // an earlier request has bound the portal
+				note(&batch.executes, query{})
 			}
 		}
 	}
-	return batch, frame{}
+	return batch
 }
 
 // request describes the batch. idle says that it begins outside a transaction.
@@ -165,29 +205,55 @@ func (b *pgBatch) request(idle bool) *Request {
 	case 'F':
 		return named("call a function", "", nil)
 	}
-	r, verb, statements := new(Request), "", b.executes
-	if statements == nil {
-		verb, statements = "prepare", b.parses
+	r, verb, commands := new(Request), "", b.executes
+	if commands == nil {
+		verb, commands = "prepare", b.parses
 	}
-	for _, s := range statements {
-		if s != "" {
-			r.Commands = append(r.Commands, Command{verb, string(s)})
+	for _, c := range commands {
+		if c.Object != "" {
+			c.Verb = verb
+			r.Commands = append(r.Commands, c)
 		}
 	}
 	r.Ping = r.Commands == nil && (b.end == 'Q' || b.executes == nil)
-	switch {
-	case b.executes == nil, b.end != 'Q' && b.end != 'S':
-	// An error in the first statement of a batch fails all results. Only a late one shows who does not look at each.
-	case len(b.executes) > 1 && b.end == 'S' && idle && !slices.ContainsFunc(b.executes, func(s statement) bool { return !s.mayWait() }):
-		r.Refuse = refuseBatch(b.size-pgHeaderSize, pgConflict) // at its implicit commit
-	case len(b.executes) > 1 && b.end == 'S' && b.executes[len(b.executes)-1].mayWait():
-		r.Refuse = refuseBatch(b.lastExecute, pgDeadlock)
-	case b.executes[0].mayWait():
-		r.Refuse = refusePostgres("SELECT 1/0 -- "+refusedBy, pgDeadlock)
-	case b.executes[0].beginsWith("commit") && len(b.executes[0].words()) == 1:
-		r.Refuse = refusePostgres("ROLLBACK -- "+refusedBy, pgConflict)
-	}
+	r.Refuse = b.refusal(idle)
+	r.Oversized = r.Refuse == nil && b.size >= maxWhole
 	return r
+}
+
+// refusal returns how to refuse the batch, or nil. An error in the first statement would fail all results, and only a late one
+// shows who does not look at each. So the error comes as late as it can before anything is committed.
+func (b *pgBatch) refusal(idle bool) func([]byte) Refusal {
+	isUnfinished := strings.IndexByte(pgEnds, b.end) < 0
+	// After a Flush, the error could not be told from the replies to the next request.
+	endsInSync := b.end == 'S' || isUnfinished
+	if b.statements == nil || (!b.isSimple && !endsInSync) {
+		return nil
+	}
+	if b.statements[0].role == commits {
+		return refuseCommit
+	}
+	onlyData := !slices.ContainsFunc(b.statements, func(s statement) bool { return s.role != usesData })
+	commitsAtSync := b.end == 'S' && idle && onlyData
+	if commitsAtSync && len(b.statements) > 1 {
+		return refuseBatch(b.size-pgHeaderSize, pgConflict)
+	}
+	at := -1
+	for _, s := range b.statements {
+		if s.role == commits && at >= 0 {
+			break
+		}
+		if s.mayWait() {
+			at = s.at
+		}
+	}
+	switch {
+	case at < 0:
+		return nil
+	case b.isSimple:
+		return refuseQuery(at)
+	}
+	return refuseBatch(at, pgDeadlock)
 }
 
 // The fields of two errors.
@@ -196,30 +262,44 @@ const (
 	pgConflict = "SERROR\x00VERROR\x00C40001\x00Mcould not serialize access (" + refusedBy + ")\x00\x00"
 )
 
-// refuseBatch lets the first n bytes of a batch run. A syntax error then aborts the transaction, and is reported as failure.
-func refuseBatch(n int, failure string) func([]byte) Refusal {
-	const nonsense = "refused_by_dist"
-	rewrite := func(piece []byte) []byte {
-		if piece[0] == 'E' && bytes.Contains(piece, []byte(nonsense)) {
+// pgFailing is a statement that aborts the transaction when its turn comes. A syntax error would also fail those before it.
+const pgFailing = "SELECT " + missingName
+
+// reportAs returns a Rewrite that replaces the error of pgFailing.
+func reportAs(failure string) func([]byte) []byte {
+	return func(piece []byte) []byte {
+		if piece[0] == 'E' && bytes.Contains(piece, []byte(missingName)) {
 			return pgEncode('E', failure)
 		}
 		return piece
 	}
+}
+
+// refuseBatch inserts an error after the first n bytes of a batch. The server then skips all messages up to the Sync.
+func refuseBatch(n int, failure string) func([]byte) Refusal {
 	return func(batch []byte) Refusal {
-		parse := pgEncode('P', nonsense+"\x00"+nonsense+"\x00\x00\x00")
-		return Refusal{Forward: slices.Concat(batch[:min(n, len(batch))], parse, pgEncode('S', "")), Rewrite: rewrite}
+		parse := pgEncode('P', missingName+"\x00"+pgFailing+"\x00\x00\x00")
+		return Refusal{Forward: slices.Concat(batch[:n], parse, batch[n:]), KeepRest: true, Rewrite: reportAs(failure)}
 	}
 }
 
-// refusePostgres has the server run a query that really aborts or ends the transaction, and passes its new status on.
-func refusePostgres(query, failure string) func([]byte) Refusal {
+// refuseQuery ends a simple query with an error after the first n bytes of its message.
+func refuseQuery(n int) func([]byte) Refusal {
+	return func(message []byte) Refusal {
+		text := string(message[pgHeaderSize:n]) + pgFailing
+		return Refusal{Forward: pgEncode('Q', text+"\x00"), Rewrite: reportAs(pgDeadlock)}
+	}
+}
+
+// refuseCommit has the server roll back, and passes its new status on.
+func refuseCommit([]byte) Refusal {
 	rewrite := func(piece []byte) []byte {
 		if len(piece) != pgHeaderSize+1 || piece[0] != 'Z' {
 			return nil
 		}
-		return append(pgEncode('E', failure), piece...)
+		return append(pgEncode('E', pgConflict), piece...)
 	}
-	return func([]byte) Refusal { return Refusal{Forward: pgEncode('Q', query+"\x00"), Rewrite: rewrite} }
+	return Refusal{Forward: pgEncode('Q', "ROLLBACK -- "+refusedBy+"\x00"), Rewrite: rewrite}
 }
 
 func (p *postgres) reply(b []byte) frame {

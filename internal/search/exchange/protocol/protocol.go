@@ -1,5 +1,5 @@
 // Package protocol splits the two byte streams of a connection into messages, names the requests, pairs them with their replies,
-// and knows how a server would refuse one. It has no side effects.
+// and knows how a server would refuse one. It does no I/O.
 //
 // Each protocol is one file with a parser, and one row of the table below. A parser only measures and describes; a [Splitter]
 // cuts the bytes, so no mistake of a parser can alter them. What no parser understands is split as it was read.
@@ -32,10 +32,13 @@ type Request struct {
 	Oversized bool
 }
 
-// A Command is what a request asks for.
+// A Command is what a request asks for. Replay commands depend on Verb and Object; the other fields are only for labels.
 type Command struct {
 	Verb   string // is defined by the protocol or by a schema, and so is no secret
 	Object string // a key, a path or a statement, which may contain secrets
+
+	Topic   string  // the topics, the stream or the routing key; if set, it says more than Object, and may contain secrets too
+	Outline Outline // of a statement
 }
 
 // A Refusal makes a request fail, and leaves the server as a real error would.
@@ -50,6 +53,9 @@ type Refusal struct {
 
 // refusedBy is in the text of each made-up error, so that nobody looks for its cause in the server.
 const refusedBy = "injected by dist"
+
+// missingName is a name that no server knows.
+const missingName = "refused_by_dist"
 
 // A parser follows one connection. Each method gets bytes that begin at a frame, and describes that frame. If it returns short,
 // it is called again with more bytes.
@@ -72,10 +78,14 @@ var (
 	confused = frame{size: -1}
 )
 
-// window is how many bytes of a message a parser waits for. The result never depends on any beyond that.
+// window is how many bytes of a message a parser waits for, and by which it identifies a request.
 const window = 16 << 10
 
-// maxPending bounds the requests of one connection that are remembered until their replies come, since some never do.
+// maxWhole replaces window where the end of a message matters, as it does for refusing a batch. The cost of waiting grows with
+// the square of the size.
+const maxWhole = 2 << 20
+
+// maxPending bounds what a parser remembers, such as requests until their replies come, since some never do.
 const maxPending = 1 << 12
 
 // A protocol is one row of the table.
@@ -110,8 +120,13 @@ var protocols = []protocol{
 }
 
 // head returns as much of a frame as fits into the window. ok is false if that has not arrived yet.
-func head(b []byte, size int) (_ []byte, ok bool) {
-	if n := min(size, window); n <= len(b) {
+func head(b []byte, size int) (_ []byte, ok bool) { return prefix(b, min(size, window)) }
+
+// whole is like head, for maxWhole.
+func whole(b []byte, size int) (_ []byte, ok bool) { return prefix(b, min(size, maxWhole)) }
+
+func prefix(b []byte, n int) (_ []byte, ok bool) {
+	if n <= len(b) {
 		return b[:n], true
 	}
 	return nil, false
@@ -119,7 +134,7 @@ func head(b []byte, size int) (_ []byte, ok bool) {
 
 // named returns a request with one command.
 func named(verb, object string, text []byte) *Request {
-	return &Request{Commands: []Command{{verb, object}}, Text: string(text)}
+	return &Request{Commands: []Command{{Verb: verb, Object: object}}, Text: string(text)}
 }
 
 // opening returns the frame with which a request begins.
@@ -137,12 +152,12 @@ func through(b []byte, delimiter string) ([]byte, frame) {
 	return nil, short
 }
 
-// remember adds a request to those that wait for a reply.
-func remember[K comparable](pending map[K]*Request, key K, r *Request) {
-	if len(pending) >= maxPending {
-		clear(pending)
+// remember adds an entry to a map that has at most maxPending.
+func remember[K comparable, V any](m map[K]V, key K, value V) {
+	if len(m) >= maxPending {
+		clear(m)
 	}
-	pending[key] = r
+	m[key] = value
 }
 
 func isPrintable(b []byte) bool {

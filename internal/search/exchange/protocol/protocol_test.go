@@ -28,9 +28,7 @@ type conversation struct {
 func be(size, n int) string            { return string(binary.BigEndian.AppendUint64(nil, uint64(n))[8-size:]) }
 func pg(kind byte, body string) string { return string(pgEncode(kind, body)) }
 
-func my(number byte, body string) string {
-	return string(binary.LittleEndian.AppendUint32(nil, uint32(len(body))|uint32(number)<<24)) + body
-}
+func my(number byte, body string) string { return string(myEncode(number, body)) }
 
 func resp(args ...string) string {
 	text := fmt.Sprintf("*%d\r\n", len(args))
@@ -88,7 +86,7 @@ func conversations(big string) []conversation {
 			pg('P', "s\x00SELECT a FROM b\x00") + sync + pg('Q', "-- ping\x00") + pg('B', "\x00s\x00") + pg('E', "") + sync, ready + ready + pg('D', "row") + ready,
 			pg('B', "\x00s\x00"+big) + pg('E', "") + sync + pg('Q', "commit\x00") + pg('X', ""), ready + pg('A', "1234jobs\x00") + ready,
 		}, "ask for encryption 1/0, log in 5/0, authenticate 6/0, prepare SELECT a FROM b 6/0, 6/0 ping, SELECT a FROM b 14/8 refusable, " +
-			"SELECT a FROM b 6/0, commit 6/0 refusable, notification on jobs 14/0"},
+			"SELECT a FROM b 6/0 refusable, commit 6/0 refusable, notification on jobs 14/0"},
 		{"PostgreSQL's COPY fails", []string{
 			pg('Q', "begin\x00"), ready, pg('Q', "COPY a\x00") + pg('d', big), pg('E', "") + ready, pg('c', "") + pg('Q', "rollback\x00"), ready,
 		}, "begin 6/0, COPY a 11/0, rollback 6/0"},
@@ -154,7 +152,11 @@ func summarize(t *testing.T, bursts []string, size func() int, flush bool) strin
 	}
 	var lines []string
 	for _, r := range requests {
-		line := strings.NewReplacer("{", "", "}", "", "[", "", "]", "").Replace(fmt.Sprintf("%v %d/%d", r.Commands, replies[r], payloads[r]))
+		var line string
+		for _, c := range r.Commands {
+			line += c.Verb + " " + c.Object + " "
+		}
+		line += fmt.Sprintf("%d/%d", replies[r], payloads[r])
 		if r.Ping {
 			line += " ping"
 		}
@@ -258,7 +260,31 @@ func TestCatchUp(t *testing.T) {
 	var s Splitter
 	s.CatchUp(past)
 	pieces, _ := s.Split(fault.Requests, []byte(pg('B', "\x00s\x00")+pg('S', "")), false)
-	if len(pieces) != 1 || !slices.Equal(pieces[0].Of.Commands, []Command{{Object: "SELECT a FROM b"}}) {
+	if len(pieces) != 1 || pieces[0].Of.Commands[0].Object != "SELECT a FROM b" {
 		t.Errorf("got %+v, want the prepared statement", pieces)
+	}
+}
+
+func TestTopics(t *testing.T) {
+	const id = "0123456789abcdef"
+	zeros := func(n int) string { return strings.Repeat("\x00", n) }
+	request := func(key, version int, body string) string {
+		return be(4, 13+len(body)) + be(2, key) + be(2, version) + be(4, 1) + "\x00\x03kgo" + body
+	}
+	metadata := be(4, 1) + zeros(5) + "\x01\x00" + zeros(4) + "\x02" + zeros(2) + "\x05jobs" + id
+	converse(request(3, 12, ""), be(4, len(metadata))+metadata)
+
+	records := be(4, 1) + zeros(4) + be(4, 3) + "abc"
+	fetch := func(epoch int, topics string) string { return request(1, 16, zeros(18)+be(4, epoch)+topics) }
+	delivery := amq(amqpMethod, be(2, 60)+be(2, 60)+"\x01t123456780\x04shop\x04paid")
+	for _, c := range []conversation{
+		{"names", []string{request(0, 7, "\xff\xff"+zeros(6)+be(4, 2)+"\x00\x01b"+records+"\x00\x01a"+records)}, "a, b"},
+		{"an ID from another connection", []string{request(0, 13, zeros(8)+"\x02"+id)}, "jobs"},
+		{"a fetch session", []string{fetch(0, "\x02"+id), "", fetch(1, "\x01")}, "jobs"},
+		{"an acknowledgment", []string{amqpGreeting, delivery, amq(amqpMethod, be(2, 60)+be(2, 80)+"12345678")}, "shop paid"},
+	} {
+		if got := converse(c.bursts...).Of.Commands[0].Topic; got != c.want {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
 	}
 }

@@ -22,6 +22,9 @@ type respReader struct {
 	of   *Request // that it belongs to
 }
 
+// maxTexts is enough strings to reach the stream of an XREADGROUP with all options.
+const maxTexts = 16
+
 // read measures a value, or as much of it as begins in the window, and returns its first strings.
 func (r *respReader) read(b []byte) (_ frame, texts []string) {
 	size, left := 0, max(r.left, 1)
@@ -49,7 +52,7 @@ func (r *respReader) read(b []byte) (_ frame, texts []string) {
 		case len(b) < min(size+int(n)+2, window):
 			return short, nil
 		default:
-			if end := size + int(n); end <= window && len(texts) < 4 {
+			if end := size + int(n); end <= window && len(texts) < maxTexts {
 				texts = append(texts, string(b[size:end]))
 			}
 			size += int(n) + 2
@@ -86,6 +89,7 @@ func (p *redis) request(b []byte) frame {
 	name := strings.ToLower(args[0])
 	r := named(args[0], redisKey(name, args), b[:min(f.size, window)])
 	r.Ping, p.subscribed = name == "ping", p.subscribed || strings.HasSuffix(name, "subscribe")
+	r.Commands[0].Topic = redisStream(name, args)
 	r.Settles = strings.HasPrefix(name, "xack")
 	if !slices.Contains(redisSession, name) {
 		r.Refuse = refuseRedis("PING", "")
@@ -129,6 +133,26 @@ func redisKey(name string, args []string) string {
 		}
 	case len(args) > 1 && name != "auth" && name != "ping" && name != "echo":
 		return args[1]
+	}
+	return ""
+}
+
+// redisStream returns the first stream of a command, after its subcommand if it has one; "" if it is not about streams.
+func redisStream(name string, args []string) string {
+	switch {
+	case !strings.HasPrefix(name, "x") || len(args) < 2:
+		return ""
+	case name == "xgroup", name == "xinfo":
+		return strings.Join(args[1:min(len(args), 3)], " ")
+	case name == "xreadgroup": // the group and the consumer may have any name
+		args = args[min(len(args), 4):]
+	case name != "xread":
+		return args[1]
+	}
+	for i := 1; i < len(args); i++ {
+		if strings.EqualFold(args[i-1], "streams") {
+			return args[i]
+		}
 	}
 	return ""
 }

@@ -155,6 +155,9 @@ func (s *Splitter) parse(d fault.Direction, b []byte) frame {
 		return confused
 	case f.opens && d == fault.Requests:
 		if f.of.Size = f.size; h.passed != nil {
+			if f.of.Refuse != nil && f.size > window {
+				f.of.Oversized = true
+			}
 			f.of.Refuse, f.of.Deadlock, f.of.Movable = nil, nil, false
 		}
 	}
@@ -199,11 +202,15 @@ type Follower struct {
 
 // Follow cuts the next bytes of one direction into pieces, which may begin with earlier bytes. It does not keep b.
 func (f *Follower) Follow(d fault.Direction, b []byte) []Piece {
-	if f.rests[d] != nil {
+	owned := f.rests[d] != nil
+	if owned {
 		b = append(f.rests[d], b...)
 	}
 	f.splitter.Impatient = true
 	pieces, rest := f.splitter.Split(d, b, false)
-	f.rests[d] = slices.Clone(rest)
+	if !owned || pieces != nil { // a large message is not copied for each of its reads
+		rest = slices.Clone(rest)
+	}
+	f.rests[d] = rest
 	return pieces
 }
