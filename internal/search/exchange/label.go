@@ -12,7 +12,7 @@ import (
 )
 
 // Labels end up in CI logs, and a password looks like any other word. So a label contains only text that is recognized as a
-// command, up to the command's first value. Replay commands depend on the patterns for unknown protocols.
+// command, up to the command's first value. Replay commands depend on these patterns, so refine labels in conceal.
 var patterns = sync.OnceValue(func() (p struct{ statement, line, command, handle, values, token *regexp.Regexp }) {
 	// An SQL statement follows binary data, whose last byte may happen to be printable.
 	p.statement = regexp.MustCompile(`(?is)^.{0,7}?[\x00-\x08].?\s*(?:/\*.*?\*/\s*)?((?:-- |(?:select|insert|update|delete|merge|with|call|create|alter|drop|truncate|lock|listen|notify|copy|savepoint|release|start|set|reset)\s)[ -~\s]*|(?:begin|commit|rollback)(?:[\s;][ -~\s]*)?)(?:[^ -~]|$)`)
@@ -32,7 +32,15 @@ const (
 )
 
 // Label describes the request in one short line of printable text.
-func (e *Exchange) Label() string {
+func (e *Exchange) Label() string { return e.labelWith(shorten(e.commands), conceal) }
+
+// LabelContains reports whether text is part of the label, or of the label that earlier releases printed and tests may still name.
+func (e *Exchange) LabelContains(text string) bool {
+	return strings.Contains(e.Label(), text) || strings.Contains(e.labelWith(shorten(e.commands), redact), text)
+}
+
+// labelWith completes the label of the request's commands. In an unknown protocol, it guesses those, and passes them to hide.
+func (e *Exchange) labelWith(label string, hide func(string) string) string {
 	fallback := plural.Of(e.Size, "byte")
 	switch {
 	case e.Size == 0:
@@ -44,11 +52,10 @@ func (e *Exchange) Label() string {
 	case e.hasID:
 		fallback += " with " + idMark
 	}
-	label := e.commands
 	if e.protocol == "" {
-		label = gist(e.text)
+		label = gist(e.text, hide)
 	}
-	if label = Shorten(cmp.Or(label, fallback)); e.Pushed && e.Size > 0 {
+	if label = cmp.Or(label, fallback); e.Pushed && e.Size > 0 {
 		return "waiting in " + label
 	}
 	return label
@@ -57,21 +64,19 @@ func (e *Exchange) Label() string {
 // IsUnnamed reports whether the request's protocol is known, and its command is not.
 func (e *Exchange) IsUnnamed() bool { return e.protocol != "" && e.commands == "" }
 
-// describe returns as much of some commands as may be shown, with idMark for the run's id.
+// describe returns the text that identifies some commands, with idMark for the run's id. Replay commands depend on it. It is not
+// for display, since it may have a part of an e-mail address.
 func describe(commands []protocol.Command, id string) string {
 	var all []string
 	for _, c := range commands[:min(len(commands), maxCommands)] {
-		text := Printable(strings.ReplaceAll(c.Verb, id, idMark)) + " " + Redact(strings.ReplaceAll(c.Object, id, idMark))
+		text := printable(strings.ReplaceAll(c.Verb, id, idMark)) + " " + redact(printable(strings.ReplaceAll(c.Object, id, idMark)))
 		all = append(all, strings.Join(strings.Fields(text), " "))
 	}
 	return strings.Join(all, "; ")
 }
 
-// Redact returns as much of the object of a command as may be shown.
-func Redact(object string) string { return redact(Printable(object)) }
-
-// Printable returns the beginning of a text that consists of printable ASCII and white space.
-func Printable(text string) string {
+// printable returns the beginning of a text that consists of printable ASCII and white space.
+func printable(text string) string {
 	text = text[:min(len(text), maxCommand)]
 	if i := strings.IndexFunc(text, func(r rune) bool { return r > '~' || r < ' ' && !unicode.IsSpace(r) }); i >= 0 {
 		return text[:i]
@@ -79,8 +84,8 @@ func Printable(text string) string {
 	return text
 }
 
-// Shorten cuts a label off at the length of a line.
-func Shorten(label string) string {
+// shorten cuts a label off at the length of a line.
+func shorten(label string) string {
 	if runes := []rune(label); len(runes) > maxLabel {
 		return string(runes[:maxLabel-1]) + "…"
 	}
@@ -88,19 +93,19 @@ func Shorten(label string) string {
 }
 
 // gist guesses the command in a request of an unknown protocol; "" if it finds none.
-func gist(text string) string {
+func gist(text string, hide func(string) string) string {
 	p := patterns()
 	var commands []string
 	if m := p.line.FindStringSubmatch(text); m != nil {
-		commands = append(commands, redact(m[1]))
+		commands = append(commands, hide(m[1]))
 	} else if strings.HasPrefix(text, "*") {
 		for _, m := range p.command.FindAllStringSubmatch(text, maxRepeats) {
-			commands = append(commands, redact(m[1]+" "+m[2]))
+			commands = append(commands, hide(m[1]+" "+m[2]))
 		}
 	} else if m := p.statement.FindStringSubmatch(text); m != nil {
-		commands = append(commands, redact(m[1]))
+		commands = append(commands, hide(m[1]))
 	}
-	return Shorten(strings.Join(commands, "; "))
+	return shorten(strings.Join(commands, "; "))
 }
 
 // command returns a string that distinguishes a request from requests of other kinds, and is the same in every process; "" if
@@ -114,7 +119,7 @@ func command(text string) string {
 			return r
 		}
 		return -1
-	}, gist(text))
+	}, gist(text, redact))
 }
 
 // redact cuts a command off where values or credentials begin, and removes the words that look generated.

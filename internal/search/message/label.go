@@ -22,8 +22,7 @@ const (
 	hidden       = "…"
 )
 
-var patterns = sync.OnceValue(func() (p struct{ address, numbered, version, list *regexp.Regexp }) {
-	p.address = regexp.MustCompile(`[\w.+-]+(@|%40)`)
+var patterns = sync.OnceValue(func() (p struct{ numbered, version, list *regexp.Regexp }) {
 	p.numbered = regexp.MustCompile(`[\w%$+-]*\d[\w%+-]*`)
 	p.version = regexp.MustCompile(`^v\d$`)
 	p.list = regexp.MustCompile(`…(?:[ ,.()]*…)+`)
@@ -36,12 +35,13 @@ func labelOf(r *protocol.Request) string {
 	for _, c := range r.Commands {
 		if r.Protocol == protocol.Redis {
 			c.Object = namespace(c.Object)
+			c.Topic = cmp.Or(namespace(c.Topic), c.Topic) // unlike a key, a stream with a plain name is one of few
 		}
 		if label := labelCache.get(c); !slices.Contains(labels, label) { // batches differ in length
 			labels = append(labels, label)
 		}
 	}
-	return cmp.Or(exchange.Shorten(strings.Join(labels, "; ")), Unnamed)
+	return cmp.Or(exchange.JoinLabels(labels), Unnamed)
 }
 
 // namespace hides all of a key but the part before its first colon, which by convention is the kind of key.
@@ -53,21 +53,19 @@ func namespace(key string) string {
 	return kind + ":0" // withoutValues hides a number
 }
 
-// withoutValues returns the text of a command without its literals, its addresses and its words with digits.
-func withoutValues(c protocol.Command) string {
+// withoutValues hides the words with digits in the object of a command.
+func withoutValues(object string) string {
 	p := patterns()
-	object := exchange.Redact(p.address.ReplaceAllString(c.Object, "@"))
 	object = p.numbered.ReplaceAllStringFunc(object, func(word string) string {
 		if p.version.MatchString(word) {
 			return word
 		}
 		return hidden
 	})
-	text := exchange.Printable(c.Verb) + " " + p.list.ReplaceAllString(object, hidden)
-	return strings.Join(strings.Fields(strings.ReplaceAll(text, "|", " ")), " ") // see point.Or
+	return p.list.ReplaceAllString(object, hidden)
 }
 
-// A cache saves the regular expressions of withoutValues, which cost more than all else about a message.
+// A cache saves the regular expressions of a label, which cost more than all else about a message.
 type cache struct {
 	mu     sync.Mutex
 	labels map[protocol.Command]string
@@ -89,7 +87,8 @@ func (c *cache) get(command protocol.Command) string {
 		if c.labels == nil || len(c.labels) == maxCached {
 			c.labels = make(map[protocol.Command]string)
 		}
-		label = withoutValues(command)
+		label = exchange.CommandLabel(command, withoutValues)
+		label = strings.Join(strings.Fields(strings.ReplaceAll(label, "|", " ")), " ") // see point.Or
 		c.labels[command] = label
 	}
 	return label

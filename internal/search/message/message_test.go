@@ -34,6 +34,20 @@ func TestLabelsHideValues(t *testing.T) {
 	}
 }
 
+func TestLabelsTellCommandsApart(t *testing.T) {
+	mysql := func(sql string) string { return string([]byte{byte(1 + len(sql)), 0, 0, 0, 3}) + sql }
+	for request, want := range map[string]string{
+		mysql(`SELECT 'ann' FROM users WHERE a = 7 AND b <> "ann" FOR UPDATE`): "SELECT … FROM users WHERE a = … AND b <> … FOR UPDATE",
+		mysql("-- name: ListV2 :many\nSELECT a FROM shard_7"):                  "ListV2: SELECT a FROM …",
+		"*2\r\n$4\r\nXLEN\r\n$4\r\njobs\r\n":                                   "XLEN jobs",
+		"*2\r\n$4\r\nXLEN\r\n$8\r\nfeed:ann\r\n":                               "XLEN feed:…",
+	} {
+		if got := new(Reader).Read(fault.Requests, []byte(request)); len(got) != 1 || got[0].Label != want {
+			t.Errorf("%q: got %v, want %q", request, got, want)
+		}
+	}
+}
+
 func request(path string) []byte {
 	return []byte("POST " + path + " HTTP/1.1\r\nContent-Length: 4\r\n\r\nbody")
 }
