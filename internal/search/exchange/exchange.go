@@ -52,7 +52,8 @@ type Exchange struct {
 	Refused bool
 
 	protocol string // "" if that is unknown
-	commands string // redacted; "" if they are unknown
+	commands string // see describe; "" if they are unknown
+	label    string // of the commands
 	text     string // "" if encrypted
 	read     string // the text of the whole read that had the request; see Script.Find
 	payload  int    // bytes of the reply; see protocol.Piece

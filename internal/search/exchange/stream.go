@@ -177,6 +177,7 @@ func (s *stream) begin(d fault.Direction, p protocol.Piece, read []byte, pipelin
 		Link: s.link, Group: s.group, Size: request.Size, Pushed: d == fault.Replies, prev: r.last[s], pipelined: pipelined,
 		protocol: request.Protocol, commands: describe(request.Commands, r.id), encrypted: request.Encrypted, ping: request.Ping, settles: request.Settles,
 	}
+	e.label = labelOf(request.Commands, r.id)
 	if s.tap.add(e); !e.ping {
 		r.last[s] = e
 	}
