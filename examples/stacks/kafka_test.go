@@ -67,7 +67,7 @@ func TestKafka(t *testing.T) {
 			return client.ProduceSync(ctx, &kgo.Record{Topic: "jobs", Value: []byte(id)}).FirstErr()
 		})
 		dist.Serve(t.Context(), c.Group("api"), workKafka, buggy)
-		s.labels, s.options = []string{"Fetch", "POST /mails/<id>", "OffsetCommit"}, []explore.Option{explore.Lease(sessionTimeout)}
+		s.labels, s.options = []string{"Fetch jobs", "POST /mails/<id>", "OffsetCommit jobs"}, []explore.Option{explore.Lease(sessionTimeout)}
 		return s
 	})
 }

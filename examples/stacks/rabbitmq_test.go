@@ -71,7 +71,7 @@ func TestRabbitMQ(t *testing.T) {
 		_, enqueue := openQueue(t, c.Group("rabbitmq").URL())
 		s := mailJobs(t, c, enqueue)
 		dist.Serve(t.Context(), c.Group("api"), workRabbitMQ, buggy)
-		s.labels, s.failure = []string{"basic.deliver jobs", "POST /mails/<id>", "basic.ack"}, "has stopped working"
+		s.labels, s.failure = []string{"basic.deliver jobs", "POST /mails/<id>", "basic.ack jobs"}, "has stopped working"
 		return s
 	})
 }

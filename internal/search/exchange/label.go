@@ -32,7 +32,7 @@ const (
 )
 
 // Label describes the request in one short line of printable text.
-func (e *Exchange) Label() string { return e.labelWith(shorten(e.commands), conceal) }
+func (e *Exchange) Label() string { return e.labelWith(e.label, conceal) }
 
 // LabelContains reports whether text is part of the label, or of the label that earlier releases printed and tests may still name.
 func (e *Exchange) LabelContains(text string) bool {

@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"encoding/binary"
 	"fmt"
 	"strings"
 	"testing"
@@ -17,11 +18,15 @@ func resp(args ...string) string {
 }
 
 func query(sql string) string {
-	return "Q\x00\x00\x00" + string([]byte{byte(len(sql) + 5)}) + sql + "\x00"
+	return string(binary.BigEndian.AppendUint32([]byte("Q"), uint32(len(sql)+5))) + sql + "\x00"
 }
 
+const (
+	end     = " HTTP/1.1\r\nCookie: swordfish\r\n\r\n"
+	columns = "id, created_at, updated_at, deleted_at, tenant_id, name, email"
+)
+
 func TestLabels(t *testing.T) {
-	const end = " HTTP/1.1\r\nCookie: swordfish\r\n\r\n"
 	for text, want := range map[string]string{
 		query("/* swordfish */\n\tSELECT a\n\tFROM b"):                 "SELECT a FROM b",
 		query("INSERT INTO t VALUES ('swordfish')"):                    "INSERT INTO t VALUES (…",
@@ -42,7 +47,36 @@ func TestLabels(t *testing.T) {
 		resp("get", "session:swordfish"):                               "get session…",
 		resp("multi") + resp("set", "a", "swordfish") + resp("exec"):   "multi; set a; exec",
 
+		// Tables, names and locks.
+		query("SELECT " + columns + " FROM users WHERE a = 'swordfish'"):   "SELECT … FROM users WHERE a = …",
+		query(`SELECT "id", "name" FROM "shop"."users"`):                   `SELECT … FROM "shop"."users"`,
+		query("SELECT password FROM sessions /* swordfish */ LIMIT 1"):     "SELECT … FROM sessions LIMIT 1",
+		query("SELECT 'from swordfish', $$from swordfish$$ FROM t_2024"):   "SELECT … FROM t_2024",
+		query(`SELECT E'\', ' from swordfish`):                             "SELECT E…",
+		query(`SELECT 'a\' from swordfish'`):                               "SELECT …",
+		query("SELECT (SELECT max(a) FROM b), extract(day FROM c) FROM d"): "SELECT … FROM d",
+		query("WITH a AS (SELECT " + columns + " FROM b) SELECT * FROM a"): "WITH … FROM b) SELECT * FROM a",
+		query("BEGIN; SET a = 'swordfish'; DELETE FROM b; COMMIT"):         "BEGIN … DELETE FROM b; COMMIT",
+		query("-- name: GetUserByURL :one\nSELECT a FROM b"):               "GetUserByURL: SELECT a FROM b",
+		query("-- name: swordfish\nSELECT a FROM b FOR UPDATE"):            "SELECT a FROM b FOR UPDATE",
+		query("SELECT a FROM b WHERE c = 'd' FOR SHARE SKIP LOCKED"):       "SELECT a FROM b WHERE c = … FOR SHARE SKIP LOCKED",
+		"\x10\x00\x00\x00\x16SELECT a FROM b":                              "prepare SELECT a FROM b",
+
+		// Paths, keys and streams.
+		"POST /oauth/revoke?token=swordfish" + end:     "POST /oauth/revoke…",
+		"POST /oauth/token" + end:                      "POST /oauth/token",
+		"POST /oauth/swordfish" + end:                  "POST /oauth…",
+		"POST /password/reset/swordfish" + end:         "POST /password/reset…",
+		"GET /users/ann.lee%2Bx%40example.com/a" + end: "GET /users/…",
+		resp("get", "user:jo.o'böll@example.com"):      "get user:…",
+		"GET /users/ID@example.com" + end:              "GET /users/<id>…",
+		resp("get", "otp:JBSWYDPEHPKPXPQA"):            "get otp:…",
+		resp("xgroup", "create", "jobs", "g", "$"):     "xgroup create jobs",
+
+		resp("xreadgroup", "group", "streams", "me", "count", "1", "streams", "jobs", ">"): "xreadgroup jobs",
+
 		// Unknown protocols.
+		"put ID:ann@example.com\n":       "put <id>:…",
 		"p\x00\x00\x00\x0eswordfish\x00": "15 bytes",
 		`{"card":"swordfish"}`:           "20 bytes",
 		"correct horse\n":                "14 bytes",
