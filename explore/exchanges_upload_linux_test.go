@@ -106,3 +106,23 @@ func TestExchangesOfUploads(t *testing.T) {
 		})
 	}
 }
+
+// HTTP/2 sends a repeated path as a number. The first sweep's uploads are more than a link keeps of its past.
+//
+//dist:nodes=1 group=files ports=http
+//dist:nodes=1 group=api
+func TestLaterSweepKnowsCommands(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Parallel()
+	c := dist.Require(t)
+	stub.Serve(t, c.Group("files"), http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) }))
+	request := func(ctx context.Context, n *dist.Node, _ string) error {
+		return dist.Do(ctx, n, uploadFiles, upload{ID: "same", HTTP2: true})
+	}
+	for range 2 {
+		r := &result{TB: t}
+		explore.Exchanges(r, c.Group("api"), request, anything, explore.Only("error-reply"))
+		r.want()
+		r.wantLog("POST /same/2")
+	}
+}

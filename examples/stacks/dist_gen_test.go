@@ -33,14 +33,16 @@ func init() {
 			{Name: "TestRefusalsOfPostgres", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "postgres"}, {Name: "api", Nodes: 1, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestRefusalsOfMariaDB", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "mariadb"}, {Name: "api", Nodes: 1, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestRefusalsOfMongoDB", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "mongodb", Nodes: 1, Program: "mongodb"}, {Name: "api", Nodes: 1, Ports: []string{"ready"}}}}, Faults: true},
+			{Name: "TestDeadlockOfMariaDB", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "mariadb"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestRowsOfPostgres", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "postgres"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestRowsOfMariaDB", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "mariadb"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 		},
-		Digest: "6862c199e4bfd58a",
+		Digest: "885c21804c19b951",
 	})
 	dist.RegisterFuncArg(handleOnNode)        // undefined? run: go generate
 	dist.RegisterFuncArg(serveBatches)        // undefined? run: go generate
 	dist.RegisterFuncArg(serveBookings)       // undefined? run: go generate
+	dist.RegisterFuncArg(serveBookingsInTurn) // undefined? run: go generate
 	dist.RegisterFuncArg(serveForm)           // undefined? run: go generate
 	dist.RegisterFunc(serveKafka)             // undefined? run: go generate
 	dist.RegisterFuncArg(serveLargeDocuments) // undefined? run: go generate
@@ -49,6 +51,7 @@ func init() {
 	dist.RegisterFuncArg(serveReceipts)       // undefined? run: go generate
 	dist.RegisterFuncArg(serveTopUps)         // undefined? run: go generate
 	dist.RegisterFuncArg(serveTotals)         // undefined? run: go generate
+	dist.RegisterFuncArg(serveTwoRows)        // undefined? run: go generate
 	dist.RegisterFuncArg(workKafka)           // undefined? run: go generate
 	dist.RegisterFuncArg(workNATS)            // undefined? run: go generate
 	dist.RegisterFuncArg(workRabbitMQ)        // undefined? run: go generate

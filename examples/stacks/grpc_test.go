@@ -41,13 +41,32 @@ func serveBookings(ctx context.Context, buggy bool) error {
 	})
 }
 
+// serveBookingsInTurn makes the same calls one after the other, so that an outage at the second also fails the third.
+func serveBookingsInTurn(ctx context.Context, buggy bool) error {
+	kv := pb.NewKVClient(dialKV(dist.Self(ctx).Group("etcd").Addrs("client")[0]))
+	return serve(ctx, func(ctx context.Context, id string) error {
+		for _, part := range []string{"flight", "hotel", "car"} {
+			_, err := kv.Put(ctx, &pb.PutRequest{Key: []byte(id + "/" + part)})
+			if dropped := buggy && part == "hotel"; err != nil && !dropped {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 //dist:nodes=1 program=etcd
 //dist:nodes=2 group=api ports=ready
 func TestGRPC(t *testing.T) {
+	t.Run("in parallel", func(t *testing.T) { sweepBookings(t, serveBookings) })
+	t.Run("in turn", func(t *testing.T) { sweepBookings(t, serveBookingsInTurn) })
+}
+
+func sweepBookings(t *testing.T, serveAPI func(context.Context, bool) error) {
 	sweepBoth(t, func(t *testing.T, c *dist.Cluster, buggy bool) scenario {
 		conn := dialKV(c.Group("etcd").Addrs("client")[0])
 		t.Cleanup(func() { conn.Close() })
-		dist.Serve(t.Context(), c.Group("api"), serveBookings, buggy)
+		dist.Serve(t.Context(), c.Group("api"), serveAPI, buggy)
 		return scenario{
 			request: request,
 			check: func(ctx context.Context, id string, _ []error) error {

@@ -160,3 +160,46 @@ func TestRefusalsOfMongoDB(t *testing.T) {
 		return int(n), err
 	})
 }
+
+// serveTwoRows writes two rows in a transaction. Its mistake is to retry only the statement that has failed.
+func serveTwoRows(ctx context.Context, buggy bool) error {
+	db := openSQL(dist.Self(ctx).Group("db").URL())
+	return serve(ctx, func(ctx context.Context, id string) error {
+		tx, err := db.BeginTx(ctx, nil)
+		if err != nil {
+			return err
+		}
+		defer tx.Rollback()
+		for line := range 2 {
+			const insert = "INSERT INTO items VALUES (?, ?)"
+			if _, err = tx.Exec(insert, id, line); err != nil && buggy {
+				_, err = tx.Exec(insert, id, line)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return tx.Commit()
+	})
+}
+
+//dist:nodes=1 group=db program=mariadb
+//dist:nodes=2 group=api ports=ready
+func TestDeadlockOfMariaDB(t *testing.T) {
+	sweepBoth(t, func(t *testing.T, c *dist.Cluster, buggy bool) scenario {
+		db := openSQL(c.Group("db").URL())
+		t.Cleanup(func() { db.Close() })
+		must(db.Exec("CREATE TABLE items (id text, line int)"))
+		dist.Serve(t.Context(), c.Group("api"), serveTwoRows, buggy)
+		return scenario{
+			request: request,
+			check: func(ctx context.Context, id string, _ []error) error {
+				var n int
+				err := db.QueryRowContext(ctx, "SELECT count(*) FROM items WHERE id = ?", id).Scan(&n)
+				return wantCount("items", n, 2, err)
+			},
+			options: []explore.Option{explore.Only("error-reply", "repeated-error", "deadlock")},
+			failure: `got 1 items.*fails: deadlock\n`,
+		}
+	})
+}

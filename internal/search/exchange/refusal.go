@@ -64,5 +64,5 @@ func (s *Script) isRetry(earlier, e *Exchange) bool {
 	isOtherTurn := func(textOf func(*Exchange) string) bool {
 		return textOf(e) != textOf(earlier) && slices.ContainsFunc(s.Turns, func(t *Turn) bool { return textOf(t.Exchange) == textOf(e) })
 	}
-	return !isOtherTurn(func(x *Exchange) string { return x.commands + x.text }) && !isOtherTurn(func(x *Exchange) string { return s.name(x).text })
+	return !isOtherTurn(func(x *Exchange) string { return x.label + x.text }) && !isOtherTurn(func(x *Exchange) string { return s.name(x).text })
 }

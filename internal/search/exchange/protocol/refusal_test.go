@@ -37,13 +37,14 @@ func TestStatementsThatMayWait(t *testing.T) {
 		{pgDialect, true, []string{
 			"SELECT f($1)", `SELECT coalesce("F"(1), 0)`, "SELECT * FROM f()", "SELECT shop.format(1)", "CALL p()", "DO $$ BEGIN END $$",
 			"EXECUTE unknown", "PREPARE a (int) AS DELETE FROM t; EXECUTE a(1)", "BEGIN; UPDATE t SET a = 1; COMMIT",
+			"SELECT oid FROM pg_type", "TRUNCATE t",
 			"LOCK t", "SELECT pg_advisory_xact_lock(1)", "(SELECT a FROM t) UNION SELECT 1", "SELECT * FROM unnest($1) a, t",
 			"WITH a AS (SELECT 1) UPDATE t SET b = 1", "WITH t AS (SELECT * FROM t) SELECT * FROM t", "SELECT * FROM (a JOIN b USING (c))",
 		}},
 		{pgDialect, false, []string{
 			"SELECT 1", "SELECT now()", "SELECT pg_advisory_unlock(hashtext($1))", "SELECT * FROM pg_try_advisory_lock(1)",
 			"SELECT extract(epoch FROM current_timestamp)", "SELECT pg_catalog.set_config('a', 'f(1) from t', false)",
-			"SELECT oid FROM pg_type ORDER BY a, b", "SELECT $1::numeric(4, 2) IS DISTINCT FROM $2", "PREPARE a AS SELECT 1; EXECUTE a",
+			"SELECT $1::numeric(4, 2) IS DISTINCT FROM $2", "PREPARE a AS SELECT 1; EXECUTE a",
 			"SELECT $a$; DELETE $$ $a$ /* /* */ ; DELETE */", "CREATE PROCEDURE p() BEGIN ATOMIC SELECT 1; DELETE FROM t; END",
 			"WITH a AS (SELECT 1) SELECT * FROM a",
 		}},
@@ -51,7 +52,7 @@ func TestStatementsThatMayWait(t *testing.T) {
 			"DO f()", "SET @a = f()", "# a\nCALL p", "EXECUTE IMMEDIATE 'DELETE FROM t'", "SELECT 1--f()", `SELECT a FROM "t"`,
 		}},
 		{myDialect, false, []string{
-			"DO RELEASE_LOCK('a')", "SELECT GET_LOCK(?, 1)", "SELECT VERSION(), @@max_allowed_packet", "SELECT 1 FROM DUAL",
+			"DO RELEASE_LOCK('a')", "SELECT GET_LOCK(?, 1)", "SELECT VERSION(), @@max_allowed_packet",
 			`SET @a = 'b\'; DELETE'`, "PREPARE a FROM 'SELECT 1'; EXECUTE a", "BEGIN; COMMIT",
 		}},
 	} {

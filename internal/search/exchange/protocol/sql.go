@@ -165,18 +165,16 @@ func (s sql) opensBody() bool {
 	return s.verb().is("if", "case", "loop", "while", "repeat", "for") || s.has("atomic")
 }
 
-// usesData reports whether a statement names a table or a function of the application, or waits for an advisory lock.
+// usesData reports whether a statement names a table, or a function of the application, or waits for an advisory lock.
 func (s sql) usesData() bool {
-	for _, t := range s.tables() {
-		if !isSystemName(s[t.from].name()) {
-			return true
-		}
+	if s.tables() != nil {
+		return true
 	}
 	for i, t := range s {
 		if !s.isCall(i) {
 			continue
 		}
-		hasOwnSchema := s.at(i-1).is(".") && !isSystemName(s.at(i-2).name())
+		hasOwnSchema := s.at(i-1).is(".") && !s.at(i-2).is("pg_catalog")
 		if hasOwnSchema || functionMayWait(t.name()) {
 			return true
 		}

@@ -9,11 +9,6 @@ import (
 // Only the server knows what a function does. Any that is not listed here is taken for the application's, which may use tables.
 // The lists matter only for statements without a table, so they have what is commonly called on its own.
 
-// isSystemName reports whether a table or a schema belongs to the server. Drivers read those when they connect.
-func isSystemName(name string) bool {
-	return strings.HasPrefix(name, "pg_") || slices.Contains([]string{"dual", "information_schema", "performance_schema"}, name)
-}
-
 // functionMayWait reports whether a call may end in a deadlock. MySQL's GET_LOCK reports a timeout by its result.
 func functionMayWait(name string) bool {
 	hasPrefix := func(prefix string) bool { return strings.HasPrefix(name, prefix) }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -183,7 +182,7 @@ func (s *sweep) targets(chosen selection) (targets []target, err error) {
 
 // leavesOut reports whether the test has asked to leave an exchange alone.
 func (s *sweep) leavesOut(e *exchange.Exchange) bool {
-	return slices.ContainsFunc(s.Except, func(part string) bool { return strings.Contains(e.Label(), part) })
+	return slices.ContainsFunc(s.Except, e.LabelContains)
 }
 
 func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection) error {
