@@ -2,8 +2,10 @@ package config_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/distkit/dist/config"
@@ -54,5 +56,34 @@ nodes = [{ client = "a:1" }]
 	}
 	if p := c.Programs["db"]; p.Command[0] != "postgres" || len(p.Args) != 1 || c.Programs["nats"].URL != "tls://a" {
 		t.Errorf("a change to a preset is lost: %+v", c.Programs)
+	}
+}
+
+func TestPostgresTakesAnInstalledLocale(t *testing.T) {
+	command := loadWithPresets(t, "", "postgres").Programs["postgres"].Init[0]
+	if _, err := exec.LookPath(command[0]); err != nil {
+		t.Skip(err)
+	}
+	const machine = `
+locale() { printf '%s\n' $INSTALLED; }
+initdb() {
+	for name in $INSTALLED; do
+		case "$* " in *"--lc-ctype=$name "*) echo $name; return; esac
+	done
+	return 1
+}
+`
+	for installed, want := range map[string]string{
+		"C de_DE.utf8 C.UTF-8": "C.UTF-8",
+		"C de_DE.utf8":         "de_DE.utf8",
+		"C":                    "C",
+		"":                     "", // initdb always fails
+	} {
+		cmd := exec.CommandContext(t.Context(), command[0], command[1], machine+command[2])
+		cmd.Env = append(os.Environ(), "INSTALLED="+installed)
+		out, err := cmd.Output()
+		if got := strings.TrimSpace(string(out)); got != want || (err != nil) != (want == "") {
+			t.Errorf("with the locales %q: got %q, %v, want %q", installed, got, err, want)
+		}
 	}
 }

@@ -21,12 +21,14 @@ func init() {
 		Tests: []requirement.Test{
 			{Name: "TestPostgres", Requirement: requirement.Requirement{Nodes: 1, Program: "postgres"}, Disks: true},
 			{Name: "TestMariaDB", Requirement: requirement.Requirement{Nodes: 1, Program: "mariadb"}, Disks: true},
+			{Name: "TestPostgresText", Requirement: requirement.Requirement{Nodes: 1, Program: "postgres"}},
+			{Name: "TestMariaDBText", Requirement: requirement.Requirement{Nodes: 1, Program: "mariadb"}},
 			{Name: "TestRedis", Requirement: requirement.Requirement{Nodes: 1, Program: "redis"}, Disks: true},
 			{Name: "TestNATS", Requirement: requirement.Requirement{Nodes: 1, Program: "nats"}, Disks: true},
 			{Name: "TestEtcd", Requirement: requirement.Requirement{Nodes: 3, Program: "etcd"}, Disks: true},
 			{Name: "TestStartInTurn", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "redis", Nodes: 1, Program: "redis"}, {Name: "api", Nodes: 3, Program: "api"}}}},
 		},
-		Digest: "c948545469774fc6",
+		Digest: "4ae07751d06c20bf",
 	})
 }
 

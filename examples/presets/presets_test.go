@@ -46,6 +46,48 @@ func testSQL(t *testing.T, server, driver string) {
 	})
 }
 
+//dist:nodes=1 program=postgres
+func TestPostgresText(t *testing.T) {
+	need(t, "postgres")
+	wantWords(t, "pgx", map[string]string{
+		"SELECT word FROM words WHERE word ILIKE 'école'":       "ÉCOLE",
+		"SELECT lower(word) FROM words WHERE word ~* 'мир'":     "мир",
+		"SELECT string_agg(word, ' ' ORDER BY word) FROM words": "Zoo apple ÉCOLE МИР",
+		"SHOW default_text_search_config":                       "pg_catalog.english",
+	})
+}
+
+//dist:nodes=1 program=mariadb
+func TestMariaDBText(t *testing.T) {
+	need(t, "mariadbd")
+	wantWords(t, "mysql", map[string]string{
+		"SELECT word FROM words WHERE word LIKE 'école'":     "ÉCOLE",
+		"SELECT lower(word) FROM words WHERE word = 'мир'":   "мир",
+		"SELECT group_concat(word ORDER BY word) FROM words": "apple,ÉCOLE,Zoo,МИР",
+		"SELECT charset(word) FROM words":                    "utf8mb4",
+	})
+}
+
+// wantWords checks the first value that each query returns from a table of words.
+func wantWords(t *testing.T, driver string, queries map[string]string) {
+	db, err := sql.Open(driver, dist.Require(t).URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	for _, statement := range []string{"CREATE TABLE words (word text)", "INSERT INTO words VALUES ('apple'), ('МИР'), ('ÉCOLE'), ('Zoo')"} {
+		if _, err := db.ExecContext(t.Context(), statement); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for query, want := range queries {
+		var got string
+		if err := db.QueryRowContext(t.Context(), query).Scan(&got); got != want {
+			t.Errorf("%s: got %q, %v, want %q", query, got, err, want)
+		}
+	}
+}
+
 //dist:nodes=1 program=redis
 func TestRedis(t *testing.T) {
 	need(t, "redis-server")
