@@ -38,12 +38,13 @@ import (
 //
 // verify runs on each of these states, in a new process, at the same path. It receives the keys acknowledged before
 // the crash, in order. It opens the store and returns an error if something is wrong. A write that was in progress
-// may or may not be present. A panic, an exit, a failure of [dist.T] and a hang count as errors. Up to 2*GOMAXPROCS
+// should be absent or whole. A panic, an exit, a failure of [dist.T] and a hang count as errors. Up to 2*GOMAXPROCS
 // calls run at once. If a call finds a port or a lock in use, the rest run one at a time.
 //
 // Crashes continues after a failure. It calls t.Errorf once for each symptom, with the operations
-// before the crash, what was lost, and the command that verifies that state again. It also fails the
-// test if fill fails, acknowledges nothing or changes no file, and if -timeout leaves too little time.
+// before the crash, what was lost, and the command that verifies that state again. States with acknowledged
+// writes come first. Crashes also fails the test if fill fails, acknowledges nothing or changes no file,
+// and if -timeout leaves too little time.
 //
 // Two cases are only logged. One is a failure after a torn write while the store is being created in an
 // empty directory, before the first sync and the first Ack: no data is at risk yet. The other is a store
@@ -75,6 +76,8 @@ func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 // kill or a power failure would leave: soon after the error, and at the end. A write that has failed may or may not be present.
 //
 // Last, verify gets the same errors while it recovers from some crash states. It may fail then, but the next verify has to pass.
+//
+// If a crash alone makes verify fail in the same way, the report says so, and shows that crash instead of an error.
 func DiskErrors(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (struct{}, error), verify func(ctx context.Context, acked []string) (struct{}, error), opts ...Option) {
 	t.Helper()
 	runSweep(t, "DiskErrors", func(ctx context.Context) error {

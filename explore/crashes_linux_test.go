@@ -141,6 +141,15 @@ var misbehaving = []store{
 		}
 		return nil
 	}},
+	{name: "fails early and late", fill: appends(3), verify: func(context.Context, []string) error {
+		if _, err := os.Stat("log"); err != nil {
+			return errors.New("no log")
+		}
+		if lines()%2 == 0 {
+			return errors.New("corrupt")
+		}
+		return nil
+	}},
 	{name: "hangs", fill: appends(3), verify: func(context.Context, []string) error {
 		for lines() == 1 {
 			runtime.Gosched()
@@ -268,6 +277,14 @@ func TestSymptoms(t *testing.T) {
 		`: signal: killed\n`,
 		`: crashes_linux_test.go:\d+: said by T\n`,
 		`: a cleanup panicked: in Close`)
+}
+
+// A state with acknowledged writes comes first, both within a symptom and among symptoms.
+//
+//dist:nodes=1
+func TestWorstStateFirst(t *testing.T) {
+	t.Parallel()
+	sweep(t, "fails early and late").want(`on 2 states .*: corrupt\nfor example at point \d+, after 2 Acks.*the files hold all`, `: no log\n.*after 0 Acks`)
 }
 
 //dist:nodes=1

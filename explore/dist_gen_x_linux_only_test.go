@@ -21,6 +21,7 @@ func init() {
 			{Name: "TestAssertionInVerify", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestAssertionOnNode", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestSymptoms", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestWorstStateFirst", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestHangs", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestUnusable", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestReport", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
@@ -48,6 +49,7 @@ func init() {
 			{Name: "TestSubjectWithPoints", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"unused"}}, Faults: true, Disks: true},
 			{Name: "TestFlawsUnderCrashes", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestFlawsUnderDiskErrors", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestErrorIsBlamedOnlyIfNeeded", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPowerFailsAfterKill", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestStores", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
@@ -59,6 +61,7 @@ func init() {
 	dist.RegisterFunc(change)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.create", create)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.fill", fill)                     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fillIndexed", fillIndexed)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.fillJournal", fillJournal)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.fillSnapshot", fillSnapshot)     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.remember", remember)             // undefined? run: go generate
@@ -69,6 +72,7 @@ func init() {
 	dist.RegisterFuncArg(takeOnce)                                                      // undefined? run: go generate
 	dist.RegisterFuncArg(uploadFiles)                                                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.verify", verify)                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verifyIndexed", verifyIndexed)   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.verifyJournal", verifyJournal)   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.verifySnapshot", verifySnapshot) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.wholeHeader", wholeHeader)       // undefined? run: go generate

@@ -190,6 +190,7 @@ func TestFlawsUnderDiskErrors(t *testing.T) {
 		{"rewrites its log, and exits", "eio", outcome{"", "went on to an Ack in 0"}},
 		{"exits, and trusts the page cache", "eio", outcome{"", "(next is lost); write the end of the log again"}},
 		{"rewrites its log, and ignores a failed rename", "eio", outcome{`\(recovery \d+\): next is lost.*torn at offset.*second crash.*rename .* fails`, "errors: "}},
+		{"repairs in place, with long values", "eio", outcome{`k1 is lost\nIt fails in this way without any disk error.*second crash`, "errors: "}},
 		{"is given up", "eio", outcome{"", "[error:stop]"}},
 		{"ignores errors in its repair", "eio", outcome{`\(recovery \d+\): k. is lost.*second crash.*new fails: input/output error`, "errors: "}},
 		{"retries a sync", "eio", outcome{`\(power \d+, recovery \d+\): k. is lost.*sync log fails: input/output error`, "errors: "}},
@@ -203,6 +204,66 @@ func TestFlawsUnderDiskErrors(t *testing.T) {
 			r := &result{TB: t}
 			explore.DiskErrors(r, nodeWith(t, test.flaw), fillJournal, verifyJournal, explore.Only(strings.Fields(test.ways)...))
 			r.wantOutcome(test.want)
+		})
+	}
+}
+
+// fillIndexed writes each key to a file of its own, and then to an index. The file "store" names its flaw.
+func fillIndexed(ctx context.Context, _ struct{}) (none struct{}, _ error) {
+	check(os.Chdir(dist.Self(ctx).Dir()))
+	flaw := string(must(os.ReadFile("store")))
+	add := func(name, key string) error {
+		f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if _, err := f.WriteString(key); err != nil && flaw != "ignores a failed write" {
+			return err
+		}
+		if name == "index" { // the loss that needs no error
+			return nil
+		}
+		if err = f.Sync(); flaw == "ignores a failed sync" {
+			return nil
+		}
+		return err
+	}
+	for _, key := range []string{"k1", "k2"} {
+		if add(key, key) == nil && add("index", key) == nil {
+			explore.Ack(ctx, key)
+		}
+	}
+	return none, nil
+}
+
+func verifyIndexed(ctx context.Context, acked []string) (none struct{}, _ error) {
+	check(os.Chdir(dist.Self(ctx).Dir()))
+	for _, key := range acked {
+		for _, name := range []string{key, "index"} {
+			if data, _ := os.ReadFile(name); !strings.Contains(string(data), key) {
+				return none, fmt.Errorf("%s is lost", key)
+			}
+		}
+	}
+	return none, nil
+}
+
+//dist:nodes=1
+func TestErrorIsBlamedOnlyIfNeeded(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Parallel()
+	const crashAlone = `is lost\nIt fails in this way without any disk error[^\n]*\nfor example[^\n]*\n  `
+	for flaw, want := range map[string][]string{
+		"handles all errors":     {crashAlone},
+		"ignores a failed sync":  {crashAlone, `is lost\nfor example.*the error was at operation \d+ \(sync k. fails.*lost 2 bytes of k.\n`},
+		"ignores a failed write": {crashAlone, `is lost\nfor example.*the error was at operation \d+ \(write \w+ fails`},
+	} {
+		t.Run(flaw, func(t *testing.T) {
+			t.Parallel()
+			r := &result{TB: t}
+			explore.DiskErrors(r, nodeWith(t, flaw), fillIndexed, verifyIndexed, explore.Only("eio"))
+			r.want(want...)
 		})
 	}
 }

@@ -62,6 +62,8 @@ type State struct {
 
 	tear tear   // for Torn and Subsector
 	seed uint64 // for Reorder; 0: everything survives
+
+	writtenBack bool // for Reorder: everything survives that a failed sync has not dropped
 }
 
 // A tear is where a write ends early.
@@ -273,6 +275,11 @@ func (t *Timeline) tree(s State) (_ Tree, journal int) {
 				return others(n)
 			}
 			return n.versions.at(s.tear.step).current.write(w.Off, w.Data[:s.tear.keep])
+		}
+	case s.writtenBack:
+		data = func(n *inode) content {
+			v := n.versions.at(pos)
+			return v.current.with(v.dropped).truncate(v.current.size)
 		}
 	case s.seed != 0:
 		r := rand.New(rand.NewPCG(s.seed, 0))

@@ -68,9 +68,10 @@ func (s *sweep) diskErrors(ctx context.Context, ways []record.Way) error {
 	s.locked(func() { s.runs = len(targets) })
 	var counts [reactions]int
 	left := make([]*probe, len(targets))
+	c := &control{take: s.filled}
 	err := inParallel(ctx, len(targets), func(ctx context.Context, i int) (err error) {
 		var r reaction
-		r, left[i], err = s.inject(ctx, targets[i].Failure)
+		r, left[i], err = s.inject(ctx, targets[i].Failure, c)
 		s.locked(func() { s.ran, counts[r] = s.ran+1, counts[r]+1 })
 		return err
 	})
@@ -150,12 +151,14 @@ func (s *sweep) failRecoveries(ctx context.Context, ways []record.Way) error {
 	}
 	type target struct {
 		crash.Target
-		in *take
+		in      *take
+		control *control
 	}
 	var targets []target
 	for _, t := range takes {
+		c := &control{take: t}
 		for _, at := range t.Targets(ways) {
-			targets = append(targets, target{at, t})
+			targets = append(targets, target{at, t, c})
 		}
 	}
 	targets, kinds = diverse(targets, func(t target) [2]string { return [2]string{t.Kind, t.in.after.changes} })
@@ -169,7 +172,7 @@ func (s *sweep) failRecoveries(ctx context.Context, ways []record.Way) error {
 		if err != nil {
 			return err
 		}
-		passed, err := s.checkAfterError(ctx, t)
+		passed, err := s.checkAfterError(ctx, t, at.control)
 		if passed {
 			t.release()
 		}
@@ -204,16 +207,16 @@ func afterError(usual time.Duration) time.Duration { return (minTimeout + slowdo
 
 // inject runs fill with a failure, and verifies what a crash would leave after it. If that passes, and fill ends with data that a
 // failed sync has dropped, left is its last state.
-func (s *sweep) inject(ctx context.Context, f record.Failure) (_ reaction, left *probe, err error) {
+func (s *sweep) inject(ctx context.Context, f record.Failure, c *control) (_ reaction, left *probe, err error) {
 	t, r, err := s.fillWith(ctx, f, afterError(s.fillTook))
 	if err != nil {
 		return missed, nil, err
 	}
-	passed, err := s.checkAfterError(ctx, t)
+	passed, err := s.checkAfterError(ctx, t, c)
 	switch last := (&probe{take: t, state: t.Final(), rank: 1}); {
 	case r.Broken != "": // which no error excuses
 		r.Symptom = "in fill, " + r.Symptom
-		s.locked(func() { s.groups.add(r.Broken, failure{last, r}) })
+		s.locked(func() { s.groups.add(r.Broken, failure{last, r}, nil) })
 	case passed && t.Dropped() != nil && s.hasDataToRecover(last):
 		left = last
 	case passed:
@@ -237,7 +240,7 @@ func (s *sweep) reactionOf(t *take, r verifier.Result) reaction {
 }
 
 // checkAfterError verifies what a crash would leave after the error in a take, if it has one.
-func (s *sweep) checkAfterError(ctx context.Context, t *take) (passed bool, err error) {
+func (s *sweep) checkAfterError(ctx context.Context, t *take, c *control) (passed bool, err error) {
 	states := t.AfterFailure(s.all)
 	probes := s.novel(t.probes(states))
 	s.plan(probes)
@@ -245,6 +248,7 @@ func (s *sweep) checkAfterError(ctx context.Context, t *take) (passed bool, err 
 		s.points += len(slices.CompactFunc(states, func(a, b crash.State) bool { return a.Point == b.Point }))
 	})
 	for _, p := range probes {
+		p.control = c
 		if err := s.check(ctx, p); err != nil {
 			return false, err
 		}

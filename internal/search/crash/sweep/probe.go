@@ -17,6 +17,8 @@ type probe struct {
 	state crash.State
 	rank  int // 0 is the intact directory, and simple cases come first
 
+	control *control // the same run without its injected error; nil if there is nothing to compare
+
 	// These are set when it has been verified.
 	passed    bool
 	changes   string // what verify has done to the directory; only if inspected is set
@@ -35,6 +37,12 @@ func (p *probe) tree() crash.Tree { return p.take.Tree(p.state) }
 
 // first returns the probe of the first crash, which is p itself unless p crashes a recovery.
 func (p *probe) first() *probe { return cmp.Or(p.take.after, p) }
+
+// followsError reports whether an error was injected into the probe's take.
+func (p *probe) followsError() bool {
+	injected, _ := p.take.Failure()
+	return injected != ""
+}
 
 // acked returns the keys of fill, and then those that verify has acknowledged before a second crash.
 func (p *probe) acked() []string {
@@ -118,6 +126,22 @@ func (s *sweep) check(ctx context.Context, p *probe) error {
 	if err != nil {
 		return err
 	}
+	s.count(p, r)
+	if p.passed {
+		return nil
+	}
+	f := failure{p, r}
+	symptom := s.symptomOf(f)
+	simpler, err := s.withoutError(ctx, f) // if that is interrupted, f is still reported
+	s.locked(func() { s.groupsOf(s.excuseFor(p)).add(symptom, f, simpler) })
+	if err != nil || simpler == nil {
+		return err
+	}
+	return s.checkDropped(ctx, p)
+}
+
+// count adds a verified probe to the totals, and adapts the timeout to its result.
+func (s *sweep) count(p *probe, r verifier.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -132,10 +156,6 @@ func (s *sweep) check(ctx context.Context, p *probe) error {
 	} else {
 		s.byModel[p.state.Model]++
 	}
-	if !p.passed {
-		s.groupsOf(s.excuseFor(p)).add(cmp.Or(r.Broken, s.normalize(r.Symptom, p.take.keys...)), failure{p, r})
-	}
-	return nil
 }
 
 // excuseFor returns why a failure of a probe would not fail the test, or nil if it would.

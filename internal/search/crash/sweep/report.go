@@ -29,9 +29,16 @@ type failure struct {
 	verifier.Result
 }
 
-// A group collects the failures with one symptom.
+// A cause is equal for failures that probably show the same bug.
+type cause struct {
+	symptom      string
+	needsNoError bool // they follow an injected error, but a crash alone has the same effect
+}
+
+// A group collects the failures with one cause.
 type group struct {
-	example failure // the failure with the lowest rank
+	cause
+	example failure // the worst
 	states  int
 	crashes map[place]bool
 }
@@ -43,20 +50,24 @@ type place struct {
 }
 
 type groups struct {
-	bySymptom map[string]*group
-	states    int
+	byCause map[cause]*group
+	states  int
 }
 
-func (all *groups) add(symptom string, f failure) {
-	g := all.bySymptom[symptom]
-	if g == nil {
-		if g = (&group{example: f, crashes: make(map[place]bool)}); all.bySymptom == nil {
-			all.bySymptom = make(map[string]*group)
-		}
-		all.bySymptom[symptom] = g
+// add files a failure. If it does not need its injected error, withoutError is the failure to show instead.
+func (all *groups) add(symptom string, f failure, withoutError *failure) {
+	c := cause{symptom, withoutError != nil}
+	example := *cmp.Or(withoutError, &f)
+	if all.byCause == nil {
+		all.byCause = make(map[cause]*group)
 	}
-	if f.rank < g.example.rank {
-		g.example = f
+	g := all.byCause[c]
+	if g == nil {
+		g = &group{cause: c, example: example, crashes: make(map[place]bool)}
+		all.byCause[c] = g
+	}
+	if worstFirst(example.probe, g.example.probe) < 0 {
+		g.example = example
 	}
 	all.states++
 	g.states++
@@ -66,7 +77,33 @@ func (all *groups) add(symptom string, f failure) {
 }
 
 func (all *groups) sorted() []*group {
-	return slices.SortedFunc(maps.Values(all.bySymptom), func(a, b *group) int { return cmp.Compare(a.example.rank, b.example.rank) })
+	return slices.SortedFunc(maps.Values(all.byCause), func(a, b *group) int { return worstFirst(a.example.probe, b.example.probe) })
+}
+
+func (all *groups) has(symptom string) bool {
+	return all.byCause[cause{symptom, false}] != nil || all.byCause[cause{symptom, true}] != nil
+}
+
+// worstFirst orders probes that have failed: the intact directory, then those with acknowledged writes at stake, then the rest.
+// Among equals, the simplest comes first.
+func worstFirst(a, b *probe) int {
+	return cmp.Or(
+		trueFirst(a.rank == 0, b.rank == 0),
+		trueFirst(a.first().state.Acks > 0, b.first().state.Acks > 0),
+		trueFirst(len(a.acked()) > 0, len(b.acked()) > 0), // verify has acknowledged them
+		trueFirst(!a.followsError(), !b.followsError()),
+		trueFirst(a == a.first(), b == b.first()),
+		cmp.Compare(a.rank, b.rank))
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
 }
 
 // groupsOf returns the failures that have an excuse, or with nil those that have none.
@@ -85,6 +122,13 @@ var (
 	repeated = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`_(\W+_)+`) })
 	word     = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[^\s,:;=(){}']+`) })
 )
+
+// symptomOf returns the text by which a failure is grouped.
+func (s *sweep) symptomOf(f failure) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return cmp.Or(f.Broken, s.normalize(f.Symptom, f.take.keys...))
+}
 
 // normalize removes from a symptom what differs between states with the same bug: paths, numbers, keys, quotations and lists.
 // Only the first of several joined errors counts. more has keys that fill may not have acknowledged.
@@ -134,7 +178,7 @@ func (s *sweep) reportExcused() {
 	} {
 		if all := s.groupsOf(reliance.because).sorted(); all != nil && s.groups.states == 0 {
 			capture.Notef(s.t, "explore: the store relies on %s, which POSIX does not guarantee. Sync the directory after each change listed as undone below. This does not fail the test.\n%s\n%s",
-				reliance.on, strings.TrimPrefix(s.headline(all[0]), "explore: "), strings.TrimSpace(s.describe(all[0].example)))
+				reliance.on, strings.TrimPrefix(s.headline(all[0]), "explore: "), strings.TrimSpace(s.describe(all[0])))
 			break
 		}
 	}
@@ -146,13 +190,13 @@ func (s *sweep) reportExcused() {
 func (s *sweep) reportAsGap(because *excuse.Excuse, kind *owed.Kind, condition string) {
 	s.t.Helper()
 	excused := s.groupsOf(because)
-	maps.DeleteFunc(excused.bySymptom, func(symptom string, _ *group) bool { return s.groups.bySymptom[symptom] != nil })
+	maps.DeleteFunc(excused.byCause, func(c cause, _ *group) bool { return s.groups.has(c.symptom) })
 	for i, g := range excused.sorted() {
 		if i == 0 {
 			s.owed = append(s.owed, kind.Unmet("", fmt.Sprintf("%s fails if %s (%s)", s.name(), condition, s.gist(g.example))))
 		}
 		if i < maxGroups {
-			capture.Notef(s.t, "%s\n%s", s.headline(g), strings.TrimSpace(s.describe(g.example)))
+			capture.Notef(s.t, "%s\n%s", s.headline(g), strings.TrimSpace(s.describe(g)))
 		}
 	}
 }
@@ -171,7 +215,7 @@ func (s *sweep) report() {
 			s.fail(g.example.Result, excerpt.Lines(strings.Join(rest, "\n"), ""))
 			break
 		}
-		s.fail(g.example.Result, s.headline(g)+"\n"+s.explain(g.example))
+		s.fail(g.example.Result, s.headline(g)+"\n"+s.explain(g))
 	}
 }
 
@@ -217,11 +261,15 @@ func (s *sweep) gist(f failure) string {
 	return excerpt.FirstLine(line)
 }
 
-// describe says where a crash was, and what it has lost.
-func (s *sweep) describe(f failure) string {
+// describe says where the crash of a group's example was, and what it has lost.
+func (s *sweep) describe(g *group) string {
+	f := g.example
 	var b strings.Builder
 	if f.rank == 0 {
 		b.WriteString("It fails on the directory as fill left it, with nothing lost. Either verify is wrong, or acknowledged writes never left the process.\n")
+	}
+	if g.needsNoError {
+		b.WriteString("It fails in this way without any disk error. Fix that first: it can hide what an error does.\n")
 	}
 	first := f.first()
 	fmt.Fprintf(&b, "for example at point %d, after %s, %s", first.state.Point, plural.Of(first.state.Acks, "Ack"), first.story())
@@ -250,7 +298,11 @@ func (p *probe) story() string {
 	if next != "" {
 		fmt.Fprintf(&b, "  %s\n", next)
 	}
-	fmt.Fprint(&b, p.take.Lost(p.state))
+	if lost := p.take.Lost(p.state); len(lost.Files)+len(lost.Names) > 0 {
+		fmt.Fprint(&b, lost)
+	} else { // "nothing was lost" would read as a verdict on the store's data
+		b.WriteString("the files hold all that was written")
+	}
 	if tear := p.take.Tear(p.state); tear != "" {
 		b.WriteString(": " + tear)
 	}
@@ -260,10 +312,11 @@ func (p *probe) story() string {
 	return b.String() + "\n"
 }
 
-// explain describes a failure, and keeps its directory.
-func (s *sweep) explain(f failure) string {
+// explain describes a group's example, and keeps its directory.
+func (s *sweep) explain(g *group) string {
+	f := g.example
 	var b strings.Builder
-	b.WriteString(s.describe(f))
+	b.WriteString(s.describe(g))
 	if err := nettrace.Available(); err != nil && f.state.Model != crash.Kill {
 		fmt.Fprintf(&b, "if the store relies on sync(2) or syncfs(2), it may be correct: dist cannot see those calls here: %v\n", err)
 	}

@@ -136,7 +136,7 @@ func (s *sweep) progress(elapsed time.Duration) string {
 func (s *sweep) noteModels(used func(crash.Model) bool) {
 	var counts []string
 	for m := range crash.Models {
-		if used(m) {
+		if used(m) || s.byModel[m] > 0 {
 			counts = append(counts, fmt.Sprintf("%v %d", m, s.byModel[m]))
 		}
 	}
