@@ -42,6 +42,11 @@ func verify(ctx context.Context, acked []string) (none struct{}, _ error) {
 				return none, fmt.Errorf("key %s is lost", key)
 			}
 		}
+		for _, key := range []string{"a", "b", "c", "d", "x", "y"} { // a write in flight is absent or whole
+			if got := db.Get(key); got != "" && got != valueOf(key) {
+				return none, fmt.Errorf("key %s is damaged", key)
+			}
+		}
 		if err := errors.Join(db.Put(next, valueOf(next)), db.Close()); err != nil {
 			return none, err
 		}

@@ -19,9 +19,7 @@ func TestGuide(t *testing.T) {
 		t.Fatalf("the page shows %d failures, want 2", len(shown))
 	}
 	for _, m := range shown {
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run="+m[2])
-		cmd.Env = append(os.Environ(), m[1], "DIST_SEED=", "DIST_ARTIFACTS_KEEP=never")
-		out, err := cmd.CombinedOutput()
+		out, err := runWith(t, m[1], m[2])
 		for part := range strings.FieldsFuncSeq(m[3], func(r rune) bool { return r == '\n' || r == '…' }) {
 			if err == nil || !strings.Contains(string(out), part) {
 				t.Errorf("with %s: got %v, want a failure with %q:\n%s", m[1], err, part, out)
@@ -29,4 +27,17 @@ func TestGuide(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestHalfAValueIsFound(t *testing.T) {
+	if out, err := runWith(t, "BUG=half", "Crashes"); err == nil || !strings.Contains(string(out), "is damaged") {
+		t.Errorf("got %v, want a failure for a damaged key:\n%s", err, out)
+	}
+}
+
+// runWith runs a test in a new process, with one more environment variable.
+func runWith(t *testing.T, variable, test string) ([]byte, error) {
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run="+test)
+	cmd.Env = append(os.Environ(), variable, "DIST_SEED=", "DIST_ARTIFACTS_KEEP=never")
+	return cmd.CombinedOutput()
 }

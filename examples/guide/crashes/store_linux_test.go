@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// bug is "repair" or "sync", or else the store is correct.
+// bug is "repair", "sync" or "half", or else the store is correct.
 var bug = os.Getenv("BUG")
 
 // A store is a log with a line for each write.
@@ -34,6 +34,8 @@ func open(dir string) (*store, error) {
 	case len(whole) == len(data):
 	case bug == "repair":
 		err = os.WriteFile(log.Name(), whole, 0o600)
+	case bug == "half": // takes a torn line for a whole one
+		whole = append(data, '\n')
 	default:
 		err = log.Truncate(int64(len(whole)))
 	}
