@@ -24,6 +24,7 @@ func init() {
 			{Name: "TestBbolt", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestBuntdb", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestDiskqueue", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestDque", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestErrorsOfBolt", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestErrorsOfPebble", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestErrorsOfSQLiteWAL", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
@@ -33,6 +34,7 @@ func init() {
 			{Name: "TestTornTailOfTidwall", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestTornTailOfRosedb", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestEtcdLog", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestMoss", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestErrorsOfNutsdb", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPebble", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPogreb", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
@@ -42,10 +44,14 @@ func init() {
 			{Name: "TestSQLiteJournal", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestWAL", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
-		Digest: "e3b3c99d594624b0",
+		Digest: "a8c499a61a679163",
 	})
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addShort[github.com/distkit/dist/examples/bugs/stores.dqueStore]", addShort[dqueStore])           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addShort[github.com/distkit/dist/examples/bugs/stores.mossStore]", addShort[mossStore])           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addShort[github.com/distkit/dist/examples/bugs/stores.paddedMoss]", addShort[paddedMoss])         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addShort[github.com/distkit/dist/examples/bugs/stores.roseLog]", addShort[roseLog])               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addShort[github.com/distkit/dist/examples/bugs/stores.tidwallLog]", addShort[tidwallLog])         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addShort[github.com/distkit/dist/examples/bugs/stores.trimmedDque]", addShort[trimmedDque])       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addVaried[github.com/distkit/dist/examples/bugs/stores.boltStore]", addVaried[boltStore])         // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addVaried[github.com/distkit/dist/examples/bugs/stores.etcdLog]", addVaried[etcdLog])             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.addVaried[github.com/distkit/dist/examples/bugs/stores.nutsStore]", addVaried[nutsStore])         // undefined? run: go generate
@@ -66,13 +72,17 @@ func init() {
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fill[github.com/distkit/dist/examples/bugs/stores.sqliteJournal]", fill[sqliteJournal])           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.fill[github.com/distkit/dist/examples/bugs/stores.sqliteWAL]", fill[sqliteWAL])                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.boltStore]", reread[boltStore])               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.dqueStore]", reread[dqueStore])               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.etcdLog]", reread[etcdLog])                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.mossStore]", reread[mossStore])               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.nutsStore]", reread[nutsStore])               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.paddedMoss]", reread[paddedMoss])             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.pebbleStore]", reread[pebbleStore])           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.roseLog]", reread[roseLog])                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.sqliteJournal]", reread[sqliteJournal])       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.sqliteWAL]", reread[sqliteWAL])               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.tidwallLog]", reread[tidwallLog])             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/examples/bugs/stores.reread[github.com/distkit/dist/examples/bugs/stores.trimmedDque]", reread[trimmedDque])           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verifyDiskqueue", verifyDiskqueue)                                                                // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verifyRaftWAL", verifyRaftWAL)                                                                    // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs/stores.verifyWAL", verifyWAL)                                                                            // undefined? run: go generate
