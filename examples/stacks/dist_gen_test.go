@@ -23,6 +23,7 @@ func init() {
 			{Name: "TestGRPC", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd", Nodes: 1, Program: "etcd"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestKafka", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "kafka", Nodes: 1, Ports: []string{"client"}}, {Name: "mail", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 2}}}, Faults: true},
 			{Name: "TestMongoDB", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "mongodb", Nodes: 1, Program: "mongodb"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
+			{Name: "TestMongoDBKeepsSlowTransaction", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "mongodb", Nodes: 1, Program: "mongodb"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestMongoDBIsDurable", Requirement: requirement.Requirement{Nodes: 1, Program: "mongodb"}, Disks: true},
 			{Name: "TestNATS", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats", Nodes: 1, Program: "nats"}, {Name: "mail", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 2}}}, Faults: true},
 			{Name: "TestNoResponders", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats", Nodes: 1, Program: "nats"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
@@ -37,7 +38,7 @@ func init() {
 			{Name: "TestRowsOfPostgres", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "postgres"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 			{Name: "TestRowsOfMariaDB", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "mariadb"}, {Name: "api", Nodes: 2, Ports: []string{"ready"}}}}, Faults: true},
 		},
-		Digest: "885c21804c19b951",
+		Digest: "43f75248015b5d35",
 	})
 	dist.RegisterFuncArg(handleOnNode)        // undefined? run: go generate
 	dist.RegisterFuncArg(serveBatches)        // undefined? run: go generate

@@ -51,8 +51,6 @@ func serveReceipts(ctx context.Context, buggy bool) error {
 func TestMongoDB(t *testing.T) {
 	sweepBoth(t, func(t *testing.T, c *dist.Cluster, buggy bool) scenario {
 		db := dialMongoDB(t, c.Group("mongodb").URL())
-		// The transaction of a killed node keeps its locks for a minute by default.
-		must(0, db.Client().Database("admin").RunCommand(t.Context(), bson.D{{Key: "setParameter", Value: 1}, {Key: "transactionLifetimeLimitSeconds", Value: 1}}).Err())
 		dist.Serve(t.Context(), c.Group("api"), serveReceipts, buggy)
 		return scenario{
 			request: request,
@@ -60,11 +58,31 @@ func TestMongoDB(t *testing.T) {
 				n, err := db.Collection("receipts").CountDocuments(ctx, bson.M{"order": id})
 				return wantCount("receipts", int(n), 1, err)
 			},
-			options: []explore.Option{explore.Lease(time.Second)},
 			labels:  []string{"aggregate orders", "insert orders", "insert receipts", "commitTransaction"},
 			failure: `got 2 receipts`,
 		}
 	})
+}
+
+// A sweep aborts the transactions of the nodes that it kills, but not one that a live client keeps open all the while.
+//
+//dist:nodes=1 program=mongodb
+//dist:nodes=2 group=api ports=ready
+func TestMongoDBKeepsSlowTransaction(t *testing.T) {
+	c := dist.Require(t)
+	db := dialMongoDB(t, c.Group("mongodb").URL())
+	dist.Serve(t.Context(), c.Group("api"), serveReceipts, false)
+	session := must(db.Client().StartSession())
+	defer session.EndSession(t.Context())
+	must(0, session.StartTransaction())
+	must(db.Collection("reports").InsertOne(mongo.NewSessionContext(t.Context(), session), bson.M{}))
+
+	explore.Exchanges(t, c.Group("api"), request, func(ctx context.Context, id string, _ []error) error {
+		return db.Collection("orders").FindOne(ctx, bson.M{"_id": id}).Err()
+	}, explore.Only("kill"))
+	if err := session.CommitTransaction(t.Context()); err != nil {
+		t.Errorf("commit the slow transaction: %v", err)
+	}
 }
 
 //dist:nodes=1 program=mongodb

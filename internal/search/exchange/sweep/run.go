@@ -181,6 +181,7 @@ func (r *run) faultLimit() time.Duration {
 // inject breaks the caught exchange, and returns when all is healed and delivered.
 func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) error {
 	s := r.s
+	defer s.pauseReaper(ctx)()
 	trap.Isolate(ctx, s.limits.patience)
 	if r.way.LosesReply() {
 		trap.AwaitReply(ctx, s.limits.patience)

@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/exchange"
+	"github.com/distkit/dist/internal/search/exchange/reaper"
 	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
@@ -48,6 +49,7 @@ type sweep struct {
 	faults  *fault.Injector
 	proxy   fault.Proxy
 	tap     *exchange.Tap
+	reaper  reaper.Reaper
 	members []*dist.Node // the running nodes of the group
 
 	script   *exchange.Script
@@ -112,6 +114,7 @@ func conduct(t testing.TB, scenario Scenario, runs func(*sweep, selection) error
 		return err
 	}
 	defer remove()
+	defer s.installReaper()()
 	defer s.showProgress()()
 	defer scope.Of(t).Measure(minPatience).Stop()
 	return runs(s, chosen)
