@@ -4,6 +4,12 @@ go 1.26.0
 
 replace github.com/distkit/dist => ../../
 
+// These have packages that have since moved to modules of their own, which makes their imports ambiguous in stores/other.work.
+exclude (
+	google.golang.org/genproto v0.0.0-20190425155659-357c62f0e4bb
+	google.golang.org/genproto v0.0.0-20230410155749-daa745c078e1
+)
+
 require (
 	github.com/akrylysov/pogreb v0.10.2
 	github.com/cockroachdb/pebble/v2 v2.1.7
