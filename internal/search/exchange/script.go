@@ -127,6 +127,8 @@ func (t *Turn) Allows(w Way) bool {
 	case w == PartialRequest:
 		// A small write of a node fits into one packet. To cut it would test the stubs more than the service.
 		return t.reply.upload >= 2 && (t.OfClient() || t.upload >= large || t.parts > 1)
+	case w == RepeatedError && t.isBackground(): // the next poll is no retry
+		return false
 	case w.IsRefusal():
 		return t.canRefuse(w)
 	case w == Refused:
