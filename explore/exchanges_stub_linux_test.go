@@ -54,6 +54,8 @@ func buy(ctx context.Context, p purchase) error {
 	body, err := io.ReadAll(resp.Body)
 	switch failed := resp.StatusCode != http.StatusOK; {
 	case failed && p.Habit == "ignores the status":
+	case failed && p.Habit == "never gives up":
+		return buy(ctx, p)
 	case failed && p.Habit == "exits":
 		log.Fatal("giving up")
 	case failed && strings.HasPrefix(p.Habit, "declines"):
@@ -108,6 +110,8 @@ func TestExchangesWithStub(t *testing.T) {
 		{purchase{Habit: "ignores a short body", HTTP2: true}, "partial-reply", "", []string{"refunded"}},
 		{purchase{Habit: "skips a server that is down"}, "refused", "", []string{"not charged"}},
 		{purchase{Habit: "exits"}, "error-reply", "giving up", nil},
+		{purchase{Habit: "never gives up"}, "repeated-error", "[retries]", nil},
+		{purchase{Habit: "declines"}, "repeated-error", "[way]", nil},
 		{purchase{Habit: "declines"}, "error-reply", "[refusal]", nil},
 		{purchase{Habit: "declines, and refunds"}, "error-reply", "", []string{"refunded"}},
 		{purchase{Habit: "declines by hanging"}, "error-reply", "", []string{"a call hung.*hangs: error-reply"}},

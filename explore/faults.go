@@ -70,7 +70,7 @@ func Without(kinds ...string) Option {
 // Lease declares how long the system's leases, locks or visibility timeouts last: up to two minutes of real time, or up
 // to a day in a simulation. Many trials then include an outage or a wait longer than d; without Lease, few outages
 // exceed three seconds. A trial that runs workload.Lock already knows a TTL of up to two minutes. In [Exchanges], retries
-// and held requests outlast d. In [Interleavings], calls get d longer, and holds stay well below d.
+// and held requests outlast d. In [Interleavings], only the timeouts grow by d.
 func Lease(d time.Duration) Option {
 	return func(o *options) {
 		o.lease = max(o.lease, d)

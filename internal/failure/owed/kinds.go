@@ -180,6 +180,11 @@ var (
 		Missed: "A [limit of size or count](exchanges.md#limits-of-size-and-count) cuts a sweep short. This gap fails no test.",
 		Remedy: "sweep a request with fewer or smaller messages",
 	}
+	Retries = &Kind{
+		Name: "retries", Advisory: true,
+		Missed: "A service is still retrying when `repeated-error` ends, so it has never given up. This gap fails no test.",
+		Remedy: "pass explore.Lease with the time that its retries take, or accept this gap if they never end",
+	}
 	Way = &Kind{
 		Name: "way", Advisory: true,
 		Missed: "As for `refusal`, but only after `repeated-error` or `deadlock`. This gap fails no test.",
@@ -192,8 +197,13 @@ var (
 	}
 	Sender = &Kind{
 		Name:   "sender",
-		Missed: "`Interleavings` cannot tell which request an exchange belongs to.",
-		Remedy: "give the group two nodes, and have each request finish its work on its own node before it returns",
+		Missed: "`Interleavings` has only one node, and so cannot always tell which request an exchange belongs to.",
+		Remedy: "give the group two nodes",
+	}
+	Stray = &Kind{
+		Name:   "stray",
+		Missed: "In `Interleavings`, a node works on the id while it serves neither request, as an outbox does.",
+		Remedy: "if that work cannot race, name it in explore.Except; otherwise make it one of the two requests",
 	}
 	Tear = &Kind{
 		Name:   "tear",
@@ -232,7 +242,7 @@ var Table = []*Kind{
 	Begun, Action, Method,
 	Search, Plan, Schedule, Simulation, Outage, Fault, Hit, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
-	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Way, Order, Sender,
+	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Retries, Way, Order, Sender, Stray,
 	Tear, Subsector, Recovery, Verify, DiskError, Restart,
 }
 

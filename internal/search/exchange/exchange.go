@@ -80,7 +80,8 @@ type Exchange struct {
 type Recording struct {
 	Exchanges []*Exchange // in order
 	Returned  time.Time   // when the test's request returned
-	Overflow  bool        // there were more than MaxExchanges
+	Ended     time.Time
+	Overflow  bool // there were more than MaxExchanges
 }
 
 // OfClient reports whether the test has sent the request.
@@ -91,6 +92,9 @@ func (e *Exchange) IsWork() bool { return !e.OfClient() && !e.Pushed && !e.ping 
 
 // HasID reports whether the beginning of the request contains the run's id.
 func (e *Exchange) HasID() bool { return e.hasID }
+
+// Text returns the beginning of the request, for comparing. It may contain secrets.
+func (e *Exchange) Text() string { return e.text }
 
 // IsEncrypted reports whether the connection uses TLS.
 func (e *Exchange) IsEncrypted() bool { return e.encrypted }

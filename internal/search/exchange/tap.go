@@ -97,6 +97,7 @@ func (t *Tap) End() *Recording {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.run.Recording
+	r.Ended = time.Now()
 	t.run = nil
 	return &r
 }

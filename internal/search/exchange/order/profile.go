@@ -17,10 +17,10 @@ import (
 type Profile struct {
 	// Exchanges has one example of each usual command.
 	Exchanges []*exchange.Exchange
-	// Background has one example of each label that the nodes send without a request.
+	// Background has one example of each label that the nodes send, and the requests do not.
 	Background []*exchange.Exchange
-	// Stray, unless it is nil, usually has the id although no request is running on its node.
-	Stray *exchange.Exchange
+	// Strays have the id although no request was running on their node. They are nil unless that is usual.
+	Strays []*exchange.Exchange
 	// Folded, unless it is nil, stands for the end of a long pipeline.
 	Folded *exchange.Exchange
 	// Pace is the usual length of the slowest step, up to the next one.
@@ -29,7 +29,7 @@ type Profile struct {
 	Linger time.Duration
 
 	habits     [2]habit
-	background map[string]bool // by routed label
+	background background
 	vocabulary map[string]bool // the words of labels that do not change from run to run
 }
 
@@ -52,22 +52,24 @@ func NewProfile(samples []Sample) (*Profile, error) {
 	if slices.ContainsFunc(samples, func(s Sample) bool { return s.Recording.Overflow }) {
 		return nil, exchange.ErrOverflow
 	}
-	p := &Profile{background: make(map[string]bool), vocabulary: make(map[string]bool)}
-	p.findBackground(samples)
-
 	var courses [4][]course // by the leader and the request
 	for _, sample := range samples {
 		t := sample.Trace
 		for _, s := range t.Slices {
-			steps := slices.DeleteFunc(slices.Clone(s.Steps), func(step *Step) bool { return p.isBackground(step.Exchange) })
-			if len(steps) > exchange.MaxTurns {
-				return nil, exchange.ErrTooLong
-			}
 			i := 2*t.Order.Leader + s.Request
-			courses[i] = append(courses[i], course{s.Request, s.Began, t.returned[s.Request], steps})
+			courses[i] = append(courses[i], course{s.Request, s.Began, t.returned[s.Request], slices.Clone(s.Steps)})
 		}
 	}
+	p := &Profile{vocabulary: make(map[string]bool)}
+	p.findBackground(samples, courses)
 	for _, alike := range courses {
+		for i := range alike {
+			c := &alike[i]
+			c.steps = slices.DeleteFunc(c.steps, func(s *Step) bool { return p.background.includes(s.Exchange) })
+			if len(c.steps) > exchange.MaxTurns {
+				return nil, exchange.ErrTooLong
+			}
+		}
 		for word := range usualCounts(alike, func(s *Step) []string { return wordsOf(s.Label()) }) {
 			p.vocabulary[word] = true
 		}
@@ -87,45 +89,6 @@ func (p *Profile) Length(request int) (n int) {
 		n += count
 	}
 	return n
-}
-
-// findBackground looks at what the nodes have sent while no request was running on them.
-func (p *Profile) findBackground(samples []Sample) {
-	var strays []*exchange.Exchange // one of each sample that has any
-	for _, sample := range samples {
-		var stray *exchange.Exchange
-		for _, e := range sample.Recording.Exchanges {
-			switch {
-			case !e.IsWork() || sample.Trace.hasSeen(e):
-			case e.HasID():
-				stray = e
-			case !p.background[routed(e)]:
-				p.background[routed(e)] = true
-				p.Background = append(p.Background, e)
-			}
-		}
-		if stray != nil {
-			strays = append(strays, stray)
-		}
-	}
-	if 3*len(strays) > len(samples) { // it may take one of the two serial orders
-		p.Stray = strays[0]
-	}
-}
-
-func (t *Trace) hasSeen(e *exchange.Exchange) bool {
-	return slices.ContainsFunc(t.Slices, func(s *Slice) bool {
-		return slices.ContainsFunc(s.Steps, func(step *Step) bool { return step.Exchange == e })
-	})
-}
-
-func routed(e *exchange.Exchange) string { return e.Group + " " + e.Label() }
-
-// isBackground reports whether e is no part of a request. What precedes it on its connection tells a request's COMMIT from a
-// poller's.
-func (p *Profile) isBackground(e *exchange.Exchange) bool {
-	looksIdle := func(e *exchange.Exchange) bool { return !e.HasID() && p.background[routed(e)] }
-	return looksIdle(e) && (e.Previous() == nil || looksIdle(e.Previous()))
 }
 
 // commandOf returns the Command of a Point for e.
@@ -166,7 +129,7 @@ func (p *Profile) learn(alike []course) {
 		}
 		h.parallel = h.parallel || c.isParallel()
 		paces = append(paces, c.pace())
-		if trail := c.trail(); trail > 0 {
+		if trail := p.trailOf(c); trail > 0 {
 			p.Linger = max(p.Linger, trail*3/2+minPatience)
 		}
 	}
@@ -208,10 +171,12 @@ func (c course) pace() (slowest time.Duration) {
 	return max(slowest, c.returned.Sub(last))
 }
 
-// trail returns for how long the steps have gone on after the call had returned.
-func (c course) trail() (longest time.Duration) {
+// trailOf returns for how long the steps of a course have gone on after the call had returned.
+func (p *Profile) trailOf(c course) (longest time.Duration) {
 	for _, s := range c.steps {
-		longest = max(longest, s.Passed.Sub(c.returned), s.answered.Sub(c.returned))
+		if s.HasID() || !p.background.resembles(s.Exchange) {
+			longest = max(longest, s.Passed.Sub(c.returned), s.answered.Sub(c.returned))
+		}
 	}
 	return longest
 }

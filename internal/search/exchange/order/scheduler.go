@@ -215,14 +215,7 @@ func (r *request) hold(step *Step) {
 
 func (s *Scheduler) onArrival(step *Step) {
 	request, ok := s.senderOf(step.Exchange)
-	if !ok || s.Exempt(step.Exchange) {
-		close(step.release)
-		return
-	}
-	if s.Profile.isBackground(step.Exchange) {
-		if request == s.slice.Request && s.slice.Steps == nil {
-			s.slice.background = true
-		}
+	if !ok || s.Exempt(step.Exchange) || s.Profile.background.includes(step.Exchange) {
 		close(step.release)
 		return
 	}

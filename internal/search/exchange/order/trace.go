@@ -23,9 +23,8 @@ type Slice struct {
 	Preempted    *Step   // the step that was held instead of following those; nil if the request has finished, or waits
 	Wait         *Wait   // nil unless the request has stopped making progress
 
-	counts     map[uint32]int // of the commands
-	background bool           // the node has sent something else before the first step
-	alone      bool           // the other request had finished
+	counts map[uint32]int // of the commands
+	alone  bool           // the other request had finished
 }
 
 // A Step is an exchange of one of the requests.
@@ -98,6 +97,8 @@ type Candidate struct {
 	At *exchange.Exchange // what its last preemption holds, as seen in an earlier run
 	// Optional says that the exchange may not recur, like the handshake of a new connection, so the order is not owed.
 	Optional bool
+	// Ambiguous says that a run may hold a similar exchange instead, so the order is worth several.
+	Ambiguous bool
 }
 
 // maxRepeats is how many repeats of a command are preempted.
@@ -123,13 +124,14 @@ func (p *Profile) Successors(t *Trace) (next []Candidate) {
 			polls := step.Repeats > maxRepeats || (step.Repeats > 0 && s.Wait != nil)
 			recurs := step.Repeats == 0 && (step.HasID() || habit.has(step))
 			// To hold a request before it has done anything is only worthwhile if something else of it may get through.
-			differs := s.background || habit.parallel
+			differs := habit.parallel
 			if i > 0 { // some drivers prepare each statement, and one preemption is enough for the two steps
 				differs = !s.Steps[i-1].Prepares() || !habit.has(s.Steps[i-1])
 			}
 			if differs && !polls {
 				o := Order{Leader: t.Order.Leader, Preemptions: append(slices.Clip(earlier), step.point)}
-				next = append(next, Candidate{Order: o, At: step.Exchange, Optional: !recurs || !progressed})
+				ambiguous := p.background.resembles(step.Exchange) || (habit.parallel && habit.usual[step.point.Command] > 1)
+				next = append(next, Candidate{Order: o, At: step.Exchange, Optional: !recurs || !progressed, Ambiguous: ambiguous})
 			}
 			progressed = progressed || recurs
 		}

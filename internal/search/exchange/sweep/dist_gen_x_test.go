@@ -22,7 +22,7 @@ func init() {
 			{Name: "TestLocksPreventOrders", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestRacesAreFound", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestParallelQueriesOvertake", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
-			{Name: "TestBackgroundIsNotInterleaved", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestBackgroundTraffic", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestOrdersWithoutVerdict", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestGapsOfOrders", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestOrdersOnOneNode", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
@@ -42,7 +42,7 @@ func init() {
 			{Name: "TestCheckIsRepeatedOnlyIfUnanswered", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestWorkAfterTheResponse", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 		},
-		Digest: "44fca9624080c3a6",
+		Digest: "94fcd8649998ce8b",
 	})
 }
 

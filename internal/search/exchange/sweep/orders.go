@@ -82,7 +82,7 @@ func (v *interleaver) recordSerial(ctx context.Context) error {
 		return err
 	}
 	v.limits = limitsFor(usual, v.Lease, v.profile.Linger)
-	return cmp.Or(v.findUntapped(), checkSuccess(runs))
+	return cmp.Or(v.findUntapped(), checkSuccess(runs), v.lackOfExchanges())
 }
 
 // serial performs a serial order, which has to pass.
@@ -191,7 +191,7 @@ func (v *interleaver) tryLevel(ctx context.Context, level []order.Candidate, cho
 		r, err := v.try(ctx, c)
 		switch {
 		case err != nil:
-		case r == nil && !c.Optional:
+		case r == nil && !c.Optional && !c.Ambiguous: // otherwise it may not have been an exchange of the request
 			v.untried = append(v.untried, c)
 			err = v.checkHealth(ctx)
 		case r != nil && r.trace.Followed():
@@ -224,11 +224,29 @@ func (v *interleaver) checkHealth(ctx context.Context) error {
 	return nil
 }
 
-// try runs an order until it has been followed, or the run fails. It returns that run, or nil if there is none.
+// try adds an order to the results, and returns the run that has decided it; nil if it could not be forced.
+func (v *interleaver) try(ctx context.Context, c order.Candidate) (decided *run, _ error) {
+	for range ambiguousRuns {
+		r, err := v.insist(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		decided = cmp.Or(r, decided)
+		if r == nil || r.failure != nil || !c.Ambiguous {
+			break
+		}
+	}
+	if decided != nil {
+		v.count(decided, c)
+	}
+	return decided, nil
+}
+
+// insist runs an order until it has been followed, or the run fails. It returns that run, or nil if there is none.
 //
 // A slow query looks like one that waits for a lock. So a new wait counts only once it has occurred with more patience, and has
 // then ended with the help of the other request.
-func (v *interleaver) try(ctx context.Context, c order.Candidate) (*run, error) {
+func (v *interleaver) insist(ctx context.Context, c order.Candidate) (*run, error) {
 	misses, guesses := regularTries, 0
 	if c.Optional {
 		misses = 1
@@ -246,7 +264,7 @@ func (v *interleaver) try(ctx context.Context, c order.Candidate) (*run, error) 
 			guesses++
 			continue
 		case r.failure != nil:
-			return v.count(r, c), nil
+			return r, nil
 		case r.trace.Followed():
 			followed = append(followed, r)
 		}
@@ -257,7 +275,7 @@ func (v *interleaver) try(ctx context.Context, c order.Candidate) (*run, error) 
 		}
 		// Prefer an early run, whose patience is that of its successors. It may decide who is the victim of a deadlock.
 		if i := slices.IndexFunc(followed, func(r *run) bool { return len(v.newWaits(r)) == 0 }); i >= 0 {
-			return v.count(followed[i], c), nil
+			return followed[i], nil
 		}
 		if waits := v.newWaits(r); len(waits) > 0 {
 			guesses++
@@ -280,15 +298,10 @@ func (v *interleaver) longerThan(patience time.Duration, waits []order.Wait) tim
 	for _, w := range waits {
 		longer = max(longer, w.Unaided*3/2)
 	}
-	limit := v.limits.patience
-	if v.Lease > 0 { // the other request is held meanwhile, and its lock must not expire
-		limit = min(limit, v.Lease/(2*order.MaxPreemptions))
-	}
-	return max(patience, min(longer, limit))
+	return max(patience, min(longer, v.limits.patience))
 }
 
-// count adds the run that has decided an order to the results, and returns it.
-func (v *interleaver) count(r *run, c order.Candidate) *run {
+func (v *interleaver) count(r *run, c order.Candidate) {
 	v.ran++
 	v.overlap = v.overlap || !c.Optional
 	if r.trace.Waits() != nil {
@@ -300,21 +313,13 @@ func (v *interleaver) count(r *run, c order.Candidate) *run {
 	if r.failure != nil {
 		v.failures = append(v.failures, r)
 	}
-	return r
 }
 
-// replay tries one order. It does so a few times, since parallel exchanges with the same label may change places.
+// replay tries one order.
 func (v *interleaver) replay(ctx context.Context, o order.Order) error {
-	for range ambiguousRuns {
-		r, err := v.try(ctx, order.Candidate{Order: o})
-		switch {
-		case err != nil:
-			return err
-		case r == nil:
-			return fmt.Errorf("the requests no longer have the order that %s names: unset it to try all", envExchange)
-		case r.failure != nil:
-			return nil
-		}
+	r, err := v.try(ctx, order.Candidate{Order: o, Ambiguous: true})
+	if r == nil && err == nil {
+		return fmt.Errorf("the requests no longer have the order that %s names: unset it to try all", envExchange)
 	}
-	return nil
+	return err
 }

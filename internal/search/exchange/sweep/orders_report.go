@@ -102,8 +102,8 @@ func (v *interleaver) hint(r *run) string {
 	switch held := r.trace.LongestHold(); {
 	case r.hasTimedOut():
 		return "\nnote:   a call has timed out: if the service needs longer to end a wait, pass explore.Lease"
-	case held > 2*v.profile.Patience() && v.Lease == 0:
-		return fmt.Sprintf("\nnote:   a request was held for %v: if a lock or a timeout may run out in that time, pass explore.Lease", held.Round(time.Millisecond))
+	case held > 2*v.profile.Patience():
+		return fmt.Sprintf("\nnote:   a request was held for %v, so a lock or a timeout may have run out", held.Round(time.Millisecond))
 	}
 	return ""
 }
@@ -149,5 +149,5 @@ func (v *interleaver) summaryOfOrders() string {
 		}
 		text += fmt.Sprintf("\nnote:   background traffic was not held, such as %q", labels)
 	}
-	return text + v.notes(v.profile.Exchanges)
+	return text + v.notes(slices.Concat(v.profile.Exchanges, v.profile.Strays))
 }

@@ -181,11 +181,9 @@ func TestLocksPreventOrders(t *testing.T) {
 		r.wantFailures()
 		r.wantNoGap()
 	})
-	impatient := polls(5, 20*time.Millisecond)
-	simulate(t, c, "a poll that gives up", impatient, func(t *testing.T, s *service) { s.interleave().wantFailures("pass explore.Lease") })
-	simulate(t, c, "but not within its lease", impatient, func(t *testing.T, s *service) {
-		s.Lease = 100 * time.Millisecond
-		s.interleave().wantFailures()
+	simulate(t, c, "a poll that gives up", polls(5, 20*time.Millisecond), func(t *testing.T, s *service) {
+		s.Lease = 100 * time.Millisecond // which must not hide that
+		s.interleave().wantFailures("may have run out")
 	})
 }
 
@@ -272,26 +270,47 @@ func TestParallelQueriesOvertake(t *testing.T) {
 	})
 }
 
-//dist:nodes=2 reuse
-func TestBackgroundIsNotInterleaved(t *testing.T) {
-	simulate(t, dist.Require(t), "pollers", incrementsUnderLock, func(t *testing.T, s *service) {
-		s.runs = []*story{{}}
-		for node := range s.lives {
-			poll := func() error {
-				return s.exchange(t.Context(), fault.Target{From: node, To: database}, "POLL", "jobs", func() {})
-			}
-			time.AfterFunc(transit, func() {
-				for poll() == nil { // until the sweep is over
-					time.Sleep(transit)
+// poll has both nodes send some commands again and again, until the sweep is over.
+func (s *service) poll(pause time.Duration, commands ...string) {
+	s.runs = []*story{{}}
+	for node := range s.lives {
+		go func() {
+			for row, err := 0, error(nil); err == nil; row++ {
+				time.Sleep(pause)
+				for _, command := range commands {
+					err = s.exchange(s.t.Context(), fault.Target{From: node, To: database}, command, fmt.Sprint("row", row), func() {})
 				}
-			})
-		}
+			}
+		}()
+	}
+}
+
+//dist:nodes=2 reuse
+func TestBackgroundTraffic(t *testing.T) {
+	c := dist.Require(t)
+	simulate(t, c, "is not interleaved", incrementsUnderLock, func(t *testing.T, s *service) {
+		s.poll(transit, "POLL")
 		r := s.interleave()
 		r.wantFailures()
 		r.wantNoGap()
 		r.wantSummary("explore: 14 orders in ")
 		r.wantSummary(`background traffic was not held, such as ["POLL"]`)
 	})
+	// Only the first query has the id. The others name the row by its number, as the poller does.
+	byNumber := func(o *order) error {
+		o.ask("FIND", func() {})
+		link, row := fault.Target{From: o.node, To: database}, fmt.Sprint(o.run)
+		var n int
+		return errors.Join(
+			o.exchange(o.ctx, link, "GET", row, func() { o.do(func() { n = o.counters[o.id] }) }),
+			o.exchange(o.ctx, link, "PUT", row, func() { o.do(func() { o.counters[o.id] = n + 1 }) }))
+	}
+	for _, ms := range []time.Duration{7, 20, 50, 200} {
+		simulate(t, c, fmt.Sprint("hides no race at ", ms*time.Millisecond), byNumber, func(t *testing.T, s *service) {
+			s.poll(ms*time.Millisecond, "GET", "PUT")
+			s.interleave().wantFailures("the counter is 1")
+		})
+	}
 }
 
 // serialRuns is the number of runs before the first preemption: two to warm up, ten recordings and the two serial orders.
@@ -359,7 +378,7 @@ func TestGapsOfOrders(t *testing.T) {
 			}
 			return sends("GET", "ADD", "COMMIT")(o)
 		},
-		"[sender:stray]": func(o *order) error {
+		"[stray]": func(o *order) error {
 			peer := *o
 			peer.node = 1 - o.node
 			return errors.Join(sends("GET", "SET")(o), increments(&peer))

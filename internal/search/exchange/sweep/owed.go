@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/failure/finding"
@@ -47,6 +48,9 @@ func (s *sweep) owed() owed.List {
 			kind = owed.Way
 		}
 		list = append(list, kind.Unmet("", fmt.Sprintf("the request never succeeds once the server has refused exchange %d (%s), and check assumes that it does", s.numberOf(t.turn), t.turn.Label())))
+	}
+	if t := s.outlasted; t != nil {
+		list = append(list, owed.Retries.Unmet("", fmt.Sprintf("exchange %d (%s) was still being retried after %v", s.numberOf(t), t.Label(), s.limits.outage.Round(time.Millisecond))))
 	}
 	if e := s.script.Beyond; e != nil && !s.leavesOut(e) {
 		list = append(list, owed.Limit.Unmet("irregular", fmt.Sprintf("too many exchanges differ from run to run, so some were left out, such as %q", e.Label())))
@@ -101,8 +105,9 @@ func (v *interleaver) owedOrders() owed.List {
 	list := append(v.owedTraffic(blurred, lacksID),
 		owed.Sender.Item("", len(v.members) > 1, "both requests go to one node, so fewer orders can be forced, and a lock in its memory passes"),
 		owed.Order.Item("limit", v.beyond == 0, fmt.Sprintf("%d more orders are beyond the limit of %d", v.beyond, maxOrders)))
-	if e := p.Stray; e != nil && !v.leavesOut(e) {
-		list = append(list, owed.Sender.Unmet("stray", fmt.Sprintf("%s sends %q for the id while it serves no call, so that was not put in order", v.nameOf(e.Link.From), e.Label())))
+	if i := slices.IndexFunc(p.Strays, func(e *exchange.Exchange) bool { return !v.leavesOut(e) }); i >= 0 {
+		e := p.Strays[i]
+		list = append(list, owed.Stray.Unmet("", fmt.Sprintf("%s sends %q for the id while it serves no call, so that was not put in order", v.nameOf(e.Link.From), e.Label())))
 	}
 	if e := p.Folded; e != nil {
 		list = append(list, owed.Order.Unmet("pipeline", fmt.Sprintf("%q %s", e.Label(), e.Limit(false))))
@@ -113,28 +118,34 @@ func (v *interleaver) owedOrders() owed.List {
 	return list
 }
 
+// lackOfExchanges returns an error if one of the two requests has none.
+func (v *interleaver) lackOfExchanges() error {
+	for i, n := range []*dist.Node{v.first(), v.second()} {
+		if v.profile.Length(i) == 0 {
+			return nothingInterleaved(fmt.Sprintf("%s sends nothing through the links for %s: send the request to the node that it is given, "+
+				"run the database as a node, and dial its Addr%s", n.Name(), requestNames[i], v.untappedLine()))
+		}
+	}
+	return nil
+}
+
 // lackOfOrders is like lackOfEvidence, for two requests.
 func (v *interleaver) lackOfOrders() error {
 	if v.failures != nil {
 		return nil
 	}
-	unknown := finding.Finding{Kind: finding.Unknown}
-	if err := scope.CheckLogs(); err != nil {
-		return unknown.Mark(err)
-	}
-	const prefix = "not checked: nothing could be interleaved: "
-	for i, n := range []*dist.Node{v.first(), v.second()} {
-		if v.profile.Length(i) == 0 {
-			return unknown.Mark(fmt.Errorf(prefix+"%s sends nothing through the links for %s: send the request to the node that it is given, "+
-				"run the database as a node, and dial its Addr%s", n.Name(), requestNames[i], v.untappedLine()))
-		}
-	}
-	switch {
+	switch err := scope.CheckLogs(); {
+	case err != nil:
+		return finding.Finding{Kind: finding.Unknown}.Mark(err)
 	case v.overlap:
 		return nil
 	case v.untried != nil:
-		return unknown.Mark(errors.New(prefix + "no order could be forced: each request has to do the same for each new id"))
+		return nothingInterleaved("no order could be forced: each request has to do the same for each new id")
 	}
-	return unknown.Mark(errors.New(prefix + "neither request has two exchanges for the other to come between. " +
-		"A single atomic statement needs no sweep; if the exchange is a call to another service, pass that service's group"))
+	return nothingInterleaved("neither request has two exchanges for the other to come between, and dist cannot see a race within one: " +
+		"if that is a call to another service, pass that service's group; otherwise use a search")
+}
+
+func nothingInterleaved(why string) error {
+	return finding.Finding{Kind: finding.Unknown}.Mark(errors.New("not checked: nothing could be interleaved: " + why))
 }

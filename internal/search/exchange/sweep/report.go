@@ -29,6 +29,7 @@ type results struct {
 	vanished    *exchange.Turn // the first turn that was missed although it should have occurred; nil if there is none
 	unjudged    []target       // refusals that the check cannot judge
 	unsettled   *exchange.Turn // an acknowledgment whose loss had no consequence in time; nil if there is none
+	outlasted   *exchange.Turn // one whose retries have gone on for longer than they were refused; nil if there is none
 	standbys    []string       // the nodes that cannot serve alone
 	unproven    string         // why no node can be made to serve alone; "" if nothing is known to prevent that
 	failures    []*run

@@ -211,6 +211,9 @@ func (r *run) inject(ctx context.Context, trap *exchange.Trap, first *call) erro
 			returned = nil
 		}
 		sleep.UntilClosed(ctx, returned, r.faultLimit())
+		if r.way == exchange.RepeatedError && !first.isDone() {
+			s.outlasted = r.turn
+		}
 		trap.SetOutage(false)
 		r.note(s.nameOf(r.caught.Link.To), "the outage ends")
 	case exchange.Held, exchange.Late:

@@ -91,7 +91,9 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 		if err != nil {
 			return err
 		}
-		certain := slices.DeleteFunc(slices.Clone(targets), func(t target) bool { return t.way == exchange.RepeatedError }) // see neverRetried
+		certain := slices.DeleteFunc(slices.Clone(targets), func(t target) bool {
+			return t.way == exchange.RepeatedError && slices.Contains(targets, target{t.turn, exchange.ErrorReply}) // see neverRetried
+		})
 		s.announce(fmt.Sprintf("breaking %s takes at least %s:\n%s", plural.Of(len(s.script.Turns), "exchange"), plural.Of(len(certain), "run"), s.table(nil)))
 		err = s.breakAll(ctx, targets, chosen)
 		err = cmp.Or(err, s.findUntapped()) // a retry may dial other addresses
