@@ -41,8 +41,8 @@ func (b background) includes(e *exchange.Exchange) bool {
 	return !e.HasID() && slices.ContainsFunc(traitsOf(e), func(t trait) bool { return b.idle[t] != nil && !b.shared[t] })
 }
 
-// resembles reports whether an exchange of the background could be taken for e.
-func (b background) resembles(e *exchange.Exchange) bool { return b.shared[labelTrait(e)] }
+// mayInclude reports whether e may as well be from the background as from a request.
+func (b background) mayInclude(e *exchange.Exchange) bool { return !e.HasID() && b.shared[labelTrait(e)] }
 
 // findBackground analyzes the samples, and their courses by the leader and the request.
 func (p *Profile) findBackground(samples []Sample, courses [4][]course) {
@@ -75,7 +75,7 @@ func (p *Profile) findBackground(samples []Sample, courses [4][]course) {
 		b.findShared(alike, idleTime[alike[0].request])
 	}
 	p.background = b
-	p.Background = slices.DeleteFunc(p.Background, b.resembles)
+	p.Background = slices.DeleteFunc(p.Background, b.mayInclude)
 }
 
 func (s Sample) idleExchanges() []*exchange.Exchange {
@@ -105,7 +105,7 @@ func (b background) findShared(alike []course, idleTime time.Duration) {
 	for _, c := range alike {
 		callTime += c.returned.Sub(c.began)
 		for _, s := range c.steps {
-			if s.HasID() || s.Passed.After(c.returned) {
+			if s.HasID() || s.Prepares() || s.Passed.After(c.returned) { // it is enough to hold a statement when it is executed
 				continue
 			}
 			node = s.Link.From

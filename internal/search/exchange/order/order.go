@@ -18,7 +18,7 @@ type Order struct {
 // A Point identifies an exchange across runs and processes.
 type Point struct {
 	Slice      int    // the index of its time slice; see Trace
-	Command    uint32 // a hash of the server's group and the label
+	Command    uint32 // a hash of the server's group, the label, and whether it has the id
 	Occurrence int    // of the command in the slice, from 1
 }
 

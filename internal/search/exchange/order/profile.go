@@ -65,7 +65,9 @@ func NewProfile(samples []Sample) (*Profile, error) {
 	for _, alike := range courses {
 		for i := range alike {
 			c := &alike[i]
-			c.steps = slices.DeleteFunc(c.steps, func(s *Step) bool { return p.background.includes(s.Exchange) })
+			c.steps = slices.DeleteFunc(c.steps, func(s *Step) bool {
+				return p.background.includes(s.Exchange) || (p.background.mayInclude(s.Exchange) && s.Passed.After(c.returned))
+			})
 			if len(c.steps) > exchange.MaxTurns {
 				return nil, exchange.ErrTooLong
 			}
@@ -94,7 +96,7 @@ func (p *Profile) Length(request int) (n int) {
 // commandOf returns the Command of a Point for e.
 func (p *Profile) commandOf(e *exchange.Exchange) uint32 {
 	words := slices.DeleteFunc(wordsOf(e.Label()), func(w string) bool { return p.vocabulary != nil && !p.vocabulary[w] })
-	return crc32.ChecksumIEEE(fmt.Appendln(nil, e.Group, words))
+	return crc32.ChecksumIEEE(fmt.Appendln(nil, e.Group, words, e.HasID()))
 }
 
 // wordsOf returns the words of a label that have no digits.
@@ -127,9 +129,10 @@ func (p *Profile) learn(alike []course) {
 				p.Folded = s.Exchange
 			}
 		}
-		h.parallel = h.parallel || c.isParallel()
 		paces = append(paces, c.pace())
-		if trail := p.trailOf(c); trail > 0 {
+		c.steps = slices.DeleteFunc(c.steps, func(s *Step) bool { return p.background.mayInclude(s.Exchange) })
+		h.parallel = h.parallel || c.isParallel()
+		if trail := c.trail(); trail > 0 {
 			p.Linger = max(p.Linger, trail*3/2+minPatience)
 		}
 	}
@@ -171,12 +174,10 @@ func (c course) pace() (slowest time.Duration) {
 	return max(slowest, c.returned.Sub(last))
 }
 
-// trailOf returns for how long the steps of a course have gone on after the call had returned.
-func (p *Profile) trailOf(c course) (longest time.Duration) {
+// trail returns for how long the steps have gone on after the call had returned.
+func (c course) trail() (longest time.Duration) {
 	for _, s := range c.steps {
-		if s.HasID() || !p.background.resembles(s.Exchange) {
-			longest = max(longest, s.Passed.Sub(c.returned), s.answered.Sub(c.returned))
-		}
+		longest = max(longest, s.Passed.Sub(c.returned), s.answered.Sub(c.returned))
 	}
 	return longest
 }

@@ -42,6 +42,7 @@ type request struct {
 	started, finished bool
 	call              <-chan struct{} // nil unless it is running
 	held              []*Step
+	last              *Step // the latest that has passed; may be nil
 	heldSince         time.Time
 	position          position
 	progressed        time.Time // when it last did something other than to repeat itself
@@ -145,7 +146,9 @@ func (s *Scheduler) pass(step *Step) {
 	step.Passed = time.Now()
 	usual := max(s.Profile.habits[step.request].usual[step.point.Command], 1)
 	step.Repeats = max(step.point.Occurrence-usual, 0)
-	if r := s.running(); step.Repeats == 0 {
+	r := s.running()
+	r.last = step
+	if step.Repeats == 0 {
 		r.progressed = step.Passed
 		r.position = position{r.position.steps + 1, step.point.Command}
 	}
@@ -215,7 +218,7 @@ func (r *request) hold(step *Step) {
 
 func (s *Scheduler) onArrival(step *Step) {
 	request, ok := s.senderOf(step.Exchange)
-	if !ok || s.Exempt(step.Exchange) || s.Profile.background.includes(step.Exchange) {
+	if !ok || s.Exempt(step.Exchange) || s.isBackground(step.Exchange, request) {
 		close(step.release)
 		return
 	}
@@ -227,6 +230,18 @@ func (s *Scheduler) onArrival(step *Step) {
 	}
 	s.endWait(request)
 	r.hold(step)
+}
+
+// isBackground reports whether an exchange of a request's node is no part of the request. If it looks like both, it helps that
+// most requests do one thing at a time.
+func (s *Scheduler) isBackground(e *exchange.Exchange, request int) bool {
+	b, r := s.Profile.background, &s.requests[request]
+	if !b.mayInclude(e) || s.Profile.habits[request].parallel {
+		return b.includes(e)
+	}
+	awaitsReply := r.last != nil && r.last.answered.IsZero() && r.last.Exchange != e.Previous()
+	isOccupied := awaitsReply || r.held != nil || r.call == nil
+	return isOccupied || b.includes(e)
 }
 
 // senderOf returns the request that is in progress on the node of an exchange.

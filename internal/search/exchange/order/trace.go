@@ -130,7 +130,7 @@ func (p *Profile) Successors(t *Trace) (next []Candidate) {
 			}
 			if differs && !polls {
 				o := Order{Leader: t.Order.Leader, Preemptions: append(slices.Clip(earlier), step.point)}
-				ambiguous := p.background.resembles(step.Exchange) || (habit.parallel && habit.usual[step.point.Command] > 1)
+				ambiguous := p.background.mayInclude(step.Exchange) || (habit.parallel && habit.usual[step.point.Command] > 1)
 				next = append(next, Candidate{Order: o, At: step.Exchange, Optional: !recurs || !progressed, Ambiguous: ambiguous})
 			}
 			progressed = progressed || recurs

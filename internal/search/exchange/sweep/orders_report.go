@@ -147,7 +147,7 @@ func (v *interleaver) summaryOfOrders() string {
 		for _, e := range background[:min(len(background), maxGroups)] {
 			labels = append(labels, e.Label())
 		}
-		text += fmt.Sprintf("\nnote:   background traffic was not held, such as %q", labels)
+		text += fmt.Sprintf("\nnote:   background traffic without the id was not held, such as %q", labels)
 	}
 	return text + v.notes(slices.Concat(v.profile.Exchanges, v.profile.Strays))
 }

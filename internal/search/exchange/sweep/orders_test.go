@@ -294,7 +294,7 @@ func TestBackgroundTraffic(t *testing.T) {
 		r.wantFailures()
 		r.wantNoGap()
 		r.wantSummary("explore: 14 orders in ")
-		r.wantSummary(`background traffic was not held, such as ["POLL"]`)
+		r.wantSummary(`background traffic without the id was not held, such as ["POLL"]`)
 	})
 	// Only the first query has the id. The others name the row by its number, as the poller does.
 	byNumber := func(o *order) error {
