@@ -1,5 +1,5 @@
 name: Run a script of .ci as root
-description: The scripts need root to install packages, and to start daemons and network namespaces.
+description: The scripts need root to install packages, and to start daemons and network namespaces. An unexpected skip fails them.
 
 inputs:
   script:
@@ -18,6 +18,9 @@ runs:
       with:
         go-version: "1.26"
         cache: false # root has its own caches
+    - uses: mamba-org/setup-micromamba@v2 # for the servers that Ubuntu lacks
+      with:
+        init-shell: none
     - name: Let the other users that tests switch to make namespaces and read the checkout
       shell: bash
       run: |
@@ -28,7 +31,7 @@ runs:
       env:
         SCRIPT: ${{ inputs.script }}
         ARGUMENT: ${{ inputs.argument }}
-      run: sudo --set-home env "PATH=$PATH" "$SCRIPT" ${ARGUMENT:+"$ARGUMENT"}
+      run: sudo --set-home env "PATH=$PATH" "$SCRIPT" -strict ${ARGUMENT:+"$ARGUMENT"}
     - name: Collect artifacts and saved plans
       if: failure()
       shell: bash
