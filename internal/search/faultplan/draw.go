@@ -33,11 +33,15 @@ type Space struct {
 // nodes' files. Which files a system has is known only once it has worked for a while.
 const AnyFile = "<any>"
 
-// span is about how long the steps of a trial take.
+// span is about how long the steps of a trial take. That is enough for about three episodes.
 const span = 1500 * time.Millisecond
 
 // A Theme is the style of trial that a seed selects, if the space allows that style. A strategy steers only through its choice of
 // seeds, so that a seed alone is enough to draw the same steps again.
+//
+// [ThemeOf] gives each theme its share of the seeds, and search.Random decides when to use them. A search begins with Ordinary
+// trials, which are quick and find most bugs. It adds LongLag last, and leaves Tour out while trials hit no new crash point.
+// Messages gets most trials, except in a single group with a role, which the other themes are made for.
 type Theme int
 
 // The themes.
@@ -96,6 +100,8 @@ func Draw(seed uint64, space Space) []Step {
 		d.races()
 		return d.steps
 	}
+	// Kinds that destroy data get trials of their own, in proportion to their number: half of the trials with only kill and
+	// flip-bits. The lower bound keeps them from being crowded out by the many default kinds.
 	if d.harmful != nil && d.chance(max(0.15, float64(len(d.harmful))/float64(len(d.harmful)+len(d.harmless)))) && d.damage() {
 		return d.steps
 	}
