@@ -42,7 +42,9 @@ func (b background) includes(e *exchange.Exchange) bool {
 }
 
 // mayInclude reports whether e may as well be from the background as from a request.
-func (b background) mayInclude(e *exchange.Exchange) bool { return !e.HasID() && b.shared[labelTrait(e)] }
+func (b background) mayInclude(e *exchange.Exchange) bool {
+	return !e.HasID() && b.shared[labelTrait(e)]
+}
 
 // findBackground analyzes the samples, and their courses by the leader and the request.
 func (p *Profile) findBackground(samples []Sample, courses [4][]course) {

@@ -95,7 +95,7 @@ func (t *Trace) LongestHold() (longest time.Duration) {
 type Candidate struct {
 	Order
 	At *exchange.Exchange // what its last preemption holds, as seen in an earlier run
-	// Optional says that the exchange may not recur, like the handshake of a new connection, so the order is not owed.
+	// Optional says that the order is not owed, because the exchange or all before it may not recur, like a new connection's login.
 	Optional bool
 	// Ambiguous says that a run may hold a similar exchange instead, so the order is worth several.
 	Ambiguous bool
@@ -115,26 +115,34 @@ func (p *Profile) Successors(t *Trace) (next []Candidate) {
 		from = earlier[len(earlier)-1].Slice + 1
 	}
 	for _, s := range t.Slices[from:] {
-		if s.alone {
-			break
+		if !s.alone {
+			next = append(next, p.preempt(t.Order, s)...)
 		}
-		habit := p.habits[s.Request]
-		progressed := false // by a step that will recur
-		for i, step := range s.Steps {
-			polls := step.Repeats > maxRepeats || (step.Repeats > 0 && s.Wait != nil)
-			recurs := step.Repeats == 0 && (step.HasID() || habit.has(step))
-			// To hold a request before it has done anything is only worthwhile if something else of it may get through.
-			differs := habit.parallel
-			if i > 0 { // some drivers prepare each statement, and one preemption is enough for the two steps
-				differs = !s.Steps[i-1].Prepares() || !habit.has(s.Steps[i-1])
-			}
-			if differs && !polls {
-				o := Order{Leader: t.Order.Leader, Preemptions: append(slices.Clip(earlier), step.point)}
-				ambiguous := p.background.mayInclude(step.Exchange) || (habit.parallel && habit.usual[step.point.Command] > 1)
-				next = append(next, Candidate{Order: o, At: step.Exchange, Optional: !recurs || !progressed, Ambiguous: ambiguous})
-			}
-			progressed = progressed || recurs
+	}
+	return next
+}
+
+// preempt returns an order with each further preemption that a slice allows.
+func (p *Profile) preempt(o Order, s *Slice) (next []Candidate) {
+	habit := p.habits[s.Request]
+	recurs := func(step *Step) bool { return step.Repeats == 0 && (step.HasID() || habit.has(step)) }
+	isCertain := func(step *Step) bool { return recurs(step) && !p.background.mayInclude(step.Exchange) }
+	for i, step := range s.Steps {
+		switch {
+		case step.Repeats > maxRepeats, step.Repeats > 0 && s.Wait != nil: // a poll
+			continue
+		case i == 0 && !habit.parallel: // nothing of the request would get through
+			continue
+		case i > 0 && s.Steps[i-1].Prepares() && habit.has(s.Steps[i-1]): // one preemption is enough for the two steps
+			continue
 		}
+		hasTwin := habit.parallel && habit.usual[step.point.Command] > 1
+		next = append(next, Candidate{
+			Order:     Order{Leader: o.Leader, Preemptions: append(slices.Clip(o.Preemptions), step.point)},
+			At:        step.Exchange,
+			Optional:  !recurs(step) || !slices.ContainsFunc(s.Steps[:i], isCertain),
+			Ambiguous: hasTwin || p.background.mayInclude(step.Exchange),
+		})
 	}
 	return next
 }

@@ -191,7 +191,7 @@ func (v *interleaver) tryLevel(ctx context.Context, level []order.Candidate, cho
 		r, err := v.try(ctx, c)
 		switch {
 		case err != nil:
-		case r == nil && !c.Optional && !c.Ambiguous: // otherwise it may not have been an exchange of the request
+		case r == nil && !c.Optional:
 			v.untried = append(v.untried, c)
 			err = v.checkHealth(ctx)
 		case r != nil && r.trace.Followed():
@@ -218,10 +218,11 @@ func (v *interleaver) checkHealth(ctx context.Context) error {
 	if v.failures != nil {
 		return nil
 	}
-	if _, err := v.bothSerial(ctx); err != nil {
+	_, err := v.bothSerial(ctx)
+	if err != nil && ctx.Err() == nil {
 		return fmt.Errorf("after %s, which may have leaked a lock or a connection: %w", plural.Of(v.ran, "order"), err)
 	}
-	return nil
+	return err
 }
 
 // try adds an order to the results, and returns the run that has decided it; nil if it could not be forced.
@@ -249,7 +250,7 @@ func (v *interleaver) try(ctx context.Context, c order.Candidate) (decided *run,
 func (v *interleaver) insist(ctx context.Context, c order.Candidate) (*run, error) {
 	misses, guesses := regularTries, 0
 	if c.Optional {
-		misses = 1
+		misses = irregularTries
 	}
 	var followed []*run
 	for patience := v.profile.Patience(); misses > 0 && guesses < maxGuesses; {
