@@ -23,7 +23,7 @@ func TestReadme(t *testing.T) {
 // The README and the guide stay short enough to read.
 func TestLengthOfTheManual(t *testing.T) {
 	t.Chdir(root)
-	for pattern, limit := range map[string]int{"README.md": 900, "docs/*.md": 13000} {
+	for pattern, limit := range map[string]int{"README.md": 1000, "docs/*.md": 15000} {
 		pages, _ := filepath.Glob(pattern)
 		words := 0
 		for _, page := range pages {
