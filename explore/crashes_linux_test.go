@@ -326,6 +326,10 @@ func TestUnusable(t *testing.T) {
 //
 //dist:nodes=1
 func TestReport(t *testing.T) {
+	if filepath.IsAbs(os.Getenv("DIST_CRASH")) { // this is the replay below, whose failure has to reach the exit status
+		explore.Crashes(t, nodeWith(t, "renames before it syncs"), fill, verify)
+		return
+	}
 	r := sweep(t, "renames before it syncs")
 	r.want(`^explore: explore_test.verify fails on \d states? at 1 of 11 crash points \(names 1(, reorder 1)?\): /.*/state is damaged or stale: 0 bytes after 1 writes
 for example at point 9, after 1 Ack, in model names: a power failure that keeps all directory entries but no unsynced data
@@ -348,7 +352,10 @@ verify it again: DIST_CRASH='[^\n]*' go test -v[^\n]* -run '\^TestReport\$' gith
 	}
 	cmd := exec.Command(os.Args[0], "-test.run=^TestReport$")
 	cmd.Env = append(os.Environ(), "DIST_CRASH="+kept, "DIST_ARTIFACTS_DIR="+t.TempDir())
-	out, _ := cmd.CombinedOutput() // the command is expected to fail; only its output matters
+	out, err := cmd.CombinedOutput()
+	if got := cmd.ProcessState.ExitCode(); got != exitFail {
+		t.Errorf("the exit status of the replay is %d (%v), want %d", got, err, exitFail)
+	}
 	if !regexp.MustCompile(`fails on the kept state, with 1 Ack: .* 0 bytes after 1 writes`).Match(out) {
 		t.Errorf("the replay says:\n%s", out)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/report"
 )
@@ -19,7 +21,7 @@ func TestGapsFailOnlyWhenStrict(t *testing.T) {
 	s := newSubject(t)
 	const gap = `not covered: TestSubject: cut: left out: a single node has no links; [^\n]* \[fault:cut\]\n`
 	inputs := filepath.Join(s.dir, "testlog.txt")
-	s.run("lacks a fault", `^`+gap+`PASS\n`, "DIST_ARTIFACTS_KEEP=always", "-test.testlogfile="+inputs)
+	s.run("lacks a fault", exitPass, `^`+gap+`PASS\n`, "DIST_ARTIFACTS_KEEP=always", "-test.testlogfile="+inputs)
 	if _, err := os.Stat(inputs); err == nil {
 		t.Error("go test could cache the run, and then print no gap")
 	}
@@ -34,22 +36,30 @@ func TestGapsFailOnlyWhenStrict(t *testing.T) {
 
 	config := filepath.Join(s.dir, "strict.toml")
 	write(config, []byte("strict = true"))
-	s.run("lacks a fault", gap+`.*allows no gaps.*\nFAIL\n`, "DIST_CONFIG="+config)
-	s.run("lacks a fault", `^PASS\n`, "DIST_STRICT=1", "DIST_ACCEPT_GAPS=fault:cut@TestSubject")
+	s.run("lacks a fault", exitFail, gap+`.*allows no gaps.*\nFAIL\n`, "DIST_CONFIG="+config)
+	s.run("lacks a fault", exitPass, `^PASS\n`, "DIST_STRICT=1", "DIST_ACCEPT_GAPS=fault:cut@TestSubject")
 }
 
 func TestSkippedSearchIsAGap(t *testing.T) {
 	s := newSubject(t)
-	s.run("skips", `^PASS\n`, "DIST_STRICT=1")
-	s.run("skips", `not covered: TestSubject: the search was skipped: .*not today.*\nFAIL\n`, "DIST_STRICT=1", "DIST_EXPLORE=1ms")
+	s.run("skips", exitPass, `^PASS\n`, "DIST_STRICT=1")
+	s.run("skips", exitFail, `not covered: TestSubject: the search was skipped: .*not today.*\nFAIL\n`, "DIST_STRICT=1", "DIST_EXPLORE=1ms")
 }
 
 func TestUnreplayedPlansAreGaps(t *testing.T) {
 	s := newSubject(t)
 	s.save("large.json", planOfLarge)
-	s.run("new choices", `^PASS\n`)
-	s.run("skips plans", `^not covered: TestSubject: large: its replay was skipped: .*\nPASS\n`)
-	s.run("many new choices", `^not covered: TestSubject: large: not tried with \d+ combinations.*\nPASS\n`)
+	s.run("new choices", exitPass, `^PASS\n`)
+	s.run("skips plans", exitPass, `^not covered: TestSubject: large: its replay was skipped: .*\nPASS\n`)
+	s.run("many new choices", exitPass, `^not covered: TestSubject: large: not tried with \d+ combinations.*\nPASS\n`)
+}
+
+// The configuration might have been strict, so the gap must not pass.
+func TestGapFailsIfTheConfigurationIsInvalid(t *testing.T) {
+	t.Setenv("DIST_STRICT", "perhaps")
+	r := &result{TB: t}
+	account.Report(r, owed.List{owed.Plan.Unmet("large", "its replay was skipped")})
+	r.want(`not checked: cannot tell which gaps are allowed: .*DIST_STRICT`)
 }
 
 //dist:nodes=1 group=db ports=http,https

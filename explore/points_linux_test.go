@@ -51,7 +51,7 @@ func TestSearchVisitsCrashPoints(t *testing.T) {
 		t.Skip(err)
 	}
 	s, only := newSubject(t), "-test.run=^TestSubjectWithPoints$"
-	s.run("in place", `crash points: \d of 5 hit.*the settings are empty`, only, "DIST_EXPLORE=3m", "DIST_EXPLORE_SHRINK=0")
+	s.run("in place", exitFail, `crash points: \d of 5 hit.*the settings are empty`, only, "DIST_EXPLORE=3m", "DIST_EXPLORE_SHRINK=0")
 }
 
 func TestReplayOfCrashPoint(t *testing.T) {
@@ -67,6 +67,6 @@ func TestReplayOfCrashPoint(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "plan.json"), []byte(plan), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	s.run("in place", `the saved plan fails.*the settings are empty`, only+"/plan")
-	s.run("atomic", `adapted: crashed at the 1st operation on the crash point's file.*\nPASS`, only+"/plan", "-test.v")
+	s.run("in place", exitFail, `the saved plan fails.*the settings are empty`, only+"/plan")
+	s.run("atomic", exitPass, `adapted: crashed at the 1st operation on the crash point's file.*\nPASS`, only+"/plan", "-test.v")
 }

@@ -121,10 +121,21 @@ func (s subject) command(mode string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// run checks that the output matches a pattern, and returns its submatches.
-func (s subject) run(mode, pattern string, args ...string) []string {
+// The exit statuses of a test binary.
+const (
+	exitPass  = 0
+	exitFail  = 1
+	exitPanic = 2
+)
+
+// run checks the exit status, and that the output matches a pattern. It returns the submatches.
+func (s subject) run(mode string, status int, pattern string, args ...string) []string {
 	s.Helper()
-	out, _ := s.command(mode, args...).CombinedOutput()
+	cmd := s.command(mode, args...)
+	out, err := cmd.CombinedOutput()
+	if got := cmd.ProcessState.ExitCode(); got != status {
+		s.Fatalf("the exit status is %d (%v), want %d:\n%s", got, err, status, out)
+	}
 	return s.match(string(out), pattern)
 }
 
@@ -149,7 +160,7 @@ func (s subject) save(name, plan string) {
 
 func TestRunFindsShrinksAndReplays(t *testing.T) {
 	s := newSubject(t)
-	m := s.run("forgets", `--- FAIL: TestSubject/search.*the write is lost.*chosen: .*\d\. [^\n]*kill.*repeats \d+ of \d+ times`+
+	m := s.run("forgets", exitFail, `--- FAIL: TestSubject/search.*the write is lost.*chosen: .*\d\. [^\n]*kill.*repeats \d+ of \d+ times`+
 		`.*plan: +(\S+).*replay: go test .*-run '(\S+)'.*report: go tool distkit report '?([^'\n]+)'?\n`,
 		"DIST_EXPLORE=4m", "DIST_SEED=1", "DIST_EXPLORE_SHRINK=2m")
 	if lines := strings.Count(m[0], "\n"); lines > 24 {
@@ -161,20 +172,20 @@ func TestRunFindsShrinksAndReplays(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(m[3], "events.jsonl")); err != nil {
 		t.Errorf("no artifacts: %v", err)
 	}
-	s.run("forgets", `the saved plan fails.*the write is lost.*\nFAIL\n`)
-	s.run("fixed", `replayed testdata.*hits: kill.*\nPASS\n`, "-test.v", "-test.run="+m[2])
+	s.run("forgets", exitFail, `the saved plan fails.*the write is lost.*\nFAIL\n`)
+	s.run("fixed", exitPass, `replayed testdata.*hits: kill.*\nPASS\n`, "-test.v", "-test.run="+m[2])
 }
 
 func TestPlainRunFailsWithoutShrinking(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
-	m := s.run("forgets", `--- FAIL.*the write is lost.*plan: +(\S+).*shrink: DIST_EXPLORE_SHRINK=5m go test.*report: go tool distkit report '?([^'\n]+)'?\n`)
+	m := s.run("forgets", exitFail, `--- FAIL.*the write is lost.*plan: +(\S+).*shrink: DIST_EXPLORE_SHRINK=5m go test.*report: go tool distkit report '?([^'\n]+)'?\n`)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "replay.txt")))), `^go test [^\n]*\n`+m[1]+`\n$`)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "plan.json")))), `"nodes": \["node-1"\],.*"kind":"kill"`)
-	s.run("forgets", `saved `+m[1]+`; shrinking .*the saved plan fails`, "DIST_EXPLORE_SHRINK=1ms")
+	s.run("forgets", exitFail, `saved `+m[1]+`; shrinking .*the saved plan fails`, "DIST_EXPLORE_SHRINK=1ms")
 
 	saved := must(os.ReadFile(s.plans()[0]))
-	s.run("another bug", `^--- FAIL.*the saved plan fails.*unrelated`, "DIST_EXPLORE_SHRINK=1m")
+	s.run("another bug", exitFail, `^--- FAIL.*the saved plan fails.*unrelated`, "DIST_EXPLORE_SHRINK=1m")
 	if plans := s.plans(); len(plans) != 1 || string(must(os.ReadFile(plans[0]))) != string(saved) {
 		t.Errorf("another failure has replaced the plan: %q", plans)
 	}
@@ -182,7 +193,7 @@ func TestPlainRunFailsWithoutShrinking(t *testing.T) {
 
 func TestRunBlamesTheSetup(t *testing.T) {
 	s := newSubject(t)
-	s.run("never serves", `check the test's setup.*before any fault.*wrong port.*\nFAIL\n`)
+	s.run("never serves", exitFail, `check the test's setup.*before any fault.*wrong port.*\nFAIL\n`)
 	if plans := s.plans(); plans != nil {
 		t.Errorf("saved %q", plans)
 	}
@@ -190,8 +201,14 @@ func TestRunBlamesTheSetup(t *testing.T) {
 
 func TestRunKeepsSeedOfFatalTrial(t *testing.T) {
 	s := newSubject(t)
-	seed := s.run("large panics", `panic: in a client library.*binary died[^\n]*\n +(DIST_SEED=\d+) go test`, "DIST_EXPLORE=4m", "DIST_EXPLORE_PARALLEL=1")[1]
-	s.run("large panics", `panic: in a client library`, seed)
+	seed := s.run("large panics", exitPanic, `panic: in a client library.*binary died[^\n]*\n +(DIST_SEED=\d+) go test`, "DIST_EXPLORE=4m", "DIST_EXPLORE_PARALLEL=1")[1]
+	s.run("large panics", exitPanic, `panic: in a client library`, seed)
+}
+
+// unfiltered returns the arguments of a run without -run, the only kind that orphaned plans can fail. The count keeps
+// the child from running all of these tests again.
+func unfiltered(args ...string) []string {
+	return append([]string{"-test.run=", "-test.count=0"}, args...)
 }
 
 func TestRunReportsOrphans(t *testing.T) {
@@ -199,13 +216,26 @@ func TestRunReportsOrphans(t *testing.T) {
 	os.MkdirAll(filepath.Join(s.dir, "testdata/dist/TestOld"), 0o777)
 	write(filepath.Join(s.dir, "testdata/dist/TestOld/a.json"), []byte(planOfLarge))
 	write(filepath.Join(s.dir, "a_test.go"), []byte("func TestSubject("))
-	s.run("passes", `no test replays the plans in testdata/dist/TestOld`)
+	const orphan = `no test replays the plans in testdata/dist/TestOld`
+	s.run("passes", exitFail, orphan, unfiltered()...)
+	s.run("passes", exitPass, orphan)
+	s.run("passes", exitPass, orphan, unfiltered("-test.skip=TestOther")...)
+}
+
+func TestPlansOfATestThatDidNotRunAreAGap(t *testing.T) {
+	s := newSubject(t)
+	s.save("large.json", planOfLarge)
+	write(filepath.Join(s.dir, "a_test.go"), []byte("func TestSubject("))
+	const gap = `not covered: TestSubject: the plans in testdata/dist/TestSubject were not replayed`
+	s.run("passes", exitPass, gap, unfiltered("DIST_STRICT=0")...)
+	s.run("passes", exitFail, gap+`.*allows no gaps`, unfiltered("DIST_STRICT=1")...)
+	s.run("passes", exitPass, `PASS\n`, unfiltered("DIST_STRICT=1", "-test.short")...)
 }
 
 func TestRunShowsItsOneTrial(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
-	m := s.run("fixed", `1 trial, .*\n +1\. .*: kill .*report: go tool distkit report '?([^'\n]+)'?\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always")
+	m := s.run("fixed", exitPass, `1 trial, .*\n +1\. .*: kill .*report: go tool distkit report '?([^'\n]+)'?\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always")
 	if _, err := os.Stat(filepath.Join(m[1], "events.jsonl")); err != nil {
 		t.Errorf("no artifacts: %v", err)
 	}
@@ -215,21 +245,21 @@ func TestRunRefusesFaultsWithoutClients(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
 	s.save("kill.json", strings.Replace(planOfLarge, `[]`, `[{"kind": "kill", "nodes": ["node-1"]}]`, 1))
-	s.run("checks too early", `no operation ran during the faults.*\nFAIL\n`, "-test.run=^TestSubject$/kill")
+	s.run("checks too early", exitFail, `no operation ran during the faults.*\nFAIL\n`, "-test.run=^TestSubject$/kill")
 }
 
 func TestRunRefusesPlanForOtherNodes(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
 	s.save("three.json", strings.Replace(planOfLarge, `"steps": []`, `"nodes": ["node-1", "node-2"], "steps": [{"kind": "kill", "nodes": ["all"]}]`, 1))
-	s.run("fixed", `does not fit the test.*generated for the nodes.*\nFAIL\n`)
+	s.run("fixed", exitFail, `does not fit the test.*generated for the nodes.*\nFAIL\n`)
 }
 
 func TestRunRefusesPlanThatHitsNothing(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
 	s.save("renamed.json", strings.Replace(planOfLarge, `[]`, `[{"kind": "flip-bits", "nodes": ["node-1"], "args": {"bits": 1, "files": "gone"}}]`, 1))
-	s.run("fixed", `TestSubject/renamed.*no step of the plan hit anything.*never hit: flip-bits.*\nFAIL\n`)
+	s.run("fixed", exitFail, `TestSubject/renamed.*no step of the plan hit anything.*never hit: flip-bits.*\nFAIL\n`)
 }
 
 const planOfLarge = `{"version": 1, "seed": 1, "tries": 3,
@@ -242,29 +272,29 @@ func TestRunReplays(t *testing.T) {
 	s.save("large.json", planOfLarge)
 	s.save("small.json", strings.Replace(planOfLarge, "large", "small", 1))
 	s.save("README.md", "notes")
-	s.run("passes", `large.json: 3 trials.*small.json: 3 trials.*search.*1 trial, .*DIST_SEED=1;.*\nPASS\n`, "-test.v")
-	s.run("large fails", `FAIL: TestSubject/large.*too large.*PASS: TestSubject/small [^\n]*\nFAIL\n|too large.*FAIL: TestSubject/large.*PASS: TestSubject/small [^\n]*\nFAIL\n`, "-test.v")
-	s.run("large fails", `^PASS\n`, "-test.run=^TestSubject$/small")
-	s.run("passes", `nothing was tested.*large, small, search.*FAIL\n`, "-test.run=^TestSubject$/gone")
-	s.run("skips", `not today.*--- SKIP: TestSubject `, "-test.v")
-	s.run("hangs", `-timeout left time for only 0 of 3 tries.*\nFAIL\n`, "-test.timeout=2s")
+	s.run("passes", exitPass, `large.json: 3 trials.*small.json: 3 trials.*search.*1 trial, .*DIST_SEED=1;.*\nPASS\n`, "-test.v")
+	s.run("large fails", exitFail, `FAIL: TestSubject/large.*too large.*PASS: TestSubject/small [^\n]*\nFAIL\n|too large.*FAIL: TestSubject/large.*PASS: TestSubject/small [^\n]*\nFAIL\n`, "-test.v")
+	s.run("large fails", exitPass, `^PASS\n`, "-test.run=^TestSubject$/small")
+	s.run("passes", exitFail, `nothing was tested.*large, small, search.*FAIL\n`, "-test.run=^TestSubject$/gone")
+	s.run("skips", exitPass, `not today.*--- SKIP: TestSubject `, "-test.v")
+	s.run("hangs", exitFail, `-timeout left time for only 0 of 3 tries.*\nFAIL\n`, "-test.timeout=2s")
 
 	s.save("large.json", strings.Replace(planOfLarge, "large", "huge", 1))
-	s.run("passes", `FAIL: TestSubject/large .*PASS: TestSubject/search`, "-test.v")
+	s.run("passes", exitFail, `FAIL: TestSubject/large .*PASS: TestSubject/search`, "-test.v")
 	s.save("small.json", planOfLarge[:50])
 	s.save("steps.json", strings.Replace(planOfLarge, `[]`, "[\n"+`{"kind": "kill", "nodes": ["all"]}]`, 1))
-	s.run("passes", `TestSubject/large.json:3: the plan does not fit the test: [^\n]*"huge".*Edit the plan`+
+	s.run("passes", exitFail, `TestSubject/large.json:3: the plan does not fit the test: [^\n]*"huge".*Edit the plan`+
 		`.*TestSubject/small.json:2: the file is truncated.*TestSubject/steps.json:5: the plan does not fit.*\nFAIL\n`)
 }
 
 func TestRunSettings(t *testing.T) {
 	s := newSubject(t)
-	s.run("passes", `DIST_EXPLORE=5 is not.*SHRINK=-1s is not.*PARALLEL=0 is not.*DIST_SEED=x.*FAIL\n`,
+	s.run("passes", exitFail, `DIST_EXPLORE=5 is not.*SHRINK=-1s is not.*PARALLEL=0 is not.*DIST_SEED=x.*FAIL\n`,
 		"DIST_EXPLORE=5", "DIST_EXPLORE_SHRINK=-1s", "DIST_EXPLORE_PARALLEL=0", "DIST_SEED=x")
-	s.run("hangs", `-timeout leaves only.*no trial reached a verdict.*\nFAIL\n`, "DIST_EXPLORE=1h", "-test.timeout=2s")
+	s.run("hangs", exitFail, `-timeout leaves only.*no trial reached a verdict.*\nFAIL\n`, "DIST_EXPLORE=1h", "-test.timeout=2s")
 
-	seed := s.run("large fails", `too large.*replay: (DIST_SEED=\d+) go test`, "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")[1]
-	s.run("large fails", `found a failure in 1 trial`, seed, "DIST_EXPLORE_SHRINK=0")
+	seed := s.run("large fails", exitFail, `too large.*replay: (DIST_SEED=\d+) go test`, "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")[1]
+	s.run("large fails", exitFail, `found a failure in 1 trial`, seed, "DIST_EXPLORE_SHRINK=0")
 	if plans := s.plans(); plans != nil {
 		t.Errorf("saved %q", plans)
 	}
@@ -275,23 +305,23 @@ func TestRunAndTestCache(t *testing.T) {
 	s := newSubject(t)
 	log := filepath.Join(s.dir, "inputs")
 	s.save("large.json", planOfLarge)
-	s.run("passes", `^PASS\n`, "-test.testlogfile="+log)
+	s.run("passes", exitPass, `^PASS\n`, "-test.testlogfile="+log)
 	s.match(string(must(os.ReadFile(log))), `getenv DIST_EXPLORE\n.*open [^\n]*testdata/dist/TestSubject\n.*open [^\n]*large.json\n`)
-	s.run("passes", `searching for 1ms.*\d trials?, .*PASS\n`, "-test.testlogfile="+log, "DIST_EXPLORE=1ms")
+	s.run("passes", exitPass, `searching for 1ms.*\d trials?, .*PASS\n`, "-test.testlogfile="+log, "DIST_EXPLORE=1ms")
 	if _, err := os.Stat(log); err == nil {
 		t.Error("a search leaves the log of its inputs")
 	}
 }
 
-// interrupt sends ^C when a line of the output has the text, and returns what follows.
-func (s subject) interrupt(mode, after string, args ...string) string {
+// interrupt sends ^C when a line of the output has the text, checks the exit status, and returns the output.
+func (s subject) interrupt(mode string, status int, after string, args ...string) string {
+	s.Helper()
 	cmd := s.command(mode, args...)
 	pipe := must(cmd.StdoutPipe())
 	cmd.Stderr = cmd.Stdout
 	if err := cmd.Start(); err != nil {
 		s.Fatal(err)
 	}
-	defer cmd.Wait()
 	var out strings.Builder
 	for lines, sent := bufio.NewScanner(pipe), false; lines.Scan(); {
 		if out.WriteString(lines.Text() + "\n"); !sent && strings.Contains(lines.Text(), after) {
@@ -299,13 +329,17 @@ func (s subject) interrupt(mode, after string, args ...string) string {
 			cmd.Process.Signal(os.Interrupt)
 		}
 	}
+	err := cmd.Wait()
+	if got := cmd.ProcessState.ExitCode(); got != status {
+		s.Fatalf("the exit status is %d (%v), want %d:\n%s", got, err, status, &out)
+	}
 	return out.String()
 }
 
 func TestRunInterrupted(t *testing.T) {
 	s := newSubject(t)
-	s.match(s.interrupt("hangs", "searching for", "DIST_EXPLORE=1h", "-test.count=2", "-test.v"), `0 trials.*stopped by Ctrl-C.*explore: interrupted.*SKIP`)
-	m := s.match(s.interrupt("hangs in replays", "shrinking", "DIST_EXPLORE=1h"), `--- FAIL.*first.*plan: +(\S+).*\nFAIL\n`)
+	s.match(s.interrupt("hangs", exitFail, "searching for", "DIST_EXPLORE=1h", "-test.count=2", "-test.v"), `0 trials.*stopped by Ctrl-C.*explore: interrupted.*SKIP`)
+	m := s.match(s.interrupt("hangs in replays", exitFail, "shrinking", "DIST_EXPLORE=1h"), `--- FAIL.*first.*plan: +(\S+).*\nFAIL\n`)
 	s.match(string(must(os.ReadFile(filepath.Join(s.dir, m[1])))), `"failure": "[^\n]*first"`)
 }
 
@@ -335,24 +369,24 @@ func (f *fatal) Fatalf(format string, args ...any) {
 func TestRunGoesPastKnownFailures(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
-	path := filepath.Join(s.dir, s.run("large fails", `too large.*plan: +(\S+)`, "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=1ms")[1])
+	path := filepath.Join(s.dir, s.run("large fails", exitFail, `too large.*plan: +(\S+)`, "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=1ms")[1])
 	found := string(must(os.ReadFile(path)))
 	marked := strings.Replace(found, "{", `{"known": "issue 7",`, 1)
 	for _, plan := range []string{regexp.MustCompile(`"signature".*`).ReplaceAllString(marked, ""), marked} {
 		write(path, []byte(plan))
 		// A busy machine runs only the six trials that start at once. With this seed, they include both sizes.
-		s.run("large fails", `is a known failure: issue 7.*\(\d+ known\).*excused: \d+ trials? hit a known failure.*--- PASS: TestSubject/search`,
+		s.run("large fails", exitPass, `is a known failure: issue 7.*\(\d+ known\).*excused: \d+ trials? hit a known failure.*--- PASS: TestSubject/search`,
 			"-test.v", "DIST_EXPLORE=300ms", "DIST_SEED=1")
 	}
-	s.run("large fails twice", `found a failure.*another bug.*\nFAIL\n`, "-test.run=^TestSubject$/search", "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
-	s.run("passes", `no longer fails \(\d+ tries passed.*remove "known".*\nPASS\n`)
-	s.run("large fails twice", `in a way that is not known.*another bug.*plan: .*\nFAIL\n`)
-	s.run("large fails twice", `no plan was saved, because \S+ has the same failure`)
+	s.run("large fails twice", exitFail, `found a failure.*another bug.*\nFAIL\n`, "-test.run=^TestSubject$/search", "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
+	s.run("passes", exitPass, `no longer fails \(\d+ tries passed.*remove "known".*\nPASS\n`)
+	s.run("large fails twice", exitFail, `in a way that is not known.*another bug.*plan: .*\nFAIL\n`)
+	s.run("large fails twice", exitFail, `no plan was saved, because \S+ has the same failure`)
 	if plans := s.plans(); len(plans) != 2 || string(must(os.ReadFile(path))) != marked {
 		t.Errorf("want the marked plan as it was, and one more: %q", plans)
 	}
 	s.save("second cause.json", found)
-	s.run("large fails", `the saved plan fails.*too large.*mark this plan too.*\nFAIL\n`, "-test.run=^TestSubject$/second")
+	s.run("large fails", exitFail, `the saved plan fails.*too large.*mark this plan too.*\nFAIL\n`, "-test.run=^TestSubject$/second")
 }
 
 func TestRunRenewsReleasedSignatures(t *testing.T) {
@@ -361,25 +395,25 @@ func TestRunRenewsReleasedSignatures(t *testing.T) {
 		s.save("large.json", strings.Replace(planOfLarge, `"version": 1`, `"version": 2, "known": "why", `+signature, 1))
 	}
 	s.save("large.json", planOfLarge)
-	at := s.run("large fails", `(\S+): too large`)[1]
+	at := s.run("large fails", exitFail, `(\S+): too large`)[1]
 	mark(fmt.Sprintf(`"signature": "%s; %[1]s; too large"`, at))
-	mark(s.run("large fails", `to renew it, replace it with ([^\n]*),\n.*\nPASS\n`, "-test.v")[1])
-	s.run("large fails", `RUN +TestSubject/large\n[^\n]*is a known failure.*\nPASS\n`, "-test.v")
+	mark(s.run("large fails", exitPass, `to renew it, replace it with ([^\n]*),\n.*\nPASS\n`, "-test.v")[1])
+	s.run("large fails", exitPass, `RUN +TestSubject/large\n[^\n]*is a known failure.*\nPASS\n`, "-test.v")
 	mark(fmt.Sprintf(`"signature": %q`, at))
-	s.run("large fails", `large.json did not have its known failure.*renew that mark.*\nFAIL\n`)
+	s.run("large fails", exitFail, `large.json did not have its known failure.*renew that mark.*\nFAIL\n`)
 }
 
 func TestRunSavesBrokenEditWithoutSteps(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
-	name := s.run("broken edit", `0 steps, shrunk from \d+.*up to 3 times.*--- FAIL: TestSubject/(\w+)`)[1]
-	s.run("broken edit", `the saved plan fails.*0 steps`, "-test.run=^TestSubject$/"+name) // as gotestsum --rerun-fails would
+	name := s.run("broken edit", exitFail, `0 steps, shrunk from \d+.*up to 3 times.*--- FAIL: TestSubject/(\w+)`)[1]
+	s.run("broken edit", exitFail, `the saved plan fails.*0 steps`, "-test.run=^TestSubject$/"+name) // as gotestsum --rerun-fails would
 }
 
 func TestRunSavesOnePlanForEachFailure(t *testing.T) {
 	s := newSubject(t)
-	s.run("another bug", `plan: `, "-test.run=^TestSubject$/search")
-	s.run("another bug", `no plan was saved`, "-test.run=^TestSubject$/search", "DIST_SEED=2")
+	s.run("another bug", exitFail, `plan: `, "-test.run=^TestSubject$/search")
+	s.run("another bug", exitFail, `no plan was saved`, "-test.run=^TestSubject$/search", "DIST_SEED=2")
 	if plans := s.plans(); len(plans) != 1 {
 		t.Errorf("saved %q", plans)
 	}
@@ -388,9 +422,9 @@ func TestRunSavesOnePlanForEachFailure(t *testing.T) {
 func TestRunTriesNewChoices(t *testing.T) {
 	s := newSubject(t)
 	s.save("large.json", planOfLarge)
-	s.run("new choices", `large.json: 6 trials.*adapted: the plan has no choice for cache, sync :=.*\nPASS\n`, "-test.v")
+	s.run("new choices", exitPass, `large.json: 6 trials.*adapted: the plan has no choice for cache, sync :=.*\nPASS\n`, "-test.v")
 	for _, buggy := range []string{"true always", "false always", "true never", "false never"} {
-		s.run("new choices", `the saved plan fails.*adapted: `, "BUGGY="+buggy)
+		s.run("new choices", exitFail, `the saved plan fails.*adapted: `, "BUGGY="+buggy)
 	}
 }
 
@@ -398,9 +432,9 @@ func TestRunKeepsMarkOfLiveBug(t *testing.T) {
 	s := newSubject(t)
 	rare := strings.NewReplacer("large", "small", `"seed"`, `"signature": "a check failed: too large, in the test", "repeats": "0 of 9", "seed"`).Replace(planOfLarge)
 	s.save("rare.json", rare)
-	s.run("large fails", `no plan was saved.*replay: DIST_SEED`, "DIST_EXPLORE=4m")
+	s.run("large fails", exitFail, `no plan was saved.*replay: DIST_SEED`, "DIST_EXPLORE=4m")
 	s.save("rare.json", strings.Replace(rare, "{", `{"known": "why",`, 1))
-	s.run("passes", `may have missed its failure`)
+	s.run("passes", exitPass, `may have missed its failure`)
 	s.save("large.json", planOfLarge)
-	s.run("large fails", `keep its mark`)
+	s.run("large fails", exitFail, `keep its mark`)
 }
