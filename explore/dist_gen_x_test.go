@@ -5,6 +5,7 @@
 package explore_test
 
 import (
+	"github.com/distkit/dist"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -14,8 +15,13 @@ func init() {
 		Package: "github.com/distkit/dist/explore_test",
 		Config:  "../distributed.toml",
 		OwnMain: true,
-		Digest:  "876986cf861baed6",
+		Digest:  "aec784ecb5e51584",
 	})
-	runtime.Func("github.com/distkit/dist/explore_test.checkKeys", checkKeys) // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.saveKeys", saveKeys)   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.checkKeys", checkKeys)                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.saveDespiteErrors", saveDespiteErrors) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.saveKeys", saveKeys)                   // undefined? run: go generate
+	dist.RegisterFunc(serveBookings)                                                          // undefined? run: go generate
+	dist.RegisterFunc(serveCheckout)                                                          // undefined? run: go generate
+	dist.RegisterFunc(serveKV)                                                                // undefined? run: go generate
+	dist.RegisterFunc(serveSeats)                                                             // undefined? run: go generate
 }

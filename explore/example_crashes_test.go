@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"testing"
+	"strings"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
 )
 
-// saveKeys is the workload. It has a bug: it acknowledges files that it has not synced.
+// saveKeys is the workload. It acknowledges each key that the store claims to have made durable.
 func saveKeys(ctx context.Context, _ struct{}) (struct{}, error) {
 	for _, key := range []string{"a", "b"} {
-		if err := os.WriteFile(filepath.Join(dist.Self(ctx).Dir(), key), []byte(key), 0o600); err != nil {
+		if err := saveFile(dist.Self(ctx).Dir(), key, valueOf(key)); err != nil { // your store
 			return struct{}{}, err
 		}
 		explore.Ack(ctx, key)
@@ -25,17 +25,24 @@ func saveKeys(ctx context.Context, _ struct{}) (struct{}, error) {
 // checkKeys runs on each state that a crash can leave, with the keys acknowledged before the crash.
 func checkKeys(ctx context.Context, acked []string) (struct{}, error) {
 	for _, key := range acked {
-		if data, err := os.ReadFile(filepath.Join(dist.Self(ctx).Dir(), key)); string(data) != key {
-			return struct{}{}, fmt.Errorf("lost %s: read %q, %v", key, data, err)
+		data, err := os.ReadFile(filepath.Join(dist.Self(ctx).Dir(), key))
+		if string(data) != valueOf(key) {
+			return struct{}{}, fmt.Errorf("lost %s: read %d bytes, %v", key, len(data), err)
 		}
 	}
 	return struct{}{}, nil
 }
 
+// valueOf returns a value that is longer than a sector, so that a crash can tear it.
+func valueOf(key string) string { return strings.Repeat(key, 1000) }
+
+// Check that a store keeps what it has acknowledged, wherever it crashes.
+//
+// This is the body of a test with:
+//
+//	//dist:nodes=1
 func ExampleCrashes() {
-	var (
-		t *testing.T
-		n *dist.Node // dist.Require(t).Node(0), in a test with //dist:nodes=1
-	)
-	explore.Crashes(t, n, saveKeys, checkKeys)
+	t, c := exampleT, exampleCluster // in your test: c := dist.Require(t)
+
+	explore.Crashes(t, c.Node(0), saveKeys, checkKeys)
 }

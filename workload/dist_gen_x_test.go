@@ -20,6 +20,13 @@ func init() {
 		Tests: []requirement.Test{
 			{Name: "TestPanicAfterAnswers", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestCustom", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestExampleRegister", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
+			{Name: "TestExampleSet", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
+			{Name: "TestExampleAppend", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestExampleQueue", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestExampleStream", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestExampleLock", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestExampleCustom", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestLock", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestLateHolders", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestNoUnknown", Requirement: requirement.Requirement{Nodes: 1, Program: "kv"}},
@@ -48,9 +55,10 @@ func init() {
 			{Name: "TestSavedHistory", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestOutageExcusesFewMessages", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "56d0ca4c64479878",
+		Digest: "20cf5f67085c92d9",
 	})
 	runtime.Func("github.com/distkit/dist/workload_test.serve", serve) // undefined? run: go generate
+	dist.RegisterFunc(serveFiles)                                      // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

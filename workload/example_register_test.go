@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"testing"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/nemesis"
@@ -45,18 +44,21 @@ func (s httpStore) do(ctx context.Context, method, key, value string) (string, e
 	return string(body), err
 }
 
-// Check that a key-value store stays linearizable under partitions and crashes.
+// Check that a key-value store stays linearizable when it is paused or killed.
+//
+// This is the body of a test with:
+//
+//	//dist:nodes=1 ports=http
 func ExampleRegister() {
-	var (
-		t *testing.T
-		c *dist.Cluster // dist.Require(t), in a test with //dist:nodes=3 program=kv
-	)
+	t, c := exampleT, exampleCluster // in your test: c := dist.Require(t)
+
+	c.Serve(t.Context(), serveFiles) // your server
 	w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) {
 		return httpStore{n.Addr("http")}, nil
 	})
-	// Each fault lasts until 100 more operations have completed.
-	options := nemesis.Options{Rounds: 10, During: w.Await(100)}
-	if err := nemesis.Run(t, c, options, nemesis.Halves(), nemesis.Kill(nemesis.Minority)); err != nil {
+	// After each fault, wait for 100 more successful operations.
+	options := nemesis.Options{Rounds: 2, After: w.Await(100)}
+	if err := nemesis.Run(t, c, options, nemesis.Pause(nemesis.Any), nemesis.Kill(nemesis.Any)); err != nil {
 		t.Fatal(err)
 	}
 	w.Check()
