@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -297,4 +298,26 @@ func TestPowerFailsAfterKill(t *testing.T) {
 	r := &result{TB: t}
 	explore.Crashes(r, nodeWith(t, ""), fillSnapshot, verifySnapshot)
 	r.want(`\(recovery 1\): both are lost.*in model kill.*second crash.*lost 5 bytes of snapshot`)
+}
+
+// fillLessLater makes some file operations only in its first run, which creates the file that "store" names.
+func fillLessLater(ctx context.Context, none struct{}) (struct{}, error) {
+	dir := dist.Self(ctx).Dir()
+	marker := string(must(os.ReadFile(filepath.Join(dir, "store"))))
+	if _, err := os.Stat(marker); err != nil {
+		check(os.WriteFile(marker, nil, 0o600))
+		check(saveFile(dir, "manifest", "new"))
+		check(saveFile(dir, "settings", "new"))
+	}
+	return saveKeys(ctx, none)
+}
+
+//dist:nodes=1
+func TestMissedDiskErrorsAreAGap(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Parallel()
+	r := &result{TB: t}
+	explore.DiskErrors(r, nodeWith(t, filepath.Join(t.TempDir(), "filled")), fillLessLater, checkKeys, explore.Only("eio"))
+	r.want()
+	r.wantLog("[error:miss]")
 }

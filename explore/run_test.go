@@ -7,6 +7,9 @@ import (
 	"testing/fstest"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 )
@@ -74,6 +77,35 @@ func TestFindHome(t *testing.T) {
 	} {
 		if got := findHome(test.workDir, test.inRepository, test.builtIn); got != test.want {
 			t.Errorf("%+v: got %+v", test, got)
+		}
+	}
+}
+
+// A failure that also follows disk errors may be another bug than the marked one, which needs only a kill.
+func TestMarkThatMayHideABugIsAGap(t *testing.T) {
+	lost := finding.New(finding.Violation, "lost")
+	kill := faultplan.Plan{Steps: []faultplan.Step{{Kind: fault.Kill}}}
+	both := faultplan.Plan{Steps: []faultplan.Step{{Kind: fault.Kill}, {Kind: fault.DiskFail}}}
+	for _, test := range []struct {
+		name           string
+		marked, failed faultplan.Plan
+		search         time.Duration
+		want           string
+	}{
+		{"only the trial has disk errors", kill, both, time.Minute, "[cause:lost]"},
+		{"both have them", both, both, time.Minute, "[]"},
+		{"neither has them", kill, kill, time.Minute, "[]"},
+		{"plain go test", kill, both, 0, "[]"},
+	} {
+		mark := &corpus.Entry{Path: "lost.json", File: faultplan.File{Plan: test.marked, Identity: lost.Identity}}
+		e := &exploration{settings: settings{search: test.search}, marks: []*corpus.Entry{mark}}
+		e.noteStruck(trial.Result{Plan: test.failed, Failures: []trial.Failure{trial.NewFailure(lost, "lost")}})
+		var gaps []string
+		for _, item := range e.doubtedMarks().Unmet() {
+			gaps = append(gaps, item.Name())
+		}
+		if got := fmt.Sprint(gaps); got != test.want {
+			t.Errorf("%s: the gaps are %s, want %s", test.name, got, test.want)
 		}
 	}
 }

@@ -371,26 +371,26 @@ func TestOrdersWithoutVerdict(t *testing.T) {
 func TestGapsOfOrders(t *testing.T) {
 	c := dist.Require(t)
 	for gap, handle := range map[string]func(*order) error{
-		"[order:limit]": sends(slices.Repeat([]string{"GET"}, 33)...),
-		"[order]": func(o *order) error {
+		"order:limit": sends(slices.Repeat([]string{"GET"}, 33)...),
+		"order": func(o *order) error {
 			if o.run > serialRuns {
 				return sends("GET", "ADD")(o)
 			}
 			return sends("GET", "ADD", "COMMIT")(o)
 		},
-		"[stray]": func(o *order) error {
+		"stray": func(o *order) error {
 			peer := *o
 			peer.node = 1 - o.node
 			return errors.Join(sends("GET", "SET")(o), increments(&peer))
 		},
 	} {
 		simulate(t, c, gap, handle, func(t *testing.T, s *service) {
-			if gap == "[order:limit]" {
+			if gap == "order:limit" {
 				testenv.NeedExtended(t)
 			}
 			r := s.interleaveWith(anything)
 			r.wantFailures()
-			r.wantSummary(gap)
+			r.wantSummary("[" + gap + "]") // without the brackets, the name of the subtest would match
 		})
 	}
 }
