@@ -93,7 +93,7 @@ func TestSweepInSuite(t *testing.T) {
 	_ = &sweeps{t}
 }
 
-func interleave(t *testing.T, c *dist.Cluster) { explore.Interleavings(t, c, nil, nil, nil) }
+func interleave(t *testing.T, c *dist.Cluster) { explore.Interleavings(t, c, nil, nil, nil) } // want interleave:"network faults"
 
 //dist:nodes=2 simulate // want `TestInterleavings cannot be simulated, because a sweep`
 func TestInterleavings(t *testing.T) { interleave(t, dist.Require(t)) }
