@@ -14,7 +14,7 @@ var callsAnalyzer = &analysis.Analyzer{
 	Name:       "distcalls",
 	Doc:        "check the calls of package dist",
 	Run:        runCalls,
-	Requires:   []*analysis.Analyzer{planAnalyzer},
+	Requires:   []*analysis.Analyzer{planAnalyzer, parallelAnalyzer},
 	ResultType: reflect.TypeFor[*callsPass](),
 }
 
@@ -22,6 +22,7 @@ var callsAnalyzer = &analysis.Analyzer{
 type callsPass struct {
 	*source
 	findings
+	parallel *parallelPass
 
 	nodeFuncs     []*function        // see nodeFunctions
 	nodeArgs      map[token.Pos]bool // where they are named to be sent
@@ -34,6 +35,7 @@ type callsPass struct {
 func runCalls(pass *analysis.Pass) (any, error) {
 	p := pass.ResultOf[planAnalyzer].(*planPass)
 	c := &callsPass{source: p.source, accesses: make(map[*function]*access)}
+	c.parallel = pass.ResultOf[parallelAnalyzer].(*parallelPass)
 	c.checkNodeCalls()
 	c.checkNodeFunctions()
 	c.checkHandmade()

@@ -14,6 +14,8 @@
 //     to nodes.
 //   - bootstrap checks that the generated files and TestMain fit the tests.
 //
+// A small fourth one, in parallel.go, tells calls which fixtures call t.Parallel.
+//
 // All are functions of source and flags: they read no configuration, because go
 // vet's cache would not notice a change there.
 //

@@ -1,9 +1,11 @@
 package analyzer
 
 import (
+	"cmp"
 	"go/ast"
 	"go/token"
 	"go/types"
+	"slices"
 	"strings"
 
 	"golang.org/x/tools/go/analysis"
@@ -92,36 +94,57 @@ func (c *callsPass) requiresAtOnce(call *ast.CallExpr) bool {
 	})
 }
 
-// checkParallel reports requirement calls for the t of a later t.Parallel in
-// the same function: the cluster would be held while the test is paused.
+// checkParallel reports requirement calls for the t of a later t.Parallel, in the same
+// function or in a fixture that it calls: the cluster would be held while the test is paused.
 func (c *callsPass) checkParallel(body *ast.BlockStmt) {
+	const message = "dist.Require before %s.Parallel holds a cluster while the test is paused: call it after"
 	required := make(map[types.Object]*ast.CallExpr)
-	ast.Inspect(body, func(n ast.Node) bool {
-		if _, ok := n.(*ast.FuncLit); ok {
-			return false // checked by itself
-		}
-		call, ok := n.(*ast.CallExpr)
-		if !ok {
-			return true
-		}
-		if sel, ok := call.Fun.(*ast.SelectorExpr); ok && sel.Sel.Name == "Parallel" {
-			if t := c.tbOf(sel.X); t != nil && required[t] != nil {
-				c.report(BeforeParallel, required[t], c.moveUp(body, required[t], call),
-					"dist.Require before %s.Parallel holds a cluster while the test is paused: call it after", t.Name())
-				delete(required, t)
-			}
-			return true
+	for _, call := range callsInOrder(body) {
+		switch t, fixture := c.parallel.pausedBy(call); {
+		case t == nil || required[t] == nil:
+		case fixture == nil:
+			c.report(BeforeParallel, required[t], c.moveUp(body, required[t], call), message, t.Name())
+			delete(required, t)
+		case call.End() <= endOfBlock(body, required[t]): // otherwise each branch may have its own fixture
+			// There is no fix, because the fixture may need the cluster.
+			c.report(BeforeParallel, required[t], nil, message+" %s, which calls %[1]s.Parallel", t.Name(), types.ExprString(call.Fun))
+			delete(required, t)
 		}
 		if len(call.Args) == 0 || !c.requires(call) {
-			return true
+			continue
 		}
 		for _, arg := range call.Args {
 			if t := c.tbOf(arg); t != nil && required[t] == nil {
 				required[t] = call
 			}
 		}
-		return true
+	}
+}
+
+// callsInOrder returns the calls of body outside function literals, each after those in its arguments.
+func callsInOrder(body *ast.BlockStmt) (calls []*ast.CallExpr) {
+	ast.Inspect(body, func(n ast.Node) bool {
+		if call, ok := n.(*ast.CallExpr); ok {
+			calls = append(calls, call)
+		}
+		_, isLiteral := n.(*ast.FuncLit)
+		return !isLiteral
 	})
+	slices.SortFunc(calls, func(a, b *ast.CallExpr) int { return cmp.Compare(a.End(), b.End()) })
+	return calls
+}
+
+// endOfBlock returns the end of the innermost block or clause of body that contains call.
+func endOfBlock(body *ast.BlockStmt, call *ast.CallExpr) (end token.Pos) {
+	for n := range ast.Preorder(body) {
+		switch n.(type) {
+		case *ast.BlockStmt, *ast.CaseClause, *ast.CommClause:
+			if n.Pos() <= call.Pos() && call.End() <= n.End() {
+				end = n.End()
+			}
+		}
+	}
+	return end
 }
 
 // moveUp moves the statement of the call parallel above that of the call

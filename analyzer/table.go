@@ -181,7 +181,7 @@ var Findings = []Finding{
 	{
 		Code:  BeforeParallel,
 		Title: "dist.Require before t.Parallel",
-		Text:  "`t.Parallel` pauses the test until the serial tests are done. It would hold its cluster all that time, and on a machine with capacity for only one cluster, the next test would wait forever.",
+		Text:  "`t.Parallel` pauses the test until the serial tests are done. It would hold its cluster all that time, and on a machine with capacity for only one cluster, the next test would wait forever. A fixture that is passed `t` and calls `t.Parallel` counts too, unless its other arguments may decide whether it does.",
 		Bad:   "c := dist.Require(t)\nt.Parallel()",
 		Good:  "t.Parallel()\nc := dist.Require(t)",
 	},
