@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/account"
@@ -41,8 +40,8 @@ func (h *Held) release() {
 		for _, note := range call.Idle(ctx, h.Nodes, said) {
 			t.Logf("dist: %s", note)
 		}
-		if call.RejectedCertificate(h.Nodes, said) {
-			t.Logf("dist: %s", crashlog.CertificateRemedy)
+		for _, remedy := range call.Remedies(h.tenant, said) {
+			t.Logf("dist: %s", remedy)
 		}
 	}
 	for _, m := range theSession.Release(ctx, h.tenant, failed, t.Failed) {

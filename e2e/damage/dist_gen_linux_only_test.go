@@ -5,6 +5,7 @@
 package damage
 
 import (
+	"github.com/distkit/dist"
 	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
@@ -19,6 +20,8 @@ func init() {
 			{Name: "TestWithDisk", Requirement: requirement.Requirement{Nodes: 1, Program: "store"}, Disks: true},
 			{Name: "TestTriggersOfDamagedNode", Requirement: requirement.Requirement{Nodes: 1, Program: "store"}, Disks: true},
 			{Name: "TestDeadDiskIsLogged", Requirement: requirement.Requirement{Nodes: 1, Program: "store"}, Disks: true},
+			{Name: "TestSocketsAreDiagnosed", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
 	})
+	dist.RegisterFunc(listenUnix) // undefined? run: go generate
 }

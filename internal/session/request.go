@@ -163,7 +163,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 			announce(reason)
 		},
 	}
-	h := &tenant.Tenant{Options: n.merged, At: n.request.At, Began: began, Config: n.config, Scope: n.request.Scope}
+	h := &tenant.Tenant{Options: n.merged, At: n.request.At, Began: began, Config: n.config, Disks: n.disks, Scope: n.request.Scope}
 	private.Set(&request, inject.Terms{Terms: o.terms, Granted: func(handles inject.Handles) { h.Handles = handles }})
 	var err error
 	o.ask(func(stalled func() bool) {

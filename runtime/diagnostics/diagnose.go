@@ -84,9 +84,11 @@ func Diagnose(f Failure) *Diagnosis {
 	if suspected, _ := machineCause(&f, r.code, log); blame.Of(d) == blame.Crash && !suspected {
 		d.Retry, d.RetryAfter = false, 0
 	}
-	if slices.ContainsFunc(f.Log, crashlog.RejectsAddress) || f.Err != nil && crashlog.RejectsAddress(f.Err.Error()) {
-		d.Remedies = append(d.Remedies, crashlog.CertificateRemedy)
+	lines := slices.Clip(f.Log)
+	if f.Err != nil {
+		lines = append(lines, f.Err.Error())
 	}
+	d.Remedies = crashlog.Remedies(lines)
 	typed := commandWords(known)
 	for _, rem := range r.remedies {
 		if !rem.suits(f.goos()) {

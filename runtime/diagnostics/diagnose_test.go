@@ -506,3 +506,21 @@ func TestCertificateForAnotherAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestLongSocketPath(t *testing.T) {
+	long := "/" + strings.Repeat("x", 107)
+	for line, want := range map[string]bool{
+		"listen unix " + long + ": bind: invalid argument":       true,
+		"dial unixgram " + long + ": connect: invalid argument":  true,
+		"Error: listen EINVAL: invalid argument " + long:         true,
+		"OSError: AF_UNIX path too long":                         true,
+		`Unix-domain socket path "` + long + `" is too long`:     true,
+		"listen unix " + long[:103] + ": bind: invalid argument": false,
+		"open " + long + ": invalid argument":                    false,
+	} {
+		d := Diagnose(Failure{Code: ProgramNotReady, Log: []string{line}})
+		if got := strings.Contains(d.Remedies[0], "Unix socket is too long"); got != want {
+			t.Errorf("%s: the remedies are %q", line, d.Remedies)
+		}
+	}
+}

@@ -334,6 +334,11 @@ func (st *start) await(ctx context.Context, n engine.Node) error {
 	if st.Away == nil {
 		diagnostics.Gather(ctx, &f) // while the process is there
 	}
+	if st.Disk != nil && c.ready.Exec != nil { // that command runs without the disk
+		for _, socket := range volume.HiddenSockets(st.node().Dir) {
+			f.Details = append(f.Details, volume.ExplainHidden(f.Node, socket))
+		}
+	}
 	f.Facts.Listening = listeners(n.PID())
 	if listens := f.Facts.Listening; len(listens) > 0 {
 		f.Details = append(f.Details, "it listens on "+strings.Join(listens, ", "))

@@ -21,6 +21,7 @@ type Tenant struct {
 	At      string                  // file:line of the Require
 	Began   time.Time               // when the test asked
 	Config  *config.Config          // the configuration as the test read it
+	Disks   bool                    // the nodes have disks that can fail
 	Scope   *scope.Scope
 	inject.Handles
 }
