@@ -16,6 +16,7 @@ import (
 
 	"github.com/distkit/dist/analyzer"
 	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/text/progress"
 )
 
 // Exit statuses. As with diff, 1 is an answer and 2 is trouble.
@@ -56,7 +57,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 			fmt.Fprintf(stderr, "distgen: warning: %q matched no packages\n", pattern)
 		}
 	}
+	stop := progress.ShowLoading(ctx, "distgen", stderr)
 	pkgs, err := generator.Generate(ctx, c.options)
+	stop()
 	if err == nil && c.diff && unmatched == max(len(c.options.Patterns), 1) { // as go vet does
 		err = errors.New("no packages to check")
 	}

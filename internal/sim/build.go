@@ -27,6 +27,7 @@ import (
 	"github.com/distkit/dist/internal/sim/toolchain"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 	"github.com/distkit/dist/internal/sys/workdir"
+	"github.com/distkit/dist/internal/text/progress"
 )
 
 // A Test describes an ordinary test, or a call of explore.Run, that is to be simulated.
@@ -93,7 +94,10 @@ func (s *Simulator) link(ctx context.Context, programs ...string) (*binary, erro
 	if s.binary != nil && slices.Equal(programs, s.binary.programs) {
 		return s.binary, nil
 	}
-	defer s.showProgress()()
+	ctx, stop := progress.Show(ctx, "building the simulation", func(line string) {
+		s.test.Progress("%s; the first build compiles the standard library and all dependencies again", line)
+	})
+	defer stop()
 	b, err := s.build(ctx, programs)
 	if err == nil {
 		s.binary, s.built = b, time.Now()
@@ -182,24 +186,4 @@ func sitesOf(name string, all []preempt.Site) []byte {
 	return preempt.Describe(slices.DeleteFunc(slices.Clone(all), func(s preempt.Site) bool {
 		return strings.HasPrefix(s.Name, "main.") && path.Base(s.Package) != name
 	}))
-}
-
-// showProgress reports on a build that takes a while, until stop is called.
-func (s *Simulator) showProgress() (stop func()) {
-	began, done := time.Now(), make(chan struct{})
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for wait := 5 * time.Second; ; wait = 15 * time.Second {
-			select {
-			case <-done:
-				return
-			case <-time.After(wait):
-				s.test.Progress("building the simulation: elapsed: %v; the first build compiles the standard library and all dependencies again", time.Since(began).Round(time.Second))
-			}
-		}
-	})
-	return func() {
-		close(done)
-		wg.Wait()
-	}
 }

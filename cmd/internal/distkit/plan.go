@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/generator"
 	"github.com/distkit/dist/internal/sys/preset"
+	buildprogress "github.com/distkit/dist/internal/text/progress"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -154,7 +155,9 @@ func showConfig(asJSON bool, s streams) error {
 
 func runPlan(ctx context.Context, opts generator.Options, short, asJSON, explain bool, s streams) error {
 	opts.Unmatched = func(pattern string) { fmt.Fprintf(s.err, "distkit plan: warning: %q matched no packages\n", pattern) }
+	stop := buildprogress.ShowLoading(ctx, "distkit plan", s.err)
 	packages, mistakes := generator.Generate(ctx, opts)
+	stop()
 	p, err := makePlan(packages, short)
 	if err != nil {
 		return err

@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/sys/inspect"
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	buildprogress "github.com/distkit/dist/internal/text/progress"
 	"github.com/distkit/dist/runtime"
 )
 
@@ -189,6 +190,8 @@ func (r *testRun) generate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	stop := buildprogress.ShowLoading(ctx, "distkit test", r.err)
+	defer stop()
 	unmatched := 0
 	r.packages, err = generator.Generate(ctx, generator.Options{
 		Env:      env,

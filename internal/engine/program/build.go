@@ -24,6 +24,7 @@ import (
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/sys/forkexec"
 	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/text/progress"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -102,6 +103,8 @@ func (b *build) fromSource(ctx context.Context) (*Executable, error) {
 	if b.gob, err = lookPath("go", b.o.Dir, b.o.env()); err != nil {
 		return &Executable{}, b.buildError([]string{"the go command is not in PATH"}, err)
 	}
+	ctx, stop := progress.Show(ctx, "building program "+b.p.Name, progress.Stderr)
+	defer stop()
 	run := b.run
 	if _, version := b.p.Source(); version != "" {
 		run = b.runVersion

@@ -3,6 +3,7 @@
 package program
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"debug/buildinfo"
@@ -486,6 +487,36 @@ func TestBuildNotStarted(t *testing.T) {
 	dir := module(t, files())
 	_, err := Build(t.Context(), &config.Program{Name: "kv", Package: "./kv"}, Options{Dir: dir, Env: append(os.Environ(), "PATH="+bin)})
 	wantError(t, err, diagnostics.ExecFormat, "start the go command")
+}
+
+func TestLongBuildShowsProgress(t *testing.T) {
+	testenv.NeedExtended(t)
+	ownCache(t)
+	p := &config.Program{Name: "kv", Package: "./cmd/kv"}
+	o := Options{Dir: module(t, files())}
+	x := mustBuild(t, p, o)
+	defer lockBuild(t, filepath.Dir(filepath.Dir(x.Path)))() // as if another process were building it
+
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	defer func(stderr *os.File) { os.Stderr = stderr }(os.Stderr)
+	os.Stderr = w
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	first := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(r).ReadString('\n')
+		first <- line
+		cancel()
+	}()
+	Build(ctx, p, o)
+	w.Close()
+	if line := <-first; !strings.HasPrefix(line, "dist: building program kv: elapsed: ") {
+		t.Errorf("standard error has %q", line)
+	}
 }
 
 func TestBuildCancelled(t *testing.T) {

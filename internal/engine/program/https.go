@@ -21,6 +21,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/forkexec"
+	"github.com/distkit/dist/internal/text/progress"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -72,6 +73,8 @@ func (b *build) compileProbe(ctx context.Context) (path string, err error) {
 			return path, nil
 		}
 	}
+	ctx, stop := progress.Show(ctx, "building the HTTPS probe", progress.Stderr)
+	defer stop()
 	dir, unlock, err := b.lock(ctx)
 	if err != nil {
 		return "", err
