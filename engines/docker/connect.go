@@ -71,6 +71,7 @@ func connect(ctx context.Context) (daemon, error) {
 }
 
 // candidates returns the one endpoint that the user has chosen, or else the standard sockets.
+// dist tries the same sockets before it builds this engine: keep internal/engine/plugin/daemon.go in step.
 func candidates(settings *configfile.ConfigFile) ([]candidate, error) {
 	for _, variable := range []string{"DOCKER_HOST", "CONTAINER_HOST"} {
 		if host := os.Getenv(variable); host != "" {

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/text/progress"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -52,6 +53,13 @@ func (s Source) find(ctx context.Context, name string, root func() (string, erro
 	if path := s.recall(name); path != "" {
 		return path, nil
 	}
+	if name == "docker" {
+		if p := missingDaemon(daemonSockets()); p != nil {
+			return "", failed("start the engine "+name, p)
+		}
+	}
+	ctx, stop := progress.Show(ctx, "building the engine "+name, progress.Stderr)
+	defer stop()
 	begin := time.Now()
 	x, err := s.build(ctx, name, root)
 	if err == nil {
