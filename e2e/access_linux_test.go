@@ -33,7 +33,7 @@ func TestAccessOfAnother(t *testing.T) {
 	up.Cmd.Env = append(up.Cmd.Env, env...)
 	world := func(b *Binary, args ...string) *Run {
 		r := NewRun(t, b, "", args...)
-		r.Cmd.Dir, r.Cmd.Env = Programs.Dir(), append(append(r.Cmd.Env, env...), "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp)
+		r.Cmd.Dir, r.Cmd.Env = Programs.Dir(), append(append(r.Cmd.Env, env...), "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp, "SUITE_PIDS="+up.PIDs)
 		return r
 	}
 	up.Cmd.Dir = Programs.Dir()
@@ -45,6 +45,17 @@ func TestAccessOfAnother(t *testing.T) {
 		t.Fatalf("%v\n%s", err, up.Out.String())
 	}
 	world(Programs, "-test.run=^TestAccess(Program|Forgotten)$", "-test.v").Check(t, 0, `is up, owned by distkit up`, `!: started`)
+
+	// A test with other variables starts its own cluster, or warns if it may not. Another shell makes no difference.
+	with := func(variables ...string) *Run {
+		r := world(Programs, "-test.run=^TestAccessForgotten$", "-test.v")
+		r.Cmd.Env = append(r.Cmd.Env, variables...)
+		return r
+	}
+	with("KV_ENGINE=hunter2").Check(t, 0, `: started`, `is not used: started with an environment that differs in KV_ENGINE \(`, `!hunter2`)
+	with("KV_ENGINE=hunter2", "DIST_CLUSTER_MODE=manual").Check(t, 0, `dist: warning: .* differs in KV_ENGINE \(`, `!: started`, `!hunter2`)
+	with("SHLVL=7", "TMUX_PANE=%3").Check(t, 0, `is up, owned by distkit up`, `!: started`, `!differs`)
+
 	write("seed/sql/2.sql", "")
 	world(Programs, "-test.run=^TestAccessForgotten$", "-test.v").Check(t, 0, `: started`, `is not used: the sources of copy have changed`)
 }

@@ -51,7 +51,7 @@ func TestAssertions(t *testing.T) {
 		up.Cmd.Dir, up.Cmd.Env = Programs.Dir(), append(up.Cmd.Env, Programs.prebuiltPrograms(t)...)
 		beside := func(b *Binary, args ...string) *Run {
 			r := NewRun(t, b, "", args...)
-			r.Cmd.Dir, r.Cmd.Env = Programs.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp)
+			r.Cmd.Dir, r.Cmd.Env = Programs.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp, "SUITE_PIDS="+up.PIDs)
 			return r
 		}
 		defer func() { beside(Distkit, "down", "-all").Check(t, 0, `ended kept-`) }()

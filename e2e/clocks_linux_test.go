@@ -65,7 +65,7 @@ func TestClocks(t *testing.T) {
 		up.Cmd.Dir = clocks.Dir()
 		beside := func(b *Binary, args ...string) *Run {
 			r := NewRun(t, b, "", args...)
-			r.Cmd.Dir, r.Cmd.Env = clocks.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp)
+			r.Cmd.Dir, r.Cmd.Env = clocks.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp, "SUITE_PIDS="+up.PIDs)
 			return r
 		}
 		defer func() { beside(Distkit, "down", "-all").Check(t, 0, `ended kept-`) }()

@@ -20,7 +20,7 @@ func TestFailpointsOfAnother(t *testing.T) {
 	up := NewRun(t, Distkit, "", append([]string{"up", "failing", "-nodes=1", "--"}, build...)...)
 	world := func(b *Binary, args ...string) *Run {
 		r := NewRun(t, b, "", args...)
-		r.Cmd.Dir, r.Cmd.Env = Programs.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp)
+		r.Cmd.Dir, r.Cmd.Env = Programs.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp, "SUITE_PIDS="+up.PIDs)
 		return r
 	}
 	up.Cmd.Dir = Programs.Dir()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -154,6 +155,9 @@ func (m *Manager) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	l, tried, err := build(startCtx, r, d, m.lease(found))
 	if err != nil {
 		return nil, r.failed(ctx, d, err, tried, begin)
+	}
+	if found.Warning != "" { // not in the test's log, which a passing test does not show
+		fmt.Fprintf(os.Stderr, "dist: warning: %s uses cluster %s, which was %s\n", r.Test, found.Cluster, found.Warning)
 	}
 	l.Tried, l.Wait, l.began = tried, time.Since(begin), begin
 	m.held.Add(1)

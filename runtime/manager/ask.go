@@ -124,6 +124,7 @@ func (m *Manager) find(ctx context.Context, s Situation, r Request) (finding, er
 		return finding{}, nil
 	}
 	ask := m.ask(r, size, false)
+	ask.Manual = r.Config.Cluster.Mode == "manual"
 	covered := ask.Flags.Has("-cover")
 	ask.Flags = withoutCoverage(ask.Flags)
 	found, err := m.finder.Find(ctx, &ask, m.run, m.pool.Host.Builder())

@@ -37,6 +37,7 @@ type Local struct {
 	Package string
 	Faults  bool    // the network between the nodes must support faults
 	Disks   bool    // the nodes need disks that can fail
+	Manual  bool    // no cluster may be started, so one with another Environment has to do
 	Binary  *Binary // nil if no group runs the test binary
 	Terms
 

@@ -59,6 +59,7 @@ func New(e engine.Engine) *Pool {
 type Offer struct {
 	Info  lease.Info
 	Shape lease.Shape
+	Env   lease.Environment
 }
 
 // Offers returns the clusters that have nodes, by ID.
@@ -66,7 +67,7 @@ func (p *Pool) Offers() []Offer {
 	offers := []Offer{}
 	for _, s := range p.table.list() {
 		if info := p.describe(s); info.Nodes != nil {
-			offers = append(offers, Offer{info, s.request.Shape()})
+			offers = append(offers, Offer{info, s.request.Shape(), s.request.Environment(s.request.Env)})
 		}
 	}
 	slices.SortFunc(offers, func(a, b Offer) int { return strings.Compare(a.Info.ID, b.Info.ID) })

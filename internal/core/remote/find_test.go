@@ -122,3 +122,53 @@ func TestBuild(t *testing.T) {
 		t.Errorf("Find() = %+v, %v", found, err)
 	}
 }
+
+func TestFindComparesEnvironments(t *testing.T) {
+	home(t)
+	_, p := coretest.Serve(t, remote.Options{Kind: "dist up", Open: true})
+	request := func(env string) lease.Request {
+		r := coretest.Request(t, 1)
+		r.Env = append(r.Env, strings.Fields(env)...)
+		return r
+	}
+	if _, err := p.Up(t.Context(), request("STORE_ENGINE=secret-old TMUX_PANE=1")); err != nil {
+		t.Fatal(err)
+	}
+	var f remote.Finder
+	defer f.Close()
+	for env, differs := range map[string]string{
+		"STORE_ENGINE=secret-old SHLVL=9 PATH=/go/bin GORACE=x DIST_SEED=1": "",
+		"STORE_ENGINE=secret-old " + coretest.EnvRole + "=overridden":       "",
+		"STORE_ENGINE=secret-new":              "STORE_ENGINE",
+		"STORE_ENGINE=secret-old STORE_DEBUG=": "STORE_DEBUG",
+		"":                                     "STORE_ENGINE",
+	} {
+		for _, manual := range []bool{false, true} {
+			r := request(env)
+			r.Manual = manual
+			found, err := f.Find(t.Context(), &r, "", placement.Builder{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, want := found.Cluster != "", manual || differs == ""; got != want {
+				t.Errorf("with %q, manual %t: the cluster is used: %t, want %t", env, manual, got, want)
+			}
+			said := strings.Join(found.Passed, "") + found.Warning
+			_, names, _ := strings.Cut(said, "differs in ")
+			names, _, _ = strings.Cut(names, " (")
+			if names != differs || strings.Contains(said, "secret") {
+				t.Errorf("with %q, manual %t: got %q, want the name %q and no value", env, manual, said, differs)
+			}
+		}
+	}
+
+	r := request("STORE_ENGINE=secret-new")
+	matching, err := p.Up(t.Context(), r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Manual = true
+	if found, err := f.Find(t.Context(), &r, "", placement.Builder{}); err != nil || found.Cluster != matching.ID {
+		t.Errorf("with a younger cluster that matches: %+v, %v", found, err)
+	}
+}

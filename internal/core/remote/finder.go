@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -30,6 +31,7 @@ type Finder struct {
 type Found struct {
 	Owner   *Client  // nil: no owner has the cluster or would start it, so the caller must start it
 	Cluster string   // the ID of a running cluster that fits; "" if Owner has to start one
+	Warning string   // how the environment of that cluster differs, if the request allows no other cluster
 	Passed  []string // why other clusters and owners are not used, a line for each
 	Err     error    // why an open owner could not be asked, an *engine.Error; nil if all could
 	Notes   []string // describes invalid entries in the registry
@@ -54,6 +56,7 @@ func (f *Finder) Find(ctx context.Context, r *lease.Request, run string, b place
 	switch {
 	case best >= 0:
 		found.Owner, found.Cluster = owners[best], offers[best].Info.ID
+		found.Warning = envMismatch(r, &offers[best])
 	case r.Cluster != "" && unfit == nil:
 		return found, failure.Gone("lease cluster "+r.Cluster, r.Cluster, nil)
 	case r.Cluster != "":
@@ -160,14 +163,37 @@ func choose(r *lease.Request, offers []pool.Offer, build string) (best int, unfi
 		if r.Cluster != "" && o.Info.ID != r.Cluster || r.Cluster == "" && o.Info.Program != r.Programs() {
 			continue
 		}
-		if reason := r.Mismatch(o.Shape, o.Info.Build, build); reason != "" {
+		reason := r.Mismatch(o.Shape, o.Info.Build, build)
+		if mayStartAnother := !r.Manual && r.Cluster == ""; mayStartAnother && reason == "" {
+			reason = envMismatch(r, &o)
+		}
+		if reason != "" {
 			unfit = append(unfit, misfit{o.Info.ID, reason})
-		} else if best < 0 || compare(r, &o.Info, &offers[best].Info) < 0 {
+		} else if best < 0 || isBetter(r, &o, &offers[best]) {
 			best = i
 		}
 	}
 	slices.SortFunc(unfit, func(a, b misfit) int { return strings.Compare(a.cluster, b.cluster) })
 	return best, unfit
+}
+
+// envMismatch says how the environment of an offer differs from that of a request; "" if it does not.
+func envMismatch(r *lease.Request, o *pool.Offer) string {
+	env := r.Env
+	if env == nil { // as in Client.Acquire
+		env = os.Environ()
+	}
+	return r.Environment(env).Mismatch(o.Env)
+}
+
+// isBetter reports whether r should lease a rather than b. The right environment is worth a longer wait.
+func isBetter(r *lease.Request, a, b *pool.Offer) bool {
+	aMatches := envMismatch(r, a) == ""
+	bMatches := envMismatch(r, b) == ""
+	if aMatches != bMatches {
+		return aMatches
+	}
+	return compare(r, &a.Info, &b.Info) < 0
 }
 
 // compare orders clusters by how many leases have to end before r gets them, and then by age.

@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -19,7 +20,7 @@ func TestChoose(t *testing.T) {
 	exclusive := lease.Holder{Who: "TestX"}
 	shared := lease.Holder{Who: "TestS", Shared: true}
 	up := func(id string, change func(*pool.Offer)) pool.Offer {
-		o := pool.Offer{Info: lease.Info{ID: id, Program: "kv", Build: "b1", Started: now}, Shape: request.Shape()}
+		o := pool.Offer{Info: lease.Info{ID: id, Program: "kv", Build: "b1", Started: now}, Shape: request.Shape(), Env: request.Environment(os.Environ())}
 		if change != nil {
 			change(&o)
 		}

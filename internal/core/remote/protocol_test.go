@@ -39,6 +39,7 @@ var protocols = map[int]string{
 	15: "dc46e6eb2002bb18", // crash points, the patch of pods, the directory of flags, client certificates
 	16: "fc82eb63cd16de74", // inputs, and ready.server_name
 	17: "c8602a816a392766", // path, install, url, in_turn and ready.mongodb
+	18: "daa9867f718759f6", // the environment of an offer
 }
 
 func TestProtocol(t *testing.T) {
