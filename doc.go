@@ -18,14 +18,14 @@
 //
 // # Packages
 //
-// Tests import this package and four others:
+// Tests import this package and five others:
 //
 //   - [github.com/distkit/dist/explore] searches for faults that break a system. Start with Exchanges
 //     and Interleavings for a service, Run for a replicated system, and Crashes for a storage engine.
 //   - [github.com/distkit/dist/workload] runs clients and checks linearizability, durability,
 //     transaction isolation, message delivery or locks.
 //   - [github.com/distkit/dist/history] checks a history against a model of your own.
-//   - [github.com/distkit/dist/nemesis] injects faults on a seeded schedule.
+//   - [github.com/distkit/dist/nemesis] runs a nemesis, which injects faults drawn from a seed.
 //   - [github.com/distkit/dist/stub] serves a handler of the test in place of a third party.
 //
 // The module's remaining packages implement these and the commands; you can ignore them. Paths such

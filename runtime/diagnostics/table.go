@@ -848,7 +848,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "the test binary has no bootstrap",
 			causes:   []string{"go test was given {path} instead of its package, which leaves out dist_gen_test.go{if-file}", "there is no dist_gen_test.go in {path}", "there is no dist_gen_test.go beside the test"},
 			explain:  "A package whose tests need clusters has a generated file, dist_gen_test.go. This file lets the test binary become a node. Without it, each node would run the tests again.",
-			evidence: "the test binary registered no plan, or only the part that a build tag adds",
+			evidence: "the test binary registered no list of tests, or only the part that a build tag adds",
 			remedies: always(
 				"pass the package instead, and select the test with -run: go test -run {name} .{if-file}",
 				"generate the bootstrap, with the build tags of the tests: go tool distgen -tags={tags} .{if-not-file}",
@@ -860,8 +860,8 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the bootstrap is out of date",
 			problem:  "the bootstrap does not know what {name} needs",
 			causes:   []string{"{err}", "dist_gen_test.go was generated before {name} needed a cluster", "dist_gen_test.go was generated from a different version of the tests"},
-			explain:  "The test asks for a cluster, but the generated plan does not list this test, or lists a different requirement for it. The test, its directive or a helper function changed after dist_gen_test.go was generated. dist checks sizes and limits against the plan before any test runs, so the plan has to be current.",
-			evidence: "the test's name and requirement, and the plan's requirement for this test",
+			explain:  "The test asks for a cluster, but the generated bootstrap does not list this test, or lists a different requirement for it. The test, its directive or a helper function changed after dist_gen_test.go was generated. dist checks sizes and limits against the bootstrap before any test runs, so the bootstrap has to be current.",
+			evidence: "the test's name and requirement, and the bootstrap's requirement for this test",
 			remedies: always("regenerate the bootstrap, with the build tags of the tests: go tool distgen -tags={tags} .", "regenerate the bootstrap: go generate ./..., or go tool distgen .{if-not-tagged}", "run distvet to find this before the tests run: go vet -vettool=\"$(go tool -n distvet)\" ./...", "if a method of a suite, a spec or a function value calls Require, distgen cannot see it: write //dist:nodes=N above the TestXxx function that runs them, such as the one that calls suite.Run or RunSpecs"),
 		}, {
 			code:     BootstrapTestMain,

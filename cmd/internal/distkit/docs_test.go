@@ -40,8 +40,8 @@ const preamble = `<!-- Generated from the help texts of the commands. DO NOT EDI
 Plain ` + "`go test`" + ` needs none of these commands. dist is not published yet: the [README](../../README.md#use-it-in-your-module) shows how to add them to your module from a checkout.
 To put ` + "`distkit`" + ` on your PATH, run ` + "`go install ./cmd/distkit`" + ` in the checkout. ` + "`cmd/dist`" + ` builds the same command, but ` + "`go tool dist`" + ` runs Go's own tool of that name.
 
-Flags can appear anywhere on the command line. The exit status is 0 on success, 1 if tests or checks failed, 2 for errors in usage or environment. With ` + "`-json`" + `
-a command prints JSON on standard output. Field names are stable, fields may be added, and empty fields are omitted.
+Flags can appear anywhere on the command line. The exit status is 0 on success, 1 if tests or checks failed, 2 for errors in usage or environment.
+All distkit commands below except ` + "`search`, `merge`, `preset` and `completion` take `-json`" + `, and then print JSON on standard output. Field names are stable, fields may be added, and empty fields are omitted.
 
 `
 

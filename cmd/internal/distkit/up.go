@@ -50,6 +50,10 @@ with its cluster, and if it is killed, the nodes exit too.
 Flags after -- are for go build. If the tests are built with flags such as -race, give
 the same flags here: tests do not use a program that was built with other flags.
 
+The nodes inherit this command's environment. A test with other variables starts its
+own cluster, and go test -v names them. The variables of shells, terminals, editors
+and the go command do not count. If the program has inputs, only those listed count.
+
 Examples:
 
   go tool distkit up etcd -nodes 3
