@@ -127,7 +127,7 @@ var (
 var (
 	Idle = &Kind{
 		Name:   "idle",
-		Missed: "An ordinary test injects faults, and none of them hits. Beside network faults, disk faults or failpoints, only these count.",
+		Missed: "An ordinary test injects faults, and none of them hits. If it has network faults, disk faults or failpoints, one of those has to hit.",
 		Remedy: "make the system work while a fault is active",
 	}
 	KeepAlive = &Kind{
