@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -36,6 +37,7 @@ type result struct {
 	errors, logs []string
 	findings     []finding.Finding
 	deadline     time.Time
+	logging      sync.Mutex // with -v, progress is logged from another goroutine
 }
 
 func (r *result) Errorf(format string, args ...any) {
@@ -43,6 +45,8 @@ func (r *result) Errorf(format string, args ...any) {
 	r.findings = append(r.findings, finding.Classify(finding.Unknown, args...))
 }
 func (r *result) Logf(format string, args ...any) {
+	r.logging.Lock()
+	defer r.logging.Unlock()
 	r.logs = append(r.logs, fmt.Sprintf(format, args...))
 }
 func (r *result) Deadline() (time.Time, bool) { return r.deadline, !r.deadline.IsZero() }

@@ -303,9 +303,14 @@ type result struct {
 	failures []string
 	findings []finding.Finding
 	summary  string
+	logging  sync.Mutex // with -v, progress is logged from another goroutine
 }
 
-func (r *result) Logf(format string, args ...any) { r.summary += fmt.Sprintf(format, args...) }
+func (r *result) Logf(format string, args ...any) {
+	r.logging.Lock()
+	defer r.logging.Unlock()
+	r.summary += fmt.Sprintf(format, args...)
+}
 
 func (r *result) Errorf(format string, args ...any) {
 	r.failures = append(r.failures, fmt.Sprintf(format, args...))
