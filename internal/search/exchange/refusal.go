@@ -58,7 +58,7 @@ func (t *Trap) refusesAgain(e *Exchange) bool {
 // isRetry reports whether e may be another try of an earlier exchange. A retry has the same command, but need not have the same
 // bytes. The request's other turns with that command are no retries, if they can be told apart.
 func (s *Script) isRetry(earlier, e *Exchange) bool {
-	if !e.sameRoute(earlier) || s.name(e).command() != s.name(earlier).command() {
+	if !s.sameCommand(earlier, e) {
 		return false
 	}
 	isOtherTurn := func(textOf func(*Exchange) string) bool {

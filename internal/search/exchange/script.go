@@ -107,6 +107,11 @@ func (s *Script) name(e *Exchange) *name {
 	return e.name
 }
 
+// sameCommand reports whether two exchanges send the same command on the same route.
+func (s *Script) sameCommand(a, b *Exchange) bool {
+	return a.sameRoute(b) && s.name(a).command() == s.name(b).command()
+}
+
 // common removes the words that most recordings lack.
 func (s *Script) common(words []string) []string {
 	return slices.DeleteFunc(words, func(w string) bool { return w != idMark && 2*s.vocabulary[w] <= len(s.recordings) })
@@ -126,7 +131,8 @@ func (t *Turn) Allows(w Way) bool {
 		return t.reply.payload >= t.minPayload()
 	case w == PartialRequest:
 		// A small write of a node fits into one packet. To cut it would test the stubs more than the service.
-		return t.reply.upload >= 2 && (t.OfClient() || t.upload >= large || t.parts > 1)
+		spansPackets := t.upload >= large || t.parts > 1
+		return t.reply.upload >= 2 && (t.OfClient() || spansPackets)
 	case w == RepeatedError && t.isBackground(): // the next poll is no retry
 		return false
 	case w.IsRefusal():

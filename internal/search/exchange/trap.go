@@ -68,10 +68,9 @@ func (t *Trap) Repeated() bool { return t.RepeatedBy(time.Now()) }
 func (t *Trap) RepeatedBy(end time.Time) bool {
 	t.tap.mu.Lock()
 	defer t.tap.mu.Unlock()
-	command := func(e *Exchange) string { return t.selector.script.name(e).command() }
 	return slices.ContainsFunc(t.run.Exchanges, func(e *Exchange) bool {
 		isLater := e.number > t.caught.number && !e.At.After(end)
-		return isLater && e.sameRoute(t.caught) && command(e) == command(t.caught)
+		return isLater && t.selector.script.sameCommand(t.caught, e)
 	})
 }
 

@@ -70,7 +70,8 @@ func (p *Profile) findBackground(samples []Sample, courses [4][]course) {
 			idleTime[s.Request] += sample.Recording.Ended.Sub(sample.Trace.Slices[0].Began) - s.Ended.Sub(s.Began)
 		}
 	}
-	if 3*withStrays <= len(samples) { // half would be usual: they may need one of the two serial orders
+	// Strays may occur in only one of the two serial orders, which is half of the samples. In a third or fewer, they are chance.
+	if 3*withStrays <= len(samples) {
 		p.Strays = nil
 	}
 	for _, alike := range courses {

@@ -121,7 +121,8 @@ func (p *Profile) learn(alike []course) {
 		c.steps = slices.DeleteFunc(c.steps, func(s *Step) bool { return usual[p.commandOf(s.Exchange)] == 0 && !s.HasID() })
 		for _, s := range c.steps {
 			command := p.commandOf(s.Exchange)
-			if usual[command] > 0 && p.habits[0].usual[command]+p.habits[1].usual[command] == 0 {
+			isNew := p.habits[0].usual[command] == 0 && p.habits[1].usual[command] == 0
+			if usual[command] > 0 && isNew {
 				p.Exchanges = append(p.Exchanges, s.Exchange)
 			}
 			h.usual[command] = max(h.usual[command], usual[command])

@@ -16,7 +16,7 @@ type Config struct {
 	Nodes   [2]int // that serve the requests, as in a fault.Target; they may be the same
 	// Patience is how long a request has to be without progress before it is taken to wait for the other.
 	Patience time.Duration
-	// Start begins the call of a request, and returns a channel that is closed when that has returned, as it has to.
+	// Start begins the call of a request, and returns a channel that is closed when the call returns. Run sets no timeout for it.
 	Start func(request int) <-chan struct{}
 	// Exempt reports whether an exchange must not be held.
 	Exempt func(*exchange.Exchange) bool
@@ -87,7 +87,8 @@ func (s *Scheduler) Run(ctx context.Context) *Trace {
 		var timeout <-chan time.Time
 		if due, ok := s.sliceEnd(); ok {
 			if !due.After(time.Now()) {
-				if s.endSlice(); s.running().finished && s.other().finished {
+				s.endSlice()
+				if s.running().finished && s.other().finished {
 					break
 				}
 				s.switchTo(1 - s.slice.Request)

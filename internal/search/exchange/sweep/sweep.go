@@ -72,7 +72,7 @@ type target struct {
 	way  exchange.Way
 }
 
-// sweeps numbers those of a test.
+// sweeps numbers the calls of Exchanges and Interleavings in a test.
 var sweeps scope.Counter
 
 // Run implements explore.Exchanges, and stops when ctx is done. It fails t for each failure that it finds, and returns any
