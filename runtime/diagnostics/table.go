@@ -200,7 +200,7 @@ func find(code Code) *row {
 }
 
 // unconfirmed is the cause of an exit for which only the node's own log blames the machine.
-const unconfirmed = "it reported a shortage that dist could not find on the machine; it logged: {unconfirmed}"
+const unconfirmed = "the node reported a shortage that dist could not find on the machine; it logged: {unconfirmed}"
 
 // table is made when something goes wrong, which it does not in most processes.
 var table = sync.OnceValue(func() []*row {
@@ -212,10 +212,10 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the executable does not exist",
 			problem:  "{path} was not found",
 			causes:   []string{"{path} does not exist", "{err}"},
-			explain:  "The node's executable does not exist. For a test binary, something may have emptied the temporary directory where `go test` built it while the tests were running. For a program, its `command` in distributed.toml may be misspelled, or the program is not installed.",
+			explain:  "For a test binary, something may have emptied the temporary directory where `go test` built it while the tests were running. For a program, its `command` in distributed.toml may be misspelled, or the program is not installed.",
 			evidence: "the system's error, whether the file exists",
 			remedies: []remedy{
-				{"", "check the name: for a program, `command` in [program.NAME] of distributed.toml, or `exec` of its `ready`; a bare name is looked up in PATH"},
+				{"", "check the name: for a program, `command` in [program.NAME] of distributed.toml, or `ready.exec` there; a bare name is looked up in PATH"},
 				{"", "if the name is correct, install or rebuild the program"},
 				{"unix", "if the file was in the temporary directory, exclude that directory from cleanup jobs, or build elsewhere: GOTMPDIR=DIR go test ./..."},
 			},
@@ -257,7 +257,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the file is on a file system mounted noexec",
 			problem:  "{path} cannot be executed",
 			causes:   []string{"{mount} is mounted noexec: no file on it can be executed"},
-			explain:  "Some hardened systems mount /tmp or home directories with the option noexec. `go test` builds test binaries under GOTMPDIR (by default TMPDIR, or /tmp), and could not run them there itself. So this diagnosis is about programs, and about test binaries that were moved. If a program has a `package`, dist builds it in the user's cache directory.",
+			explain:  "Some hardened systems mount /tmp or home directories with the option noexec. `go test` builds test binaries under GOTMPDIR (by default TMPDIR, or /tmp), and if that directory is noexec, it fails before dist runs. So this diagnosis occurs only for programs, and for test binaries that were moved. If a program has a `package`, dist builds it in the user's cache directory.",
 			evidence: "the mount flags of the file system that the file is on",
 			remedies: []remedy{
 				{"", "build programs in another directory: XDG_CACHE_HOME=DIR go test ./...{if-built}"},
@@ -311,8 +311,8 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a node exited during startup",
 			problem:  "{node} exited during startup ({exit})",
 			causes:   []string{"it crashed: {crash}", "it exited on its own; its last message: {lastlog}", "it exited on its own before it became ready, and logged nothing"},
-			explain:  "The process started but exited before it became ready. For a node of the test binary, that means during package initialization, flag parsing or TestMain. A program usually logs why it exited.",
-			evidence: "exit status or signal, how long it ran, the last lines of its log",
+			explain:  "The process started but exited before it became ready. If the node runs the test binary, it exited during package initialization, flag parsing or TestMain. A program usually logs why it exited.",
+			evidence: "the node's exit status or signal, how long it ran, the last lines of its log",
 			remedies: always(
 				"if it refuses to run as root, set `user` in its section of distributed.toml{if-program}{if-root}",
 				"fix the problem reported in the program's log, or start the program by hand with the command in the evidence{if-program}",
@@ -327,7 +327,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "{node} exited during startup ({exit})",
 			causes:   []string{"{initfunc} panicked: {panic}", "package init panicked: {panic}", "package init panicked"},
 			explain:  "Each node re-executes the test binary, which runs every init function and package variable initializer again. One of them panicked. Often it needs a resource that only one process can hold (a port, a lock file, a registration), or depends on an environment variable or the working directory.",
-			evidence: "the panic and its first goroutine, in the node's log",
+			evidence: "the panic message and the first goroutine's stack, in the node's log",
 			remedies: always(
 				"fix {initfunc}; if it acquires something that only one process can hold, such as a port, move that code into the test or into the function that the node runs",
 				"if an init function acquires something that only one process can hold, such as a port, move that code into the test or into the function that the node runs",
@@ -380,8 +380,8 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a process was started as a node, but has no connection to a test",
 			problem:  "this process was started as a node, but has no control channel",
 			causes:   []string{"its environment marks it as a node, but the channel that a node inherits from the test process is missing or of the wrong kind; the process stops here, because it could otherwise start nodes endlessly", "{err}"},
-			explain:  "A process learns from its environment that it is a node, and then checks that it inherited a descriptor for its control channel. Without one it must not continue as a test: it would start its own nodes, and those would start more. This happens when a process on a node re-executes the test binary with a copied environment, or when a wrapper (`go test -exec`, a debugger) closes descriptors.",
-			evidence: "the node's environment, the node's descriptor",
+			explain:  "A process learns from its environment that it is a node, and then checks that it inherited a file descriptor for its control channel, the connection to the test process. Without this descriptor it must not continue as a test: it would start its own nodes, and those would start more. This happens when a process on a node re-executes the test binary with a copied environment, or when a wrapper (`go test -exec`, a debugger) closes descriptors.",
+			evidence: "the process's environment, and the file descriptor that should be its control channel (its connection to the test process)",
 			remedies: always(
 				"if your code starts the test binary, do not pass on an environment that was copied while a node started",
 				"if `go test -exec` or another wrapper starts the test binary, make the wrapper preserve descriptors above 2",
@@ -392,7 +392,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "{node} sent data that dist cannot read",
 			causes:   []string{"something on the node wrote to its control channel, which is descriptor 3: {err}", "something on the node wrote to its control channel, which is descriptor 3"},
 			explain:  "A node and its test process communicate over descriptor 3 of the node. Other code on the node may use the same number for something else, such as a socket passed on by a supervisor, or a pipe of its own. That code then writes into the control channel.",
-			evidence: "the data that could not be read, the last lines of the node's log",
+			evidence: "the unreadable data on the control channel (the node's connection to the test process), the last lines of the node's log",
 			remedies: always(
 				"look in init functions, also those of imported packages, for code that uses a descriptor by its number, such as os.NewFile(3, …) or the LISTEN_FDS protocol; do not run that code on nodes",
 				"trace what the node writes to its descriptors: strace -f -e trace=write go test ./...",
@@ -402,7 +402,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the test binary re-executes itself recursively",
 			problem:  "{node} started this test binary again, which did the same",
 			causes:   []string{"code that runs before TestMain, or instead of dist.Main, starts os.Args[0] or os.Executable() in every new process: {recursion}", "code that runs before TestMain, or instead of dist.Main, starts os.Args[0] or os.Executable() in every new process"},
-			explain:  "Some packages re-execute their test binary as a helper process. That code must not run in the helper process too, or every process starts another. dist stops the binary after a few generations.",
+			explain:  "Some packages re-execute their test binary as a helper process. That code must not run in the helper process too, or every process starts another. dist stops this chain once it is a few processes deep.",
 			evidence: "how many processes have started each other, the last lines of the node's log",
 			remedies: always(
 				"do not start the test binary from its own child processes or on nodes: set a variable in the child's environment, and check for it first",
@@ -423,8 +423,8 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a node was killed by a signal",
 			problem:  "{node} {fate} ({exit})",
 			causes:   []string{"it received {signal}, which dist did not send; the kernel's OOM killer has killed processes ({oomkills} so far), possibly including this one", "it crashed with {signal}: {crash}", "it crashed with {signal}; its last message: {lastlog}{if-explained}", "it received {signal}, which dist did not send", "{exit}"},
-			explain:  "The test did not ask for this signal. It may come from a kill command, the kernel's OOM killer, or a container shutting down. SIGSEGV and SIGBUS indicate a crash outside Go's control (cgo). A program raises SIGABRT itself, for example after a failed assertion. A start that has crashed is not retried.",
-			evidence: "the signal, the number of OOM kills, memory limits and usage",
+			explain:  "The test did not ask for this signal. It may come from a kill command, the kernel's OOM killer, or a container shutting down. SIGSEGV and SIGBUS indicate a crash outside Go's control (cgo). A program raises SIGABRT itself, for example after a failed assertion. If the node crashed during startup, dist does not try to start it again.",
+			evidence: "the signal that killed the node, the number of OOM kills, memory limits and usage",
 			remedies: []remedy{
 				{"linux", "look for the reason in the kernel's log: dmesg | tail, journalctl -k -n 20"},
 				{"darwin", "check Console.app under Crash Reports, and: log show --last 5m --predicate 'eventMessage contains \"kill\"'"},
@@ -458,8 +458,8 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a node was killed by the OOM killer",
 			problem:  "{node} was killed ({exit})",
 			causes:   []string{"its container exceeded its memory limit, and the kernel's OOM killer killed it{if-over-limit}", "its container exceeded its memory limit, or the machine ran out of memory, and the kernel's OOM killer killed it{if-oom}", "memory ran out, and the kernel's OOM killer killed the node ({oomkills-new} killed since the node started)"},
-			explain:  "The machine or the test's cgroup (container, CI job) ran out of memory, or the node's container exceeded its program's `memory`. The kernel's OOM killer killed the node. Fewer nodes, or nodes that need less memory, may fit.",
-			evidence: "SIGKILL, and that the kernel has killed processes for lack of memory since the node started; for a container, what the daemon says",
+			explain:  "The machine or the test's cgroup (container, CI job) ran out of memory, or the node's container exceeded the `memory` limit in its program's configuration. The kernel's OOM killer killed the node. Fewer nodes, or nodes that need less memory, may fit.",
+			evidence: "SIGKILL, and that the kernel has killed processes for lack of memory since the node started; for a node in a container, what Docker or Podman reports",
 			remedies: []remedy{
 				{"", "raise `memory` in [program.{name}] of distributed.toml, or configure the program to use less{if-oom}"},
 				{"", "if the program has no `memory`, give the daemon's machine more memory; this shows what it has: docker info{if-oom}"},
@@ -475,15 +475,15 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a node panicked",
 			problem:  "{node} panicked ({exit})",
 			causes:   []string{"{err}{if-cleanup}", "{panic}", "a goroutine of the node panicked"},
-			explain:  "A goroutine on the node panicked, or the Go runtime hit a fatal error (deadlock, concurrent map writes, stack overflow). Either terminates the whole process. The same diagnosis is used when a function passed to Local.Cleanup panics; the other cleanups still run. (If the called function itself panics, Call returns the panic as an error. This diagnosis is about other goroutines.)",
-			evidence: "the panic and its first goroutine, in the node's log",
+			explain:  "A goroutine on the node panicked, or the Go runtime hit a fatal error (deadlock, concurrent map writes, stack overflow). Either terminates the whole process. The same diagnosis is used when a function passed to Local.Cleanup panics; the other cleanups still run. (If a function that the test runs with Call panics in its own goroutine, Call returns the panic as an error instead.)",
+			evidence: "the panic message and the first goroutine's stack, in the node's log",
 			remedies: always("read the first goroutine in the evidence: its topmost frame outside the runtime is where the panic happened", "read the node's full log and the events leading up to the panic: both are in the directory named on the test's last line (dist: artifacts: …), and go tool distkit report shows them"),
 		}, {
 			code:     NodeHandlerPanic,
 			title:    "an HTTP handler panicked",
 			problem:  "an HTTP handler of {node} panicked",
 			causes:   []string{"{err}", "the handler hit a runtime error"},
-			explain:  "net/http recovered a runtime error of a handler, such as a nil dereference, and logged it. The node kept running. That fails a search or explore.Exchanges, even if the client's retry succeeded. Deliberate panics and http.ErrAbortHandler do not.",
+			explain:  "net/http recovered a runtime error of a handler, such as a nil dereference, and logged it. The node kept running. Such a panic fails a search or explore.Exchanges, even if the client's retry succeeded. Deliberate panics and http.ErrAbortHandler do not fail them.",
 			evidence: "the panic and its stack, in the node's log",
 			remedies: always("read the first function in the evidence: it may use the result of a call without checking the error"),
 		}, {
@@ -499,7 +499,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a node broke an assertion",
 			problem:  "{node} broke an assertion",
 			causes:   []string{"{err}", "an Antithesis assertion failed on the node"},
-			explain:  "Code on the node, or in one of its child processes, uses an Antithesis SDK. An Always or AlwaysOrUnreachable was false, or an Unreachable was reached. That fails the test that was using the node or, if none was, the next test that uses it.",
+			explain:  "Code on the node, or in one of its child processes, makes assertions with an Antithesis SDK. The condition of an Always or AlwaysOrUnreachable assertion was false, or an Unreachable assertion was reached. That fails the test that was using the node or, if none was, the next test that uses it.",
 			evidence: "the assertion's message, location and details",
 			remedies: always("read the code at that location: either the system has a bug, or the assertion is too strict"),
 		}, {
@@ -511,8 +511,8 @@ var table = sync.OnceValue(func() []*row {
 				"{node} is stuck: {doing}",
 				"{node} is running but not responding: it is paused, other work is keeping its only CPU busy, or the machine is overloaded",
 			},
-			explain:  "The node's process exists and its control channel is open, but it does not respond in time. At the end of a lease, the usual reason is a cleanup or a call that keeps running after its context is canceled. During a call, the usual reason is that the test paused the node (Node.Pause). A cgo call, or a debugger that has stopped the process, can also cause it.",
-			evidence: "how long dist waited, where the node's goroutines are, the last lines of its log; on Linux also the state of its process, and the load of the machine",
+			explain:  "The node's process exists and is still connected to the test process, but it does not respond in time. At the end of a lease, the usual reason is a cleanup or a call that keeps running after its context is canceled. During a call, the usual reason is that the test paused the node (Node.Pause). A cgo call, or a debugger that has stopped the process, can also cause it.",
+			evidence: "how long dist waited, where the node's goroutines are blocked, the last lines of its log; on Linux also the state of its process, and the load of the machine",
 			remedies: []remedy{
 				{"", "make this code return: a function on a node must return when its ctx is done, and a cleanup must not wait indefinitely: {doing}"},
 				{"", "if the test paused the node, resume it before calling it: Node.Resume{if-silent}"},
@@ -525,15 +525,15 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "{node} stopped serving",
 			causes:   []string{"{served}", "its function returned an error"},
 			explain:  "The function passed to Serve is the node's main function. If it returns an error before its context ends, the node prints that error and exits with status 1.",
-			evidence: "the error, the last lines of the node's log",
-			remedies: always("if the test expects this error, call Serve or Restart on Node.Try; if it comes later, expect the exit with Node.Wait"),
+			evidence: "the error returned by the function passed to Serve, the last lines of the node's log",
+			remedies: always("if the test expects this error, call Serve or Restart on Node.Try, so that they return it; if it comes after startup, expect the exit with Node.Wait"),
 		}, {
 			code:     NodeNotListening,
 			title:    "a served function does not listen",
 			problem:  "{name} did not bind all ports of {node} within {limit}",
 			causes:   []string{"{err}", "nothing listens on one of the node's ports"},
-			explain:  "Serve, and each later restart, wait until the node has bound every port that the test declares for it, over TCP or UDP. The server may be listening on a different address, the directive may list a port that this node does not use, or the function may be stuck before it listens.",
-			evidence: "where the function is, the last lines of the node's log",
+			explain:  "Serve, and each later restart, wait until the node has bound every port that the test declares for it, over TCP or UDP. The server may be listening on a different address, the directive may list a port that this node does not use, or the function passed to Serve may be stuck before it listens.",
+			evidence: "which code the function passed to Serve is executing, the last lines of the node's log",
 			remedies: always(
 				"listen with dist.Self(ctx).Listen(PORT), or give the server dist.Self(ctx).ListenAddr(PORT) to bind",
 				"if only some nodes use a port, declare it for their group alone: group=NAME ports=PORT",
@@ -571,8 +571,8 @@ var table = sync.OnceValue(func() []*row {
 				"another process holds {address}; dist could not find out which",
 				"another process holds the address",
 			},
-			explain:  "Another socket is bound to the address that a node wants to listen on. A listener on the wildcard address (0.0.0.0 or ::) takes its port on every loopback address too. Nodes never collide if they listen on the addresses that dist assigns. So either the other socket belongs to a program outside the cluster, or the port is hard-coded, or a node's program uses only the port and listens on all addresses. The last case fails because the nodes of a cluster use the same port on different addresses. If no other process holds the address, the node is in its own way: it binds a port twice, lacks SO_REUSEADDR, or has left a Unix socket behind.",
-			evidence: "who holds the address: PID, command, start time, and the run of distributed tests that started it (Linux, from /proc)",
+			explain:  "Another socket is bound to the address that a node wants to listen on. A listener on the wildcard address (0.0.0.0 or ::) takes its port on every loopback address too. Nodes never collide if they listen on the addresses that dist assigns. So either the other socket belongs to a program outside the cluster, or the port is hard-coded, or a node's program ignores its assigned host and listens on all addresses. The last case fails because the nodes of a cluster use the same port on different addresses. If no other process holds the address, the node conflicts with itself: it binds a port twice, lacks SO_REUSEADDR, or has left a Unix socket behind.",
+			evidence: "the process that holds the address that the node wants: PID, command, start time, and the run of distributed tests that started it (Linux, from /proc)",
 			remedies: []remedy{
 				{"", "make the server remove a stale socket file before it listens{if-unix-socket}"},
 				{"", "make the program listen on its own address only: in its `args`, {{.Listen \"PORT\"}} is host and port, and {{host (.Listen \"PORT\")}} is the host{if-everywhere}"},
@@ -594,7 +594,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "no free address is left",
 			causes:   []string{"every address in {source} is taken", "every address that dist may use is taken"},
 			explain:  "Other test runs or other programs have taken every address or port that the configuration allows for nodes.",
-			evidence: "the range that was searched, and who has its addresses",
+			evidence: "the range in which dist looked for a free address, and who is using the addresses in it",
 			remedies: []remedy{
 				{"", "widen `range` in [network] of distributed.toml, or leave it empty"},
 				{"", "run fewer tests at once: go test -p 1 -parallel 1 ./..."},
@@ -634,7 +634,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "{hostname} has no address",
 			causes:   []string{"{hostname} is in neither /etc/hosts nor the DNS: {resolve}{if-hosts}", "{resolve}", "{err}"},
 			explain:  "A node looked up a host name that does not resolve. dist itself uses only IP addresses, so the name comes from a program's `args` or configuration, or from the tests. In minimal container images, /etc/hosts often lacks localhost.",
-			evidence: "the node's message, the line that /etc/hosts lacks",
+			evidence: "the lookup error in the node's log, the line that /etc/hosts lacks",
 			remedies: []remedy{
 				{"unix", "add it to /etc/hosts: 127.0.0.1 localhost{if-localhost}"},
 				{"", "use a numeric address instead of the name: {{.Listen \"PORT\"}} and {{.Addr \"PORT\"}} in `args`, Local.ListenAddr(PORT) in tests"},
@@ -656,7 +656,7 @@ var table = sync.OnceValue(func() []*row {
 				"this process has reached its limit of open files",
 			},
 			explain:  "Every node uses a few file descriptors in the test process, as does every connection that the test opens. The process has reached its limit (RLIMIT_NOFILE). Go has already raised the soft limit to the hard limit, so either the hard limit is low or some code is leaking descriptors. Each node has the same limit; if one reaches it during startup, its log says so.",
-			evidence: "the node's message, or RLIMIT_NOFILE, and the number and the kinds of open descriptors",
+			evidence: "for a node, the error in its log; for the test process, RLIMIT_NOFILE and the number and kinds of open descriptors",
 			remedies: []remedy{
 				{"unix", "raise the limit, which is very low: ulimit -n 1024; if the hard limit is lower than that (ulimit -Hn), set it in /etc/security/limits.conf, or with --ulimit nofile= for a container{if-files-low}"},
 				{"", "look for connections, response bodies and files that the tests do not close; the evidence says which kind is the most frequent"},
@@ -735,7 +735,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "other tests were using this machine's entire node quota",
 			causes:   []string{"after {elapsed} there was still no capacity for {asked} nodes: {allowed} may run at once, according to {source}", "capacity did not become available in time"},
 			explain:  "All test binaries running at the same time share one node quota, so that together they do not overload the machine. Each cluster reserves all its nodes at once, first come, first served. A busy machine therefore only delays a test, unless the test's own timeout expires.",
-			evidence: "how long the test waited, how many nodes may run at once, what sets that limit, and who holds the nodes",
+			evidence: "how long the test waited, how many nodes may run at once, what sets that limit, and which processes are using this quota",
 			remedies: always("this test waits at most {limit}: allow more time with timeout= in its directive, or dist.Timeout", "allow the tests more time: go test -timeout 30m ./...{if-not-limited}", "run fewer packages at once: go test -p 1 ./...", "if the machine can run more nodes, raise the limit: max_nodes_on_machine in [resources] of distributed.toml, or DIST_RESOURCES_MAX_NODES_ON_MACHINE=N", "if the process that holds the nodes is hung, kill it: its PID is in the evidence"),
 			retry:    time.Second,
 		},
@@ -835,7 +835,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the program has no such port",
 			problem:  "the test asks for a port that its program does not have",
 			causes:   []string{"{err}", "the test's ports= and the program's ports disagree"},
-			explain:  "A program's section in distributed.toml lists its ports. A test names some of these ports, or none.",
+			explain:  "A program's section in distributed.toml lists its ports. A test's `ports=` option may be omitted, but may name only ports from that list.",
 			evidence: "the port that the test asks for, the ports that exist",
 			remedies: always("add the port to ports in [program.{name}], and to its arguments", "remove the port from the test's ports=, or correct its name"),
 		},
@@ -848,7 +848,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "the test binary has no bootstrap",
 			causes:   []string{"go test was given {path} instead of its package, which leaves out dist_gen_test.go{if-file}", "there is no dist_gen_test.go in {path}", "there is no dist_gen_test.go beside the test"},
 			explain:  "A package whose tests need clusters has a generated file, dist_gen_test.go. This file lets the test binary become a node. Without it, each node would run the tests again.",
-			evidence: "the test binary registered no list of tests, or only the part that a build tag adds",
+			evidence: "the test binary lacks the list of tests that the bootstrap registers, or has only the extra list generated for a build tag",
 			remedies: always(
 				"pass the package instead, and select the test with -run: go test -run {name} .{if-file}",
 				"generate the bootstrap, with the build tags of the tests: go tool distgen -tags={tags} .{if-not-file}",
@@ -860,9 +860,9 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the bootstrap is out of date",
 			problem:  "the bootstrap does not know what {name} needs",
 			causes:   []string{"{err}", "dist_gen_test.go was generated before {name} needed a cluster", "dist_gen_test.go was generated from a different version of the tests"},
-			explain:  "The test asks for a cluster, but the generated bootstrap does not list this test, or lists a different requirement for it. The test, its directive or a helper function changed after dist_gen_test.go was generated. dist checks sizes and limits against the bootstrap before any test runs, so the bootstrap has to be current.",
-			evidence: "the test's name and requirement, and the bootstrap's requirement for this test",
-			remedies: always("regenerate the bootstrap, with the build tags of the tests: go tool distgen -tags={tags} .", "regenerate the bootstrap: go generate ./..., or go tool distgen .{if-not-tagged}", "run distvet to find this before the tests run: go vet -vettool=\"$(go tool -n distvet)\" ./...", "if a method of a suite, a spec or a function value calls Require, distgen cannot see it: write //dist:nodes=N above the TestXxx function that runs them, such as the one that calls suite.Run or RunSpecs"),
+			explain:  "The test asks for a cluster, but the generated bootstrap does not list this test, or lists a different requirement (the cluster that the test needs). The test, its directive or a helper function changed after dist_gen_test.go was generated. dist checks sizes and limits against the bootstrap before any test runs, so the bootstrap has to be current.",
+			evidence: "the test's name, the cluster that it asks for, and the cluster that the bootstrap lists for it",
+			remedies: always("regenerate the bootstrap, with the build tags of the tests: go tool distgen -tags={tags} .", "regenerate the bootstrap: go generate ./..., or go tool distgen .{if-not-tagged}", "run distvet to find this before the tests run: go vet -vettool=\"$(go tool -n distvet)\" ./...", "if a suite's method, a Ginkgo spec or a function value calls Require, distgen cannot see it: write //dist:nodes=N above the TestXxx function that runs them, such as the one that calls suite.Run or RunSpecs"),
 		}, {
 			code:     BootstrapTestMain,
 			title:    "the package's own TestMain does not call dist.Main",
@@ -880,7 +880,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the test needs more nodes than the configuration allows",
 			problem:  "{asked} nodes exceed the limit of {allowed}",
 			causes:   []string{"{source} allows {allowed}, the test asks for {asked}", "{source} allows fewer nodes than the test asks for", "max_nodes allows fewer nodes than the test asks for"},
-			explain:  "A test gets exactly as many nodes as it asks for. It gets fewer only if its min= allows that. dist never reduces the number silently.",
+			explain:  "A test gets exactly as many nodes as it asks for. It gets fewer only if `min=N` in its directive allows that. dist never reduces the number silently.",
 			evidence: "the nodes asked for, the nodes allowed, and the setting that limits them",
 			remedies: always("set DIST_CLUSTER_MAX_NODES={asked}, or unset this variable: it overrides distributed.toml{if-variable}", "raise max_nodes in [cluster] of distributed.toml, or for one run: DIST_CLUSTER_MAX_NODES={asked}{if-not-variable}", "if the test is still useful with fewer nodes, allow that: min=N in its directive{if-not-least}"),
 			reduce:   true,
@@ -898,7 +898,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the test needs more nodes than this machine can run",
 			problem:  "{asked} nodes exceed this machine's capacity of {allowed}",
 			causes:   []string{"{source} allows {allowed} nodes here, the test asks for {asked}", "this machine can run {allowed} nodes, the test asks for {asked}", "this machine cannot run as many nodes as the test asks for"},
-			explain:  "This machine's capacity depends on its cores, its memory (including the cgroup's limit), and the limits on processes and open files. A busy machine only delays a test; this one could not run that many nodes even if it were idle.",
+			explain:  "This machine's capacity depends on its cores, its memory (including the cgroup's limit), and the limits on processes and open files. Waiting for other tests would not help: the machine could not run that many nodes even if it were idle.",
 			evidence: "the nodes asked for, the nodes possible, the resource that limits them",
 			remedies: always("raise max_nodes_on_machine in [resources] of distributed.toml, or for one run: DIST_RESOURCES_MAX_NODES_ON_MACHINE={asked}{if-configured}", "raise the limit of open files: ulimit -n {files-needed} (ulimit -Hn shows the highest value allowed){if-files-bound}", "raise the limit of processes: ulimit -u {procs-needed} (ulimit -Hu shows the highest value allowed){if-procs-bound}", "run the test on a larger machine, or give the container more memory and processes", "if the estimate is too low, set the number yourself: max_nodes_on_machine in [resources] of distributed.toml, or DIST_RESOURCES_MAX_NODES_ON_MACHINE=N", "if the test is still useful with fewer nodes, allow that: min=N in its directive{if-not-least}"),
 			reduce:   true,
@@ -912,7 +912,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "distributed tests are disabled",
 			causes:   []string{"mode is \"off\", set by {source}", "mode in [cluster] of the configuration is \"off\""},
 			explain:  "The configuration says that tests that need a cluster are skipped. All other tests run.",
-			evidence: "the setting, where it comes from",
+			evidence: "the `mode` setting for tests that need a cluster, where it was set",
 			remedies: always("to run them: DIST_CLUSTER_MODE=auto go test ./..., or mode = \"auto\" in [cluster] of distributed.toml"),
 			skip:     true,
 		}, {
@@ -921,7 +921,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "no cluster for this test is up, and dist may not start one",
 			causes:   []string{"mode is \"manual\", set by {source}: only clusters that are already up are used", "mode is \"manual\": only clusters that are already up are used"},
 			explain:  "In manual mode, tests use only clusters that were started before the tests. No such cluster fits this test.",
-			evidence: "the setting, where it comes from, the clusters that are up",
+			evidence: "the `mode` setting for tests that need a cluster, where it was set, the clusters that are up",
 			remedies: always("allow tests to start clusters: DIST_CLUSTER_MODE=auto", "if the test needs a cluster of a program, start one: go tool distkit up PROGRAM -nodes N"),
 		}, {
 			code:     ModeShort,
@@ -929,7 +929,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "-short is set, and the configuration skips distributed tests in short mode",
 			causes:   []string{"short is \"skip\", set by {source}, and the tests run with -short", "short = \"skip\" in [cluster], and the tests run with -short"},
 			explain:  "The configuration says that -short skips tests that need a cluster.",
-			evidence: "the flag, the setting and where it comes from",
+			evidence: "the -short flag, the `short` setting for tests that need a cluster, and where it was set",
 			remedies: always("to run them: omit -short, or set DIST_CLUSTER_SHORT=run"),
 			skip:     true,
 		},
@@ -941,7 +941,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the cluster is in use by other tests",
 			problem:  "other tests held the cluster the whole time",
 			causes:   []string{"the test waited {elapsed} for its turn", "the test's turn did not come in time"},
-			explain:  "Only one test at a time can lease a program's cluster, unless all of them are marked `shared`. Tests take turns, first come, first served, on a cluster started by `distkit up`, and under `distkit test` on one with `reset = \"none\"`.",
+			explain:  "Only one test at a time can lease a program's cluster, unless all the tests have `shared` in their directives. Tests queue for a cluster, first come, first served, in two cases: `distkit up` started it, or they run under `distkit test` and the program has `reset = \"none\"`.",
 			evidence: "who holds the cluster, since when, and who else is waiting",
 			remedies: always("if the tests tolerate each other's data, let them use the cluster concurrently: add shared to their directives", "this test waits at most {limit}: allow more time with timeout= in its directive, or dist.Timeout", "allow the tests more time: go test -timeout 30m ./...{if-not-limited}", "see who holds the cluster: go tool distkit ps"),
 			retry:    time.Second,
@@ -950,7 +950,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a cluster's teardown hangs",
 			problem:  "the teardown hangs",
 			causes:   []string{"it had not finished after {limit} and was abandoned", "it did not finish in time and was abandoned"},
-			explain:  "Stopping nodes and removing their files, networks and containers may take `stop_timeout`, the longest `grace` of the programs, and one more minute. Then dist stops waiting and fails the test, or the run. What is left is removed when the test process exits.",
+			explain:  "Stopping nodes and removing their files, networks and containers has a time limit: `stop_timeout`, plus the longest `stop.grace` of the cluster's programs, plus one minute. After that, dist stops waiting and fails the test, or the run. What is left is removed when the test process exits.",
 			evidence: "where the teardown is blocked",
 			remedies: always("if the nodes are containers or pods, check that the daemon or the cluster responds", "look for a process that cannot be killed, in state D of ps", "otherwise report the evidence as a bug in dist"),
 		}, {
@@ -959,7 +959,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "the cluster is gone",
 			causes:   []string{"the process that owned it exited: {err}", "cluster {name} was stopped by its owner", "the process that owned it exited"},
 			explain:  "The cluster belonged to a `distkit up` or `distkit test` process, which has exited: because of `distkit down`, its idle timeout, or a signal. Nodes exit with their owner.",
-			evidence: "the owner, and how the connection to it ended",
+			evidence: "the cluster's owner, and how the test's connection to the owner ended",
 			remedies: always("run the test again: it starts a cluster if none is up", "go tool distkit up starts a cluster that stays until go tool distkit down or its idle timeout"),
 			retry:    100 * time.Millisecond,
 		}, {
@@ -967,7 +967,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the attached cluster is too small",
 			problem:  "cluster {name} has too few nodes",
 			causes:   []string{"the test needs {asked} nodes, the cluster has {allowed}", "the cluster has fewer nodes than the test needs"},
-			explain:  "The test asks for more nodes than the attached cluster in distributed.toml has. dist cannot start nodes of an attached cluster.",
+			explain:  "The test asks for more nodes than [attach.NAME] in distributed.toml lists. An attached cluster runs outside dist, so dist cannot add nodes to it.",
 			evidence: "the cluster's section in distributed.toml",
 			remedies: always("add the missing nodes to [attach.{name}] in distributed.toml", "if the test is still useful with fewer nodes, allow that: min=N in its directive"),
 		}, {
@@ -975,15 +975,15 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the running cluster does not match the test's requirement",
 			problem:  "the cluster does not fit",
 			causes:   []string{"the cluster is {err}", "the cluster has a different size, or a different configuration or build of its program"},
-			explain:  "The test was told to use one particular cluster. That cluster has a different number of nodes from what the test asks for, runs a different program, or runs a different build of the program.",
-			evidence: "the difference",
+			explain:  "One particular running cluster was requested for the test, by its ID. That cluster has a different number of nodes from what the test asks for, runs a different program, or runs a different build of the program.",
+			evidence: "how the running cluster differs from the one that the test asks for",
 			remedies: always("stop the cluster, and start it again with the current configuration and build: go tool distkit down, go tool distkit up", "or let the test have a cluster of its own"),
 		}, {
 			code:     ClusterUnreachable,
 			title:    "the attached cluster is not responding",
 			problem:  "cluster {name} is not healthy",
 			causes:   []string{"{err}", "one of its nodes is not responding"},
-			explain:  "An attached cluster is used as is. Tests never start or repair it.",
+			explain:  "An attached cluster runs outside dist, at the addresses in [attach.NAME] of distributed.toml. Tests never start or repair it.",
 			evidence: "the node, its address, and its response",
 			remedies: always("check that the cluster is running and reachable from this machine", "correct the addresses in [attach.{name}] of distributed.toml"),
 		}, {
@@ -992,7 +992,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "this version of dist cannot talk to the owner of the cluster",
 			causes:   []string{"{err}", "the owner of the cluster runs another version of dist"},
 			explain:  "A test leases a cluster of `distkit up`, or of the running `distkit test`, over a socket. Both sides must use the same version of the protocol: the distkit command on one side, and the github.com/distkit/dist in the go.mod of the tests on the other.",
-			evidence: "the versions of both sides",
+			evidence: "the versions used by the test and by the cluster's owner",
 			remedies: always("use the same version on both sides: go install github.com/distkit/dist/cmd/distkit at the version that go.mod names, or update go.mod", "stop the clusters of the other version: with that version's distkit down, or by killing the owner's process"),
 		},
 
@@ -1001,8 +1001,8 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the owner of the cluster refuses the connection",
 			problem:  "the owner of the cluster refused the connection",
 			causes:   []string{"{err}", "the owner does not accept the secret in the registry"},
-			explain:  "To lease a cluster of `distkit up`, or of the running `distkit test`, a test needs a secret. The cluster's owner writes this secret into the registry, in the user's cache directory. The registry file has the wrong secret: it belongs to another owner, was changed, or was copied from another machine (by a cache that CI restores, for instance).",
-			evidence: "the registry file, and how the owner answered",
+			explain:  "To lease a cluster of `distkit up`, or of the running `distkit test`, a test needs a secret. The cluster's owner writes this secret into the registry, dist's list of running clusters in the user's cache directory. The registry file has the wrong secret: it belongs to another owner, was changed, or was copied from another machine (by a cache that CI restores, for instance).",
+			evidence: "the registry file (where a cluster's owner records the secret that tests need to connect), and how the owner answered",
 			remedies: always(
 				"stop the owner named in the evidence with go tool distkit down or kill, and start the cluster again: go tool distkit up",
 				"check that the user's cache directory is neither copied between machines nor shared by users",
@@ -1018,7 +1018,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "go build of {path} failed",
 			causes:   []string{"{err}", "see the output of the go command in the evidence"},
 			explain:  "dist builds a program's `package` with `go build`, in the directory of distributed.toml, using the tests' build flags (-race, -cover, -tags and so on). The evidence has the go command's output. If `package` names a version, the sources and dependencies are those of that version: your module's replace directives do not apply. The released module's own replace directives do apply, unless they point to a directory.",
-			evidence: "the output of the compiler or of the go command, and for a version what it was built from",
+			evidence: "the output of the compiler or of the go command, and, if `package` names a version, which sources were used",
 			remedies: always(
 				"build the program by hand, in the directory of distributed.toml: go build -o /dev/null {path}{if-go}{if-not-version}",
 				"if {path} is not the program, correct `package` in distributed.toml{if-go}{if-not-version}",
@@ -1046,7 +1046,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a program cannot be built with failpoints",
 			problem:  "{path} cannot be built with failpoints",
 			causes:   []string{"{err}", "see the output of the command in the evidence"},
-			explain:  "The program's section sets `failpoints = true`, so dist runs gofail (go.etcd.io/gofail) on copies of every file with `// gofail:` comments, in every package linked into the program, and builds from those. Either there is no such comment, gofail could not be run, or it could not parse a comment.",
+			explain:  "The program's section sets `failpoints = true`, so dist runs gofail (go.etcd.io/gofail) on copies of every file with `// gofail:` comments, in every package linked into the program, and builds from the rewritten copies. Either there is no such comment, gofail could not be run, or it could not parse a comment.",
 			evidence: "the output of gofail or of the go command",
 			remedies: always(
 				"add a comment where the program should fail, on its own line inside a function: // gofail: var beforeSave struct{}",
@@ -1058,8 +1058,8 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a pattern of `instrument` selects nothing",
 			problem:  "`instrument` has a pattern that selects nothing in {path}",
 			causes:   []string{"{err}", "the pattern is misspelt, or names code that the program does not use"},
-			explain:  "Each pattern of `instrument` must match a package that the program is linked from, and that has locks, atomics, channels or go statements. Otherwise a search would look for races in less code than you meant.",
-			evidence: "the pattern, and a similar one that would match",
+			explain:  "The `instrument` setting lists the packages in which a search looks for races. Each of its patterns must match a package that is linked into the program and has locks, atomics, channels or go statements. Otherwise a search would look for races in less code than you meant.",
+			evidence: "the package pattern in `instrument` that matched nothing, and a similar one that would match",
 			remedies: always("correct or remove the pattern in distributed.toml", "list the packages of the program: go list -deps {path}{if-not-version}"),
 		}, {
 			code:    ProgramNotReady,
@@ -1070,8 +1070,8 @@ var table = sync.OnceValue(func() []*row {
 				"it is running but not ready; its last message: {lastlog}",
 				"it is running but did not become ready",
 			},
-			explain:  "The program started and is still running, but its readiness probe (`ready` in its section) did not succeed. There are three common reasons: the program listens on a different address from the one that dist probes (the evidence has both), the server is waiting for peers that cannot reach it, or startup takes longer than the timeout.",
-			evidence: "the probe, its last response, the addresses that the program listens on (Linux), its command line, the last lines of its log",
+			explain:  "The program started and is still running, but its readiness probe (`ready` in [program.NAME]) did not succeed. There are three common reasons: the program listens on a different address from the one that dist probes (the evidence has both), the server is waiting for peers that cannot reach it, or startup takes longer than the timeout.",
+			evidence: "the readiness probe, the program's last response to it, the addresses that the program listens on (Linux), its command line, the last lines of its log",
 			remedies: always(
 				"make the program listen on {address}, which dist probes: {{.Listen \"PORT\"}} in its `args` is the address to bind{if-elsewhere}",
 				"if the program always listens on the same port, say which: ports = { NAME = NUMBER } in [program.{name}]{if-elsewhere}{if-container}",
@@ -1091,15 +1091,15 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "a readiness check over TLS needs a helper program, which cannot be built",
 			causes:   []string{"{err}", "see the output of the go command in the evidence"},
 			explain:  "To keep crypto/tls out of test binaries, dist speaks TLS for `ready.https` and `ready.grpc` with a small program that the go command builds once. The build needs no network and no modules.",
-			evidence: "the output of the go command",
+			evidence: "the go command's output from building dist's helper program for readiness probes over TLS",
 			remedies: always("put the go command into PATH{if-not-go}", "use a different readiness probe: tcp, log or exec"),
 		}, {
 			code:     ProgramUnhealthy,
 			title:    "a program's node has stopped responding",
 			problem:  "{node} is not healthy",
 			causes:   []string{"{err}", "its readiness probe no longer succeeds"},
-			explain:  "The node's process is running, but its readiness probe (`ready` in its section) no longer succeeds. The process may be paused, partitioned from its peers, or busy recovering.",
-			evidence: "the probe, its response, the last lines of its log",
+			explain:  "The node's process is running, but its readiness probe (`ready` in [program.NAME]) no longer succeeds. The process may be paused, partitioned from its peers, or busy recovering.",
+			evidence: "the readiness probe, the node's response to it, the last lines of the node's log",
 			remedies: always("check the log for what the node is doing", "if the test paused the node, resume it: Node.Resume", "if the node needs time to recover, wait for it: Cluster.WaitHealthy"),
 			retry:    time.Second,
 		}, {
@@ -1107,8 +1107,8 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the program's reset command failed",
 			problem:  "the reset command of program {name} failed",
 			causes:   []string{"{err}; its last message: {lastlog}", "{err}", "it ended with {exit}; its last message: {lastlog}", "it ended with {exit}", "it did not succeed"},
-			explain:  "Each test that is not marked `shared` starts with fresh data. The program's `reset` command provides that: dist runs it once for each node, and it must exit with status 0. If `reset` is a request, its response must match `expect`.",
-			evidence: "the command line, exit status, the last lines of its output",
+			explain:  "Each test that is not marked `shared` starts with fresh data. The program's `reset` command provides that: dist runs it once for each node, and it must exit with status 0. If `reset` instead sends text to a port, the response must match its `expect` pattern.",
+			evidence: "the program's `reset` command, its exit status, the last lines of its output",
 			remedies: always("run the command by hand against a cluster that is up: go tool distkit up", "or use no command, and let dist restart the nodes with empty directories: reset = \"restart\""),
 		}, {
 			code:     ProgramInit,
@@ -1116,15 +1116,15 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "an init command of program {name} failed",
 			causes:   []string{"{err}; its last message: {lastlog}", "{err}", "it ended with {exit}; its last message: {lastlog}", "it ended with {exit}", "it did not succeed"},
 			explain:  "The program's `init` commands run once in each fresh node directory, before the program first starts. Each must exit with status 0. The directory is emptied before a retry.",
-			evidence: "the command line, exit status, the last lines of its output",
-			remedies: always("run the command by hand in an empty directory", "if it needs other nodes, name their group: after = [\"GROUP\"] in [program.{name}]"),
+			evidence: "the program's `init` command, its exit status, the last lines of its output",
+			remedies: always("run the command by hand in an empty directory", "if the command needs other nodes to be running, name their group: after = [\"GROUP\"] in [program.{name}]"),
 		}, {
 			code:     ProgramStop,
 			title:    "the program did not stop when it was asked to",
 			problem:  "{node} did not stop and was killed",
 			causes:   []string{"program {name} did not exit within {limit} of its stop signal", "the program did not exit in time after its stop signal"},
-			explain:  "dist stops a program with the signal set by `stop` in its section. If the program is still running after the `grace` period, dist kills it.",
-			evidence: "the last lines of its log",
+			explain:  "dist stops a program with the signal set by `stop.signal` in [program.NAME]. If the program is still running after the `stop.grace` period, dist kills it.",
+			evidence: "the last lines of the program's log",
 			remedies: always("check the log for what the program is waiting on", "allow more time: stop = { grace = \"{longer}\" } in [program.{name}]", "use a signal that the program handles: stop = { signal = \"SIGINT\" }"),
 		},
 
@@ -1156,7 +1156,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "an image cannot be pulled",
 			problem:  "the image of program {name} cannot be pulled",
 			causes:   []string{"{err}", "the registry does not have it, or this user has no access to it"},
-			explain:  "The `image` of a program is not on this machine, and could not be pulled. dist asks the daemon to pull it, with the credentials stored by `docker login`. The image for pods is pulled by the cluster's machines, with the namespace's credentials.",
+			explain:  "The `image` of a program is not on this machine, and could not be pulled. dist asks Docker or Podman to pull it, with the credentials stored by `docker login`. The image for pods is pulled by the Kubernetes cluster's machines, with the namespace's credentials.",
 			evidence: "the response of the registry or the daemon",
 			remedies: always(
 				"install or unlock the credential helper, or remove it from credsStore or credHelpers in ~/.docker/config.json{if-helper}",
@@ -1172,7 +1172,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "an image does not build",
 			problem:  "the image of program {name} does not build",
 			causes:   []string{"{err}", "see the output of the build in the evidence"},
-			explain:  "dist asks the daemon to build the `dockerfile` of a program. A step of the build failed, or the Dockerfile is not valid.",
+			explain:  "dist asks Docker or Podman to build the `dockerfile` of a program. A step of the build failed, or the Dockerfile is not valid.",
 			evidence: "the step that failed, the last lines of the build's output",
 			remedies: always(
 				"correct the Dockerfile that `dockerfile` in [program.{name}] of distributed.toml names",
@@ -1195,7 +1195,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "the engine {path} cannot be built",
 			causes:   []string{"{err}", "see the output of the go command in the evidence"},
 			explain:  "dist starts containers and pods through helper programs, called engines, and builds each when a test first needs it. Each engine is a separate module, so it is not in a vendor directory unless your go.mod requires it. The first build downloads it and its dependencies.",
-			evidence: "the output of the go command",
+			evidence: "the go command's output from building the engine, dist's helper program that starts containers or pods",
 			remedies: always(
 				"if this machine is offline, run the test once with network access: later runs work offline{if-go}",
 				"to vendor the engine, or to choose its version, add it to go.mod: go get -tool {path}@VERSION, with the version or the commit of dist{if-go}",
@@ -1207,7 +1207,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "the program that was to start {node} has ended",
 			causes:   []string{"{err}", "it was killed, or it crashed"},
 			explain:  "dist starts containers and pods through a helper process, the engine. It exited before the tests finished. Its containers and pods are removed.",
-			evidence: "the engine's last output",
+			evidence: "the last output of the engine, dist's helper process that starts containers or pods",
 			remedies: always("run the tests again", "if the engine crashes every time, report its output as a bug in dist"),
 			retry:    100 * time.Millisecond,
 		}, {
@@ -1216,7 +1216,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "this version of dist cannot talk to the program that starts containers or pods",
 			causes:   []string{"{err}", "the engine belongs to a different version of dist"},
 			explain:  "dist starts containers and pods through helper programs, called engines. Their modules are versioned together with dist. Either your go.mod requires a different version of an engine, or a DIST_ENGINE_ variable names an old executable.",
-			evidence: "the versions of both sides",
+			evidence: "the versions of dist and of the engine, its helper program that starts containers or pods",
 			remedies: always("use the same version of both: go get github.com/distkit/dist@VERSION github.com/distkit/dist/engines/docker@VERSION", "if a variable names the executable, rebuild it, or unset DIST_ENGINE_DOCKER"),
 		},
 
@@ -1236,7 +1236,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "the start took longer than {limit}",
 			causes:   []string{"{err}{if-step}", "the test's own timeout ran out; it includes building programs and pulling images{if-hurried}", "the machine, the container daemon or Kubernetes was slow"},
 			explain:  "Preparing the nodes' files, running their `init` or `reset` commands, starting them and waiting until they are ready must all fit into `start_timeout`, or into the test's own `timeout`. This limit has nothing to do with `go test -timeout`.",
-			evidence: "the step that timed out, the last lines of its output",
+			evidence: "the stage of startup that timed out, the last lines of its output",
 			remedies: always(
 				"allow more time: timeout={longer} in the test's directive, or dist.Timeout{if-hurried}",
 				"allow more time: start_timeout = \"{longer}\" in [cluster] of distributed.toml, or DIST_CLUSTER_START_TIMEOUT={longer}{if-not-hurried}",
@@ -1285,7 +1285,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "Require has conflicting options",
 			causes:   []string{"{err}", "{name} already has a cluster with different options", "the test already has a cluster with different options"},
 			explain:  "A test has one cluster. A second Require in the test, its subtests or a helper function returns the same cluster, so its options must not describe a different one. Nor may a call ask for more than the test's directive, because dist checks sizes and limits against the directive.",
-			evidence: "both requirements and where they were made",
+			evidence: "the two conflicting descriptions of the cluster (Require calls or the directive), and their source positions",
 			remedies: always("put what the call asks for in the directive (if the test computes the size, the largest possible size), and regenerate the bootstrap: go generate ./...{if-planned}", "give all Require calls of the test the same options, or give options only to the first call{if-not-planned}", "if you need different clusters, call Require in the subtests instead of their parent: each subtest then gets its own cluster{if-not-planned}"),
 		}, {
 			code:     UseClosure,
@@ -1293,15 +1293,15 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "{name} is a closure",
 			causes:   []string{"it is a function literal, or an instance of a generic function for a type parameter, which Go compiles to a function literal: it may use variables that exist only in the test process{if-generic}", "a function literal may use variables that exist only in the test process"},
 			explain:  "dist sends a node only the name of the function, and copies of values. A function literal has no name that both sides know, and the variables that it captures do not exist on the node.",
-			evidence: "the function's name and position",
-			remedies: always("name the instance where its type is known, and pass it on as an argument: call Apply(c, apply[int], 3), and do not write apply[T] inside Apply{if-generic}", "make it a package-level function, and pass the captured variables as its argument", "then regenerate the bootstrap: go generate ./..."),
+			evidence: "the name and source position of the function that was to run on a node",
+			remedies: always("instantiate the generic function where its type argument is known, and pass it on as an argument: call Apply(c, apply[int], 3), and do not write apply[T] inside Apply{if-generic}", "make it a package-level function, and pass the captured variables as its argument", "then regenerate the bootstrap: go generate ./..."),
 		}, {
 			code:     UseMethodValue,
 			title:    "a method value cannot be called on a node",
 			problem:  "{name} is a method value",
 			causes:   []string{"its receiver exists only in the test process"},
 			explain:  "A method value such as srv.Start contains its receiver, and the receiver does not exist on the node.",
-			evidence: "the function's name and position",
+			evidence: "the name and source position of the function that was to run on a node",
 			remedies: always("write a package-level function that creates the receiver on the node and calls the method", "pass the data that the receiver needs as the function's argument"),
 		}, {
 			code:     UseUnregistered,
@@ -1309,7 +1309,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "{name} is not in the table of node functions",
 			causes:   []string{"dist_gen_test.go does not list the function, and nothing called dist.Register for it"},
 			explain:  "dist_gen_test.go lists the functions that may run on nodes. distgen finds them in the package's tests, in calls of Call, Serve, Do and the like. If a helper package passes a function of its own to these calls, that package has to register the function.",
-			evidence: "the function's name and position",
+			evidence: "the name and source position of the function that was to run on a node",
 			remedies: always("if a test of this package names the function, regenerate the bootstrap: go generate ./...", "if a helper package calls it, add to that package: func init() { dist.Register({function}) }; for Serve and Do, use RegisterFunc or RegisterFuncArg"),
 		}, {
 			code:     UseValue,
@@ -1329,7 +1329,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "{name} left goroutines on {node}",
 			causes:   []string{"goroutines that it started were still running when it ended: {leak}", "goroutines that it started were still running when it ended"},
 			explain:  "A node can be reused only if it has no more goroutines than before the test: a leaked goroutine could change the next test's data. dist therefore replaces the node and reports the leak.",
-			evidence: "the goroutines' stacks",
+			evidence: "the stacks of the goroutines that the test left running",
 			remedies: always("stop the goroutines when the test ends: use Local.Context() or Local.Cleanup(stop)", "if the test does not need to reuse nodes, remove reuse from its directive: its nodes then exit with the test"),
 		}, {
 			code:     LeftListener,
@@ -1337,7 +1337,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "{name} left a listener on {node}",
 			causes:   []string{"a listener that it opened is still open: {leak}", "a listener that it opened is still open"},
 			explain:  "A node can be reused only if it is not listening anywhere. Otherwise the next test could not bind the address, or would talk to the previous test's server.",
-			evidence: "the listener's address",
+			evidence: "the address of the listener that the test left open",
 			remedies: always("close the listener when the test ends: Local.Cleanup(func() { l.Close() }), or use Local.Listen, which does so itself", "if the test does not need to reuse nodes, remove reuse from its directive: its nodes then exit with the test"),
 		}, {
 			code:     LeftChild,
@@ -1345,7 +1345,7 @@ var table = sync.OnceValue(func() []*row {
 			problem:  "{name} left a child process on {node}",
 			causes:   []string{"a process that it started was still running: {leak}", "a process that it started was still running"},
 			explain:  "A process started on a node was still running when the test ended. dist kills it together with its node. If it has left the process group, dist finds it by its environment and kills it too.",
-			evidence: "the process's PID and command",
+			evidence: "the PID and command of the process that the test left running",
 			remedies: always("start the process with exec.CommandContext(local.Context(), …), or kill it and wait for it in Local.Cleanup"),
 		},
 
@@ -1353,7 +1353,7 @@ var table = sync.OnceValue(func() []*row {
 			code:     FaultIneffective,
 			title:    "a fault did not take effect",
 			causes:   []string{"{err}", "nodes bypassed the fault, or it matched nothing"},
-			explain:  "The test asked for a fault that cannot have taken effect: nodes communicated around the links that were cut, a process used the machine's clock, a pattern matched no file, or a failpoint was given a value of the wrong type. A test must not pass in that case. A fault that merely saw no traffic is only logged.",
+			explain:  "The test asked for a fault that cannot have taken effect: nodes bypassed the links that were cut, a process read the machine's clock despite a clock fault, a disk fault's pattern matched no file, or a failpoint was given a value of the wrong type. A test must not pass in that case. A fault that merely saw no traffic is only logged.",
 			evidence: "other faults with the same problem",
 			remedies: always("correct the fault as the cause says, or remove it from the test"),
 		},
@@ -1378,5 +1378,5 @@ var mainRemedies = always(
 		"type withSetUp struct{ *testing.M }\n"+
 		"func (m withSetUp) Run() int { /* set up, and defer the cleanup */ return m.M.Run() }\n"+
 		"func TestMain(m *testing.M) { os.Exit(dist.Main(withSetUp{M: m})) }",
-	"go vet -vettool=\"$(go tool -n distvet)\" -fix . makes either change in a simple TestMain",
+	"go vet -vettool=\"$(go tool -n distvet)\" -fix . makes either of these changes in a simple TestMain",
 )
