@@ -115,7 +115,7 @@ var Findings = []Finding{
 	{
 		Code:  Disagree,
 		Title: "directive and call that disagree",
-		Text:  "Settings given in both places must match. Only `nodes` may be smaller in the call, because the directive is the upper bound for a size that the test computes. The call may be in a helper, even in another package; the message then shows the call chain.",
+		Text:  "Settings given both in the directive and in the call of `dist.Require` must match. Only `nodes` may be smaller in the call, because the directive is the upper bound for a size that the test computes. The call may be in a helper, even in another package; the message then shows the call chain.",
 		Bad:   "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t, dist.Nodes(5))",
 		Good:  "//dist:nodes=5\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)",
 		Plan:  true,
@@ -171,7 +171,7 @@ var Findings = []Finding{
 	{
 		Code:  NoSuchPort,
 		Title: "port that the test has not asked for",
-		Text: "A node has only the ports that `ports=` or `dist.Ports` names. distvet follows each test into the helpers and node functions of its package, but not into their branches, which may be meant for other tests. " +
+		Text: "A node has only the ports that `ports=` or `dist.Ports` names. distvet follows each test into the helpers and node functions of its package, but not into their conditional branches, which may be meant for other tests. " +
 			"Not reported for programs, whose ports are in the configuration, if the options are not constant, or where the test expects the failure.",
 		Bad:  "//dist:nodes=3\nfunc TestKV(t *testing.T) {\n\tdist.Require(t).Serve(t.Context(), serve)\n}\n\nfunc serve(ctx context.Context) error {\n\tln, err := dist.Self(ctx).Listen(\"http\")",
 		Good: "//dist:nodes=3 ports=http\nfunc TestKV(t *testing.T) {",
@@ -217,7 +217,7 @@ var Findings = []Finding{
 	{
 		Code:  OutsideServer,
 		Title: "httptest.Server in a test that sweeps",
-		Text:  "`explore.Exchanges` and `Interleavings` see only the calls to nodes. `stub.Serve` puts the same handler behind one.",
+		Text:  "`explore.Exchanges` and `Interleavings` see only traffic to nodes, so they miss requests to an `httptest.Server`. `stub.Serve` serves the same handler through a node.",
 		Bad:   "pay := httptest.NewServer(http.NotFoundHandler())",
 		Good:  "stub.Serve(t, c.Group(\"pay\"), http.NotFoundHandler())",
 	},
@@ -247,7 +247,7 @@ var Findings = []Finding{
 	{
 		Code:  LateRegister,
 		Title: "dist.Register outside an init function",
-		Text:  "A node runs the binary's init functions and then waits for calls. No other code runs that could register a function or an error.",
+		Text:  "A node runs the binary's init functions and then waits for calls. No other code runs that could register a function or an error, so a `dist.Register` elsewhere has no effect on nodes.",
 		Bad:   "func TestLeader(t *testing.T) {\n\tdist.Register(start)",
 		Good:  "func init() { dist.Register(start) }",
 	},
@@ -278,7 +278,7 @@ var Findings = []Finding{
 	{
 		Code:  TestOnNode,
 		Title: "test used by a function on a node",
-		Text:  "There is no test in a node's process: a package variable that holds one is nil there, unless the function sets it. `dist.T(ctx)` is a `testing.TB` for functions on nodes, and forwards logs and failures to the test.",
+		Text:  "There is no test in a node's process: a package variable that holds the test's `t` is nil there, unless the function sets it. `dist.T(ctx)` is a `testing.TB` for functions on nodes, and forwards logs and failures to the test.",
 		Bad:   "var tt testing.TB\n\nfunc start(ctx context.Context, dir string) (string, error) {\n\ttt.Log(\"starting\")",
 		Good:  "func start(ctx context.Context, dir string) (string, error) {\n\tdist.T(ctx).Log(\"starting\")",
 		Guess: true,
@@ -294,7 +294,7 @@ var Findings = []Finding{
 	{
 		Code:  Handmade,
 		Title: "testing.T made by hand on a node",
-		Text:  "Only package testing can create a working `t`. One that a function creates itself belongs to no test: failures from `assert` are lost, and after `require` the test knows only that the function exited. `dist.T(ctx)` reports to the test; a helper that takes a `*testing.T` can take a `testing.TB` instead. Not reported if the function uses the assertion's result or calls `t.Failed()`, if the value is passed as a `testing.TB` to another package, which may use it for more than failing, or in functions that the test process may also call.",
+		Text:  "Only package testing can create a working `t`. A `testing.T` that a function creates itself belongs to no test: failures from `assert` are lost, and after a failed `require` the test knows only that the function exited. `dist.T(ctx)` reports to the test; a helper that takes a `*testing.T` can take a `testing.TB` instead. Not reported if the function uses the assertion's result or calls `t.Failed()`, if the value is passed as a `testing.TB` to another package, which may use it for more than failing, or in functions that the test process may also call.",
 		Bad:   "func assertEmpty(t testing.TB, dir string) { … }\n\nfunc check(ctx context.Context, dir string) error {\n\tassertEmpty(&testing.T{}, dir)",
 		Good:  "func check(ctx context.Context, dir string) error {\n\tassertEmpty(dist.T(ctx), dir)",
 	},
@@ -325,7 +325,7 @@ var Findings = []Finding{
 	{
 		Code:  StaleBootstrap,
 		Title: "generated bootstrap that is out of date",
-		Text:  "Tests, directives or node functions have changed since the file was generated. The file is compared with the source by a digest that ignores positions. Tests and functions behind a build constraint are compared individually, in the builds that include them: give distvet and distgen the same -tags as go test.",
+		Text:  "Tests, directives or node functions have changed since the file was generated. The file is compared with the source by a digest that ignores line and column numbers. Tests and functions behind a build constraint are compared individually, in the builds that include them: give distvet and distgen the same -tags as go test.",
 		Bad:   "$ go vet -vettool=\"$(go tool -n distvet)\" ./raft\nraft/dist_gen_test.go:24:11: stale bootstrap: ...",
 		Good:  "$ go generate ./raft",
 	},

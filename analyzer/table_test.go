@@ -22,7 +22,7 @@ const usage = "    go vet -vettool=\"$(go tool -n distvet)\" ./...\n\n" +
 	"```go\ndist.Call(ctx, n, start, struct{}{}) //dist:ignore unregistered the plugin registers it\n```\n\n" +
 	"Each finding has a flag, `-dist.CODE`, that disables it for a run. The same flag enables findings that are off by default because they can be false positives:\n\n" +
 	"    go vet -vettool=\"$(go tool -n distvet)\" -dist.unused=false -dist.otherprocess ./...\n\n" +
-	"`-dist.bootstrap=false` disables both findings about generated files. `distgen` has no such flags: it always stops if a test's requirements are ambiguous.\n\n" +
+	"`-dist.bootstrap=false` disables `nobootstrap` and `stalebootstrap`. `distgen` has no such flags: it always stops if a test's requirements are ambiguous.\n\n" +
 	"## Findings\n\n"
 
 // document renders the table for people.

@@ -38,7 +38,7 @@ func (c *Config) fields() []field {
 		{"cluster.max_nodes", nodes(&c.Cluster.MaxNodes),
 			"The largest cluster one test may have."},
 		{"cluster.reuse", enumValue{&c.Cluster.Reuse, []string{"auto", "always", "never"}},
-			"Whether nodes are reused by later tests. `auto`: nodes of programs, and nodes of tests marked `reuse`."},
+			"Whether nodes are reused by later tests. `auto` reuses nodes of programs, and nodes of tests marked `reuse`."},
 		{"cluster.short", enumValue{&c.Cluster.Short, []string{"run", "skip"}},
 			"What `go test -short` does with distributed tests."},
 		{"cluster.start_timeout", timeout(&c.Cluster.StartTimeout),
@@ -107,7 +107,7 @@ func (c *Config) fields() []field {
 			"Whether the artifacts include the nodes' directories: regular files only, up to 64 MiB per node."},
 
 		{"simulation.date", dateValue{&c.Simulation.Date},
-			"When the clock of a [simulated trial](simulation.md#the-model) starts. Certificates in files have to be valid then."},
+			"The date at which the clock of a [simulated trial](simulation.md#the-model) starts. Certificates in files have to be valid at that date."},
 	}
 }
 
@@ -117,9 +117,9 @@ func (p *Program) fields() []field {
 		{"package", textValue{&p.Package, "an import path of a main package", checkPackage},
 			"The main package to build with `go build`, with the tests' [flags](programs.md#build-flags); `./…` is relative to the file. A suffix such as `@v1.2.3` selects [an exact version](programs.md#versions). Excludes `command`, `image` and `dockerfile`."},
 		{"command", listValue{&p.Command, "a command as a list of strings", false, checkCommand},
-			"The executable to run, and the arguments before `args`. A name is looked up in `PATH`; a path is relative to the file, and absolute in the environment. Excludes `package`, `image` and `dockerfile`."},
+			"The executable to run, and the arguments before `args`. A name is looked up in `PATH`; a path is relative to the file, and must be absolute if an environment variable sets it. Excludes `package`, `image` and `dockerfile`."},
 		{"path", listValue{&p.Path, "a list of directories", true, checkSearchDir},
-			"Replaces `PATH` for `command` and the section's other commands. An entry may have variables, such as `$PATH`, and wildcards, whose highest version comes first."},
+			"Replaces `PATH` for `command` and the section's other commands. An entry may have variables, such as `$PATH`, and wildcards, whose matches are searched from the highest version down."},
 		{"install", textValue{&p.Install, "a text", checkText},
 			"How to install `command`; shown if it is missing."},
 		{"image", textValue{&p.Image, "an image", checkImage},
@@ -143,7 +143,7 @@ func (p *Program) fields() []field {
 		{"args", listValue{&p.Args, "a list of strings", true, checkText},
 			"Arguments; Go templates."},
 		{"env", envValue{&p.Env},
-			"Variables added to the environment of the test; the values are Go templates."},
+			"Variables that nodes get in addition to the test's environment; the values are Go templates."},
 		{"ports", portsValue{listValue{&p.Ports, "a list of names of ports", true, checkName}, &p.Numbers},
 			"Names of the ports that a node listens on. For an `image`, this may also be a table that maps the names to the fixed port numbers that the program uses."},
 		{"url", textValue{&p.URL, "a text", checkText},
@@ -162,7 +162,7 @@ func (p *Program) fields() []field {
 		field{"after", listValue{&p.After, "a list of names of groups", true, checkName},
 			"Groups of nodes that must be ready before this program starts. Groups that a test does not have are ignored."},
 		field{"in_turn", boolValue{&p.InTurn},
-			"Whether each node of a group starts only when the one before it is ready, as a service needs that migrates its database at start."},
+			"Whether each node of a group starts only when the one before it is ready, for example because each migrates a shared database at startup."},
 		field{"files", filesValue{&p.Files},
 			"Files written into each fresh node directory, with mode 0600: maps the file's name to a Go template of at most 8 MiB, whose path is relative to this file."},
 		field{"copy", copyValue{&p.Copy},
@@ -170,7 +170,7 @@ func (p *Program) fields() []field {
 		field{"init", commandsValue{&p.Init},
 			"Commands that run once in each fresh node directory, after `files` and `copy` and before the program first starts; Go templates."},
 		field{"inputs", inputsValue{&p.Inputs},
-			"Everything that the program and its commands read: files and directories relative to this file, and variables as `$NAME`. If not set, its tests are never [cached](inputs.md). A `package` also needs `$GOFLAGS` in the list."},
+			"Everything that the program and its commands read: files and directories relative to this file, and variables as `$NAME`. If not set, its tests are never [cached](inputs.md). For a `package`, they are cached only if the list includes `$GOFLAGS`."},
 	)...)
 }
 
@@ -200,7 +200,7 @@ func (r *Ready) fields(log bool) []field {
 		{"ready.grpc", textValue{&r.GRPC, "the name of a port", checkName},
 			"A node is ready when `grpc.health.v1` on this port reports SERVING, with or without TLS."},
 		{"ready.mongodb", textValue{&r.MongoDB, "the name of a port", checkName},
-			"A node is ready when MongoDB on this port accepts writes. A replica set `rs` without members gets the node as its only one."},
+			"A node is ready when MongoDB on this port accepts writes. If its replica set `rs` has no members yet, dist initiates it with this node alone."},
 		{"ready.cert", textValue{&r.Cert, "a file", checkFileName},
 			"A PEM file with the client certificate that `ready.https` or `ready.grpc` presents, relative to this file."},
 		{"ready.key", textValue{&r.Key, "a file", checkFileName},

@@ -135,15 +135,15 @@ Distgen writes the dist_gen_test.go files of the packages whose tests need
 clusters, and removes those that nothing needs any more. Packages are specified as
 for go test; the default is the current directory. A file stands for its package,
 so that a commit hook can pass the changed files. At the root of a workspace, ./...
-stands for all its modules; if that root is a module itself, use the pattern work.
+stands for all its modules; if that root is a module itself, use the pattern "work".
 
 Add this line to a package, and go generate keeps its files up to date:
 
   //go:generate go tool distgen
 
-In CI, distgen -diff ./... checks that they are. Tests behind build tags need
-a run with these -tags. go generate -tags is enough where the line above is in a
-file behind the tags.
+In CI, distgen -diff ./... checks that the files are up to date. For tests behind
+build tags, run distgen with the same -tags. go generate -tags is enough if the
+//go:generate line is itself in a file behind those tags.
 
 GOOS=windows go generate ends with "exec format error": it builds distgen for that
 system. To generate for another operating system:

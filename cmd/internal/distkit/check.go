@@ -44,9 +44,9 @@ prove it.
 
 Jepsen's names work too, such as cas-register, list-append and strong-serializable.
 
-Limits: 2 GiB of text, to which gzipped data may expand 200 times; 10 million operations
-of at most 32 MiB and 4 million values, nested 100 deep. The search for an order of a
-register's operations gives up at about 1 GiB of memory, with unknown.
+Limits: 2 GiB of uncompressed text, and a gzip ratio of 200; 10 million operations,
+each of at most 32 MiB and 4 million values, nested 100 deep. The linearizability check
+of a register gives up at about 1 GiB of memory, and the verdict is then unknown.
 
 Examples:
 

@@ -14,7 +14,8 @@ Removes what your test runs have left behind:
 
   - directories and processes of runs that were killed together with the process
     that would have cleaned up after them
-  - containers, volumes and networks of such runs, at the daemon that tests would use
+  - containers, volumes and networks of such runs, in the Docker or Podman daemon
+    that tests would use
   - files of killed processes that owned clusters
   - program builds that have not been used for a week
 

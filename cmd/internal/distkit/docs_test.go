@@ -38,7 +38,7 @@ const preamble = `<!-- Generated from the help texts of the commands. DO NOT EDI
 # Commands
 
 Plain ` + "`go test`" + ` needs none of these commands. dist is not published yet: the [README](../../README.md#use-it-in-your-module) shows how to add them to your module from a checkout.
-To put ` + "`distkit`" + ` on your PATH, run ` + "`go install ./cmd/distkit`" + ` in the checkout. ` + "`cmd/dist`" + ` builds the same command, but ` + "`go tool dist`" + ` runs Go's own tool of that name.
+To put ` + "`distkit`" + ` on your PATH, run ` + "`go install ./cmd/distkit`" + ` in the checkout. ` + "`cmd/dist`" + ` builds the same command under the name dist, but ` + "`go tool dist`" + ` runs Go's own tool of that name.
 
 Flags can appear anywhere on the command line. The exit status is 0 on success, 1 if tests or checks failed, 2 for errors in usage or environment.
 All distkit commands below except ` + "`search`, `merge`, `preset` and `completion` take `-json`" + `, and then print JSON on standard output. Field names are stable, fields may be added, and empty fields are omitted.
@@ -51,23 +51,23 @@ var formats = map[string]string{
 
     dist: 4 tests on clusters: 12 nodes started, 3 reused, 0 replaced, ready in 0.4ms (p50), 9.8ms (p95); cached: example.com/shop/cart
 
-"Replaced" nodes were not clean enough to reuse. "Cached" packages did not run. "Ended early" are packages whose test binary crashed or timed out.
+"Replaced" nodes were not clean enough to reuse. "Cached" packages did not run, because go test reused their results. "Ended early" are packages whose test binary crashed or timed out.
 
 With ` + "`-json`" + ` the line is an object: ` + "`summary`" + ` with ` + "`packages`, `tests`, `started`, `reused`, `replaced`, `ready_p50_ms`, `ready_p95_ms`" + `; ` + "`skipped`" + ` and
-` + "`failed`" + `, lists of ` + "`reason`, `code`, `tests`" + `; ` + "`cached`, `unfinished`, `unknown`" + `, lists of packages; the counts ` + "`simulated`" + ` (tests), ` + "`retried`" + ` (starts), ` + "`reduced`" + ` (clusters smaller than requested),
+` + "`failed`" + `, lists of ` + "`reason`, `code`, `tests`" + `; ` + "`cached`, `unfinished`, `unknown`" + ` (cached or not built), lists of packages; the counts ` + "`simulated`" + ` (tests), ` + "`retried`" + ` (starts), ` + "`reduced`" + ` (clusters smaller than requested),
 ` + "`waited`" + ` (tests, for capacity on this machine) and ` + "`overcommit`" + ` (clusters over that capacity); ` + "`gaps`, `lost_coverage` and `idle_faults`" + `, each a list of ` + "`package`, `test`, `text`" + `; ` + "`failures`" + ` (tests that had a cluster), a list of ` + "`package`, `test`, `at`, `text`" + `; ` + "`findings`" + `, a list of ` + "`at`, `text`" + `; ` + "`artifacts`" + `, a list of
 ` + "`package`, `dir`" + `; and ` + "`unbuilt`" + ` if packages that may need clusters do not compile.
 
 With an ` + "`-overlay`" + ` of your own, distkit cannot generate a missing bootstrap for the run. It says so; run ` + "`distgen ./...`" + ` first. If distkit is killed, go test and its nodes exit too (on
-Linux); ` + "`distkit clean`" + ` removes the directory that is left.`,
-	"plan": `JSON: ` + "`limit`" + ` (` + "`nodes`, `source`" + `), ` + "`ci`" + ` (the service that was detected) or ` + "`ci_limit`" + `, and ` + "`tests`" + `, each with ` + "`package`, `test`, `nodes`, `min`, `program`, `ports`, `groups` (`name`, `nodes`, `min`, `program`, `ports`), `reuse`, `shared`, `optional`, `timeout`, `simulate`, `why`, `at`, `decision`" + `
+Linux); ` + "`distkit clean`" + ` removes the temporary directory that is left.`,
+	"plan": `JSON: ` + "`limit`" + ` (` + "`nodes`, `source`" + `), ` + "`ci`" + ` (the service that was detected) or ` + "`ci_limit`" + ` (the limit that would apply in CI), and ` + "`tests`" + `, each with ` + "`package`, `test`, `nodes`, `min`, `program`, `ports`, `groups` (`name`, `nodes`, `min`, `program`, `ports`), `reuse`, `shared`, `optional`, `timeout`, `simulate`, `why`, `at`, `decision`" + `
 (` + "`action`, `rule`, `nodes`, `reason`, `code`" + `) and, if the decision would differ in CI, ` + "`under_ci`" + ` in the form of ` + "`decision`" + `.
 With ` + "`-config`" + `: ` + "`file`, `ci`, `max_nodes`, `start_timeout`, `stop_timeout`, `unavailable`" + ` with their effective values, and ` + "`settings`" + `, each with ` + "`key`, `value`, `source`, `env`" + ` (the variable that overrides the key).`,
-	"down": `JSON: an array of ` + "`cluster`" + ` and, if a cluster was not stopped, ` + "`refused`" + `.`,
+	"down": `JSON: an array of ` + "`cluster`" + ` and, if a cluster was not stopped, ` + "`refused`" + ` (the reason).`,
 	"ps": `JSON: ` + "`clusters`" + `, each with ` + "`id`, `program`, `build`, `started`, `owner` (`kind`, `pid`, `started`, `kept`), `leases` (`who`, `since`, `shared`), `waiting`, `nodes` (`name`, `addr` by port, `dir`, `log`, `pid`, `up`, `paused`, `failpoints`, `reason`)" + `;
-and ` + "`tests`" + `, each with ` + "`name`" + ` (the package), ` + "`pid`, `test`, `nodes`, `spare`, `wants`, `since`" + `. ` + "`distkit up -json`" + ` prints one cluster in the same form.`,
+and ` + "`tests`" + `, each with ` + "`name`" + ` (the package), ` + "`pid`, `test`, `nodes`, `spare` (nodes started in advance), `wants` (nodes that it waits for), `since`" + `. ` + "`distkit up -json`" + ` prints one cluster in the same form.`,
 	"logs": `JSON: one object per line, with ` + "`cluster`, `node`, `line`" + `.`,
-	"dump": `JSON: ` + "`nodes`" + `, each with ` + "`package`, `test`, `cluster`, `program`, `node`" + ` (none: the test process), ` + "`pid`, `doing`" + ` (lines that say where the node is), ` + "`stacks`" + ` or the ` + "`file`" + ` that was written, and ` + "`error`" + `.`,
+	"dump": `JSON: ` + "`nodes`" + `, each with ` + "`package`, `test`, `cluster`, `program`, `node`" + ` (absent for the test process), ` + "`pid`, `doing`" + ` (lines that say what the node is doing), ` + "`stacks`" + ` or the ` + "`file`" + ` that was written, and ` + "`error`" + `.`,
 	"check": "[The format of a saved history](history-format.md) also says how Jepsen's files are read.\n\n" +
 		"JSON: `verdict`, `workload`, `model`, `checked` (how much), `reason` (if unknown) and `anomalies`, each with `name`, `summary`, `count` and the `operations` that prove it:\n" +
 		"`index` (from 0, in the order of the file), `line` (in Jepsen's files), `client`, `node`, `outcome`, `call` and `return` (nanoseconds), `text`, and `why` it precedes the next one.",

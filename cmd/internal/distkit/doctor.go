@@ -31,7 +31,7 @@ Checks whether this machine can run clusters. It starts and stops a node, alloca
 addresses, writes files, and compares resource limits with current usage. For anything
 that would keep a cluster from starting, it prints the diagnosis that a test would
 get. If a program has an image, it also checks Docker or Podman. It takes less than
-a second, once the container engine has been built.
+a second, once dist has built its helper program for containers.
 
   -fix      remove what killed runs have left behind (go tool distkit clean)
   -json     print one JSON object

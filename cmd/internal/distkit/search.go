@@ -34,7 +34,7 @@ pods runs all searches for the whole time. A pod that is lost is replaced.
 Ctrl-C or SIGINT stops it, and keeps what it has found.
 
   -for duration   for all searches together (default 10m)
-  -failures n     a search stops after so many different failures (default 10)
+  -failures n     a search stops after n distinct failures (default 10)
   -o dir          keep the results and pages here, instead of among the artifacts
   -pods n         search in n pods, as [kubernetes] in distributed.toml describes them
   -copy path      a file or directory outside testdata that the tests read in the pods;

@@ -51,8 +51,9 @@ Flags after -- are for go build. If the tests are built with flags such as -race
 the same flags here: tests do not use a program that was built with other flags.
 
 The nodes inherit this command's environment. A test with other variables starts its
-own cluster, and go test -v names them. The variables of shells, terminals, editors
-and the go command do not count. If the program has inputs, only those listed count.
+own cluster, and go test -v names the variables that differ. The variables of shells,
+terminals, editors and the go command are not compared. If the program sets inputs in
+distributed.toml, only the variables listed there are compared.
 
 Examples:
 

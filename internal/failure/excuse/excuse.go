@@ -36,7 +36,7 @@ func (e *Excuse) Once(subject, example string) Use { return Use{e.Name, 1, subje
 var (
 	Starved = &Excuse{
 		Name: "starved", Forgives: "A timeout in a trial",
-		Evidence: "The kernel reports that a node, or dist itself, waited for a processor or a disk for over a third of the limit, and no node used the limit's worth of CPU time.",
+		Evidence: "The kernel reports that a node, or dist itself, waited for a processor or a disk for over a third of the timeout, and no node used as much CPU time as the timeout.",
 		Noun:     "trial", Outcome: "timed out on an overloaded machine",
 	}
 	Unrepeated = &Excuse{
@@ -45,8 +45,8 @@ var (
 		Noun:     "trial", Outcome: "timed out, but not when run alone",
 	}
 	Accident = &Excuse{
-		Name: "accident", Forgives: "A node that the machine has taken away in a trial, and the timeouts and errors of dist that follow",
-		Evidence: "Something other than the node's log shows a stranger on its port, a busy executable, an OOM kill that its own limit did not cause, or a deleted pod or container.",
+		Name: "accident", Forgives: "A node that a trial loses to a problem of the machine, and the timeouts and errors of dist that follow",
+		Evidence: "Something other than the node's log shows an unrelated process on its port, a busy executable, an OOM kill that its own memory limit did not cause, or a deleted pod or container.",
 		Noun:     "trial", Outcome: "lost a node to a problem of the machine",
 	}
 	Undecided = &Excuse{
@@ -61,7 +61,7 @@ var (
 	}
 	CutOff = &Excuse{
 		Name: "cut off", Forgives: "A trial that Ctrl-C or `-timeout` has ended",
-		Evidence: "Nothing had failed in it. Under `-timeout`, it was starved, or had run for less than 5 s or three times as long as the slowest trial that passed.",
+		Evidence: "Nothing had failed in it. Under `-timeout`, it was starved, or had run for less than 5 s or less than three times the duration of the slowest passing trial.",
 		Noun:     "trial", Outcome: "cut off before finishing",
 	}
 )
@@ -94,13 +94,13 @@ var (
 		Noun:     "node", Outcome: "failed in a cluster that was given up",
 	}
 	Deprived = &Excuse{
-		Name: "missing dependency", Forgives: "A node that exits, or fails to start, without a group that it needs",
-		Evidence: "A step has kept it from that group within the last second, or earlier if its last words are a network error. The exit is no runtime error, fatal signal or data race. The node is restarted, and must start once the group is back.",
+		Name: "missing dependency", Forgives: "A node that exits, or fails to start, while a group that it depends on is unavailable",
+		Evidence: "A step has disturbed that group or the links to it within the last second, or earlier if the node's last log message is a network error. The exit is not a runtime error, fatal signal or data race. The node is restarted, and must start once the group is back.",
 		Noun:     "node", Outcome: "exited while a dependency was away",
 	}
 	StartInAction = &Excuse{
 		Name: "start in action", Forgives: "A start that fails in an action or its undo",
-		Evidence: "The program exists and builds, and has not panicked. The function got the error. The node is restarted after the step, and must start then.",
+		Evidence: "The program exists and builds, and has not panicked. The action or undo got the error. The node is restarted after the step, and must start then.",
 		Noun:     "start", Outcome: "failed in an action",
 	}
 	DamagedMajority = &Excuse{
@@ -140,12 +140,12 @@ var (
 	}
 	SkewedLease = &Excuse{
 		Name: "skewed lease", Forgives: "A lease of a lock that ends too early, or never",
-		Evidence: "The hold overlaps a clock fault or, if it never ends, follows one. Two holders and wrong tokens are not excused.",
+		Evidence: "The lock was held during a clock fault. A lease that never ends is also excused by an earlier clock fault. Two holders and wrong tokens are not excused.",
 		Noun:     "hold", Outcome: "not checked for expiry, because of clock faults",
 	}
 	Missed = &Excuse{
 		Name: "missed", Forgives: "A step of a trial that finds no target, or whose trigger does not fire",
-		Evidence: "Another fault of the search, or of the saved plan, has hit something. The single trial of a plain `go test` needs none.",
+		Evidence: "Another fault of the search, or of the saved plan, has hit something. The single trial of a plain `go test` needs no hit.",
 		Noun:     "step", Outcome: "skipped, or never fired",
 	}
 )
@@ -165,15 +165,15 @@ var (
 	}
 	UnrelatedSync = &Excuse{
 		Name: "unrelated sync", Forgives: "An `unrelated` state that fails",
-		Evidence: "The state lacks only names that [the sync of another file](crashes.md#unrelated-syncs) has made durable, so ext4 cannot leave it.",
+		Evidence: "The state lacks only directory entries that [the sync of another file](crashes.md#unrelated-syncs) has made durable, so ext4 cannot produce this state.",
 	}
 	UnsyncedName = &Excuse{
 		Name: "unsynced name", Forgives: "A `posix` state that fails",
-		Evidence: "The state lacks only names whose directory was not synced, and which ext4 keeps.",
+		Evidence: "The state lacks only entries of directories that were not synced, which ext4 keeps anyway.",
 	}
 	SubsectorTear = &Excuse{
 		Name: "subsector tear", Forgives: "A `subsector` state that fails; it is a gap",
-		Evidence: "No disk tears a write there.",
+		Evidence: "No disk tears a write within a sector.",
 	}
 	ErrorAtCreation = &Excuse{
 		Name: "error at creation", Forgives: "A state of `DiskErrors` that fails",
@@ -181,7 +181,7 @@ var (
 	}
 	DroppedPages = &Excuse{
 		Name: "dropped pages", Forgives: "A state of `DiskErrors` that fails after a restart; it is a gap",
-		Evidence: "The process that saw the sync fail has lost nothing. The next one got no error, and has built on the pages of that sync.",
+		Evidence: "The process that saw the sync fail has lost nothing. The restarted process got no error, and relied on data that the failed sync left in the page cache but never wrote to disk.",
 	}
 )
 

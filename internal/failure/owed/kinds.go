@@ -34,7 +34,7 @@ var (
 	}
 	Plan = &Kind{
 		Name:   "plan",
-		Missed: "A saved plan is not replayed, or not with all new choices, or its message no longer occurs.",
+		Missed: "A saved plan is not replayed, or not with every combination of values from newly added `Choose` calls, or one of its steps waits for a message that is no longer sent.",
 		Remedy: "run, move or delete the plan",
 	}
 	Schedule = &Kind{
@@ -44,22 +44,22 @@ var (
 	}
 	Simulation = &Kind{
 		Name:   "simulation",
-		Missed: "A test with the word `simulate` [has to run on real processes, or is skipped](simulation.md#what-cannot-be-simulated).",
+		Missed: "A test with `simulate` in its directive [has to run on real processes, or is skipped](simulation.md#what-cannot-be-simulated).",
 		Remedy: "or set DIST_SIMULATE=off",
 	}
 	Outage = &Kind{
 		Name:   "outage",
-		Missed: "No outage can outlast the `explore.Lease`: the faults cause none, or real processes have no time for it.",
+		Missed: "No outage can outlast the `explore.Lease`: the allowed faults cause no outage, or the lease is too long to wait for on real processes.",
 		Remedy: "allow pauses, and simulate a lease of over two minutes",
 	}
 	Fault = &Kind{
 		Name:   "fault",
-		Missed: "A kind of fault cannot be injected here.",
+		Missed: "A kind of fault cannot be injected in this environment.",
 		Remedy: "see go tool distkit doctor, or name the other faults with explore.Only",
 	}
 	Hit = &Kind{
 		Name: "hit", SearchOnly: true,
-		Missed: "A kind of fault that was drawn or named never [hits](hits.md), or an action is never called.",
+		Missed: "A kind of fault that was drawn, or that you asked for, never [hits](hits.md), or an action is never called.",
 		Remedy: "search longer, or add work that it can hit",
 	}
 	Disk = &Kind{
@@ -118,7 +118,7 @@ var (
 	}
 	Size = &Kind{
 		Name:   "size",
-		Missed: "A [stream](streams.md#the-clients) fails all large values, without rejecting them.",
+		Missed: "Publishing large values to a [stream](streams.md#the-clients) always fails, but not with `history.ErrNotDone`.",
 		Remedy: "if the system limits their size, have Publish reject them with history.ErrNotDone",
 	}
 )
@@ -147,12 +147,12 @@ var (
 	}
 	Unnamed = &Kind{
 		Name:   "unnamed",
-		Missed: "`Exchanges` cannot read a request's command, and so cannot refuse it.",
+		Missed: "`Exchanges` cannot read a request's command, and so cannot inject an error reply.",
 		Remedy: "restart the service before the sweep, and turn compression off",
 	}
 	Refusal = &Kind{
 		Name:   "refusal",
-		Missed: "In `Exchanges`, the service takes a server's error as final, and the check rejects any request that has failed.",
+		Missed: "In `Exchanges`, the service gives up after an injected error reply, but your check assumes that every request succeeds.",
 		Remedy: "retry after such an error, or pass explore.AllowErrors and judge by calls",
 	}
 	Worker = &Kind{
@@ -162,7 +162,7 @@ var (
 	}
 	Redelivery = &Kind{
 		Name:   "redelivery",
-		Missed: "`Exchanges` loses a worker's acknowledgment, and has no `Lease` to wait for the message to return.",
+		Missed: "`Exchanges` loses a worker's acknowledgment, and has no `explore.Lease` that says how long to wait for redelivery.",
 		Remedy: "pass explore.Lease with the time after which the broker does that",
 	}
 	Encrypted = &Kind{
@@ -172,7 +172,7 @@ var (
 	}
 	ID = &Kind{
 		Name:   "id",
-		Missed: "In `Exchanges` or `Interleavings`, no exchange contains the run's id.",
+		Missed: "In `Exchanges` or `Interleavings`, no exchange contains the id that dist gave your request function.",
 		Remedy: "put the id into the request",
 	}
 	Limit = &Kind{
@@ -182,12 +182,12 @@ var (
 	}
 	Retries = &Kind{
 		Name: "retries", Advisory: true,
-		Missed: "A service is still retrying when `repeated-error` ends, so it has never given up. This gap fails no test.",
+		Missed: "A service is still retrying when the way `repeated-error` stops injecting errors, so giving up is not tested. This gap fails no test.",
 		Remedy: "pass explore.Lease with the time that its retries take, or accept this gap if they never end",
 	}
 	Way = &Kind{
 		Name: "way", Advisory: true,
-		Missed: "As for `refusal`, but only after `repeated-error` or `deadlock`. This gap fails no test.",
+		Missed: "As for `refusal`, but only after the way `repeated-error` or `deadlock`. This gap fails no test.",
 		Remedy: Refusal.Remedy,
 	}
 	Order = &Kind{
@@ -202,7 +202,7 @@ var (
 	}
 	Stray = &Kind{
 		Name:   "stray",
-		Missed: "In `Interleavings`, a node works on the id while it serves neither request, as an outbox does.",
+		Missed: "In `Interleavings`, a node sends messages with the requests' id while it serves neither request, as an outbox relay does.",
 		Remedy: "if that work cannot race, name it in explore.Except; otherwise make it one of the two requests",
 	}
 	Tear = &Kind{
@@ -222,12 +222,12 @@ var (
 	}
 	Verify = &Kind{
 		Name:   "verify",
-		Missed: "`verify` passes although all data is gone.",
+		Missed: "A storage sweep's `verify` passes even without the data that `fill` wrote.",
 		Remedy: "have it look up each acknowledged key",
 	}
 	DiskError = &Kind{
 		Name:   "error",
-		Missed: "`DiskErrors` misses over a quarter of the operations that it is to fail, or `fill` hangs or returns at an error.",
+		Missed: "In `DiskErrors`, over a quarter of the operations chosen to fail do not recur when `fill` is rerun; or after an injected error `fill` hangs, or usually gives up.",
 		Remedy: "make fill do the same in each run, and go on after an error without returning any, not even that of Close",
 	}
 	Restart = &Kind{
