@@ -3,15 +3,12 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/docker/cli/cli/config"
@@ -24,8 +21,8 @@ import (
 	"github.com/moby/moby/client"
 	"github.com/spf13/pflag"
 
+	"github.com/distkit/dist/internal/engine/plugin"
 	"github.com/distkit/dist/runtime/diagnostics"
-	"github.com/distkit/dist/runtime/engine/plugin"
 )
 
 // A daemon is a connection to Docker or Podman.
@@ -51,29 +48,20 @@ func connect(ctx context.Context) (daemon, error) {
 	if err != nil {
 		return daemon{}, &plugin.Problem{Code: diagnostics.EngineUnavailable, Text: err.Error()}
 	}
-	var tried []string
-	cause := "" // the first failure at a socket that exists
+	var failures plugin.DialFailures
 	for _, c := range all {
 		d, err := c.connect(ctx)
 		if err == nil {
 			return d, nil
 		}
-		why, missing := c.explain(err)
-		tried = append(tried, c.source+c.Host+": "+why)
-		if !missing {
-			cause = cmp.Or(cause, tried[len(tried)-1])
-		}
+		failures.Add(c.source+c.Host, c.explain(err))
 	}
-	if len(tried) == 1 {
-		return daemon{}, &plugin.Problem{Code: diagnostics.EngineUnavailable, Text: tried[0]}
-	}
-	return daemon{}, &plugin.Problem{Code: diagnostics.EngineUnavailable, Text: cmp.Or(cause, "neither Docker nor Podman answers"), Details: tried}
+	return daemon{}, failures.Problem()
 }
 
 // candidates returns the one endpoint that the user has chosen, or else the standard sockets.
-// dist tries the same sockets before it builds this engine: keep internal/engine/plugin/daemon.go in step.
 func candidates(settings *configfile.ConfigFile) ([]candidate, error) {
-	for _, variable := range []string{"DOCKER_HOST", "CONTAINER_HOST"} {
+	for _, variable := range plugin.DaemonVariables {
 		if host := os.Getenv(variable); host != "" {
 			endpoint, err := hostEndpoint(host)
 			if err != nil {
@@ -90,11 +78,8 @@ func candidates(settings *configfile.ConfigFile) ([]candidate, error) {
 		return []candidate{{endpoint, "the Docker context " + name + ", "}}, nil
 	}
 	var all []candidate
-	rootless := os.Getenv("XDG_RUNTIME_DIR")
-	for _, s := range []struct{ dir, socket string }{{"/var/run", "docker.sock"}, {rootless, "docker.sock"}, {"/run", "podman/podman.sock"}, {rootless, "podman/podman.sock"}} {
-		if s.dir != "" {
-			all = append(all, candidate{Endpoint: docker.Endpoint{EndpointMeta: docker.EndpointMeta{Host: "unix://" + s.dir + "/" + s.socket}}})
-		}
+	for _, path := range plugin.StandardSockets() {
+		all = append(all, candidate{Endpoint: docker.Endpoint{EndpointMeta: docker.EndpointMeta{Host: "unix://" + path}}})
 	}
 	return all, nil
 }
@@ -155,20 +140,10 @@ func (c candidate) connect(ctx context.Context) (daemon, error) {
 	return daemon{client: api, address: c.Host, podman: podman.Load()}, nil
 }
 
-// explain says why no daemon has answered, and whether the socket is missing altogether.
-func (c candidate) explain(err error) (why string, missing bool) {
+// explain says why no daemon has answered.
+func (c candidate) explain(err error) string {
 	if path, ok := strings.CutPrefix(c.Host, "unix://"); ok {
-		conn, dialErr := net.Dial("unix", path)
-		switch {
-		case dialErr == nil:
-			conn.Close()
-		case errors.Is(dialErr, syscall.ENOENT):
-			return "there is no such socket", true
-		case errors.Is(dialErr, syscall.ECONNREFUSED):
-			return "the socket is there, but nobody listens", false
-		default:
-			return reason(dialErr), false
-		}
+		return cmp.Or(plugin.ProbeSocket(path), reason(err))
 	}
-	return reason(err), false
+	return reason(err)
 }

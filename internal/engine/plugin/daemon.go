@@ -14,13 +14,65 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// This file notices that Docker is missing without the engine, whose build takes minutes. It looks where the engine does
-// (engines/docker/connect.go), and leaves every doubtful case to it.
+// This file notices that Docker is missing without the engine, whose build takes minutes. It leaves every doubtful case to
+// the engine, which shares the exported names, so that both look in the same places and report the same problem.
+
+// DaemonVariables are the environment variables that can name the daemon, in the order of precedence.
+var DaemonVariables = []string{"DOCKER_HOST", "CONTAINER_HOST"}
+
+// StandardSockets returns the paths at which Docker and Podman listen by default, in the order of precedence.
+func StandardSockets() []string {
+	rootless := os.Getenv("XDG_RUNTIME_DIR")
+	if rootless == "" {
+		return []string{"/var/run/docker.sock", "/run/podman/podman.sock"}
+	}
+	return []string{"/var/run/docker.sock", rootless + "/docker.sock", "/run/podman/podman.sock", rootless + "/podman/podman.sock"}
+}
+
+const noSocket = "there is no such socket"
+
+// ProbeSocket says why no daemon can answer at a Unix socket, or returns "" if one may.
+func ProbeSocket(path string) (reason string) {
+	switch conn, err := net.Dial("unix", path); {
+	case err == nil:
+		conn.Close()
+	case errors.Is(err, syscall.ENOENT):
+		return noSocket
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return "the socket is there, but nobody listens"
+	case errors.Is(err, syscall.EACCES):
+		return "permission denied"
+	}
+	return ""
+}
+
+// DialFailures collects the addresses at which no daemon has answered. The zero value is empty.
+type DialFailures struct {
+	lines []string
+	cause string // the first failure at a socket that exists
+}
+
+// Add records why no daemon has answered at an address.
+func (f *DialFailures) Add(address, reason string) {
+	line := address + ": " + reason
+	f.lines = append(f.lines, line)
+	if reason != noSocket {
+		f.cause = cmp.Or(f.cause, line)
+	}
+}
+
+// Problem reports that the engine is unavailable, and what was tried.
+func (f *DialFailures) Problem() *Problem {
+	if len(f.lines) == 1 {
+		return &Problem{Code: diagnostics.EngineUnavailable, Text: f.lines[0]}
+	}
+	return &Problem{Code: diagnostics.EngineUnavailable, Text: cmp.Or(f.cause, "neither Docker nor Podman answers"), Details: f.lines}
+}
 
 // daemonSockets returns all sockets that the Docker engine would try, or nil if only the engine can tell. source precedes a
 // socket in messages.
 func daemonSockets() (source string, paths []string) {
-	for _, variable := range []string{"DOCKER_HOST", "CONTAINER_HOST"} {
+	for _, variable := range DaemonVariables {
 		host := strings.TrimSpace(os.Getenv(variable))
 		if host == "" {
 			continue
@@ -33,11 +85,7 @@ func daemonSockets() (source string, paths []string) {
 	if !usesDefaultContext() {
 		return "", nil
 	}
-	rootless := os.Getenv("XDG_RUNTIME_DIR")
-	if rootless == "" {
-		return "", []string{"/var/run/docker.sock", "/run/podman/podman.sock"}
-	}
-	return "", []string{"/var/run/docker.sock", rootless + "/docker.sock", "/run/podman/podman.sock", rootless + "/podman/podman.sock"}
+	return "", StandardSockets()
 }
 
 // usesDefaultContext reports whether it is certain that the user has selected no other Docker context.
@@ -63,32 +111,16 @@ func usesDefaultContext() bool {
 
 // missingDaemon returns the problem that the engine would report for the result of daemonSockets, or nil if a daemon may answer.
 func missingDaemon(source string, paths []string) *Problem {
-	var tried []string
-	cause := "" // the first failure at a socket that exists
+	if len(paths) == 0 {
+		return nil
+	}
+	var failures DialFailures
 	for _, path := range paths {
-		line := source + "unix://" + path + ": "
-		switch conn, err := net.Dial("unix", path); {
-		case err == nil:
-			conn.Close()
-			return nil
-		case errors.Is(err, syscall.ENOENT):
-			line += "there is no such socket"
-		case errors.Is(err, syscall.ECONNREFUSED):
-			line += "the socket is there, but nobody listens"
-			cause = cmp.Or(cause, line)
-		case errors.Is(err, syscall.EACCES):
-			line += "permission denied"
-			cause = cmp.Or(cause, line)
-		default:
+		reason := ProbeSocket(path)
+		if reason == "" {
 			return nil
 		}
-		tried = append(tried, line)
+		failures.Add(source+"unix://"+path, reason)
 	}
-	switch len(tried) {
-	case 0:
-		return nil
-	case 1:
-		return &Problem{Code: diagnostics.EngineUnavailable, Text: tried[0]}
-	}
-	return &Problem{Code: diagnostics.EngineUnavailable, Text: cmp.Or(cause, "neither Docker nor Podman answers"), Details: tried}
+	return failures.Problem()
 }
