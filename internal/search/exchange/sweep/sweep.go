@@ -84,6 +84,7 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 		if chosen.order != nil {
 			return errOtherSweep
 		}
+		defer s.installReaper()()
 		if err := s.record(ctx); err != nil {
 			return err
 		}
@@ -116,7 +117,6 @@ func conduct(t testing.TB, scenario Scenario, runs func(*sweep, selection) error
 		return err
 	}
 	defer remove()
-	defer s.installReaper()()
 	defer s.showProgress()()
 	defer scope.Of(t).Measure(minPatience).Stop()
 	return runs(s, chosen)

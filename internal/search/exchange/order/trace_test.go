@@ -1,4 +1,4 @@
-package sweep
+package order_test
 
 import (
 	"testing"
