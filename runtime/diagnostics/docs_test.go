@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -89,95 +87,7 @@ func docs() []byte {
 		fmt.Fprintf(&b, "| [%s](#%s) | %s |\n", r.code, strings.ToLower(string(r.code)), r.title)
 	}
 	for _, r := range table() {
-		b.WriteString("\n" + section(*r))
+		b.WriteString("\n" + r.entry(escape))
 	}
 	return b.Bytes()
-}
-
-// labels rename the facts whose names in the templates would tell a reader nothing.
-var labels = map[string]string{
-	"allowed":       "node-limit",
-	"asked":         "node-count",
-	"blocked":       "blocked-call",
-	"crash":         "crash-message",
-	"doing":         "blocked-call",
-	"elapsed":       "duration",
-	"err":           "error",
-	"exit":          "exit-status",
-	"files-more":    "higher-limit",
-	"files-node":    "log-line",
-	"format":        "file-format",
-	"free":          "free-space",
-	"holding":       "address",
-	"initfunc":      "init-function",
-	"lastlog":       "log-line",
-	"leak":          "details",
-	"limit":         "timeout",
-	"longer":        "longer-timeout",
-	"mount":         "mount-point",
-	"oomkills":      "count",
-	"oomkills-new":  "count",
-	"panic":         "panic-message",
-	"pos":           "file-position",
-	"procs-more":    "higher-limit",
-	"recursion":     "log-line",
-	"resolve":       "lookup-error",
-	"served":        "error",
-	"source":        "setting",
-	"sysfiles-more": "higher-limit",
-	"unconfirmed":   "log-line",
-}
-
-// labelsByPrefix override labels for the codes with a prefix. No two prefixes match the same code.
-var labelsByPrefix = map[Code]map[string]string{
-	"DIST-EXEC-":     {"path": "file"},
-	"DIST-CONFIG-":   {"path": "config-file"},
-	"DIST-MODE-":     {"source": "file-or-variable"},
-	"DIST-PROGRAM-":  {"path": "package", "package": "import-path"},
-	AddrExhausted:    {"source": "range"},
-	BootstrapMissing: {"name": "test-name"},
-	BootstrapStale:   {"name": "test-name"},
-	ClusterSize:      {"allowed": "cluster-size"},
-	ClusterUnfit:     {"err": "how-it-differs"},
-	EngineMissing:    {"path": "engine-package"},
-	EnginePlatform:   {"name": "feature"},
-	LimitMachine:     {"source": "setting-or-resource"},
-	SizeMachine:      {"source": "setting-or-resource"},
-	TimeDeadline:     {"limit": "duration"},
-	UseConflict:      {"name": "test-name"},
-	UseParallel:      {"name": "test-name"},
-}
-
-// relabel gives the facts in a template the names that the page shows.
-func relabel(code Code, template string) string {
-	names := maps.Clone(labels)
-	for prefix, overrides := range labelsByPrefix {
-		if strings.HasPrefix(string(code), string(prefix)) {
-			maps.Copy(names, overrides)
-		}
-	}
-	var pairs []string
-	for fact, label := range names {
-		pairs = append(pairs, "{"+fact+"}", "{"+label+"}")
-	}
-	return strings.NewReplacer(pairs...).Replace(template)
-}
-
-// spellOut expands the short phrases of [row.response].
-var spellOut = strings.NewReplacer(
-	"retries, first after", "retries a failed start, first after",
-	"falls back to the test's `min`, if it has one", "tries fewer nodes, if `min=N` in the test's directive allows that",
-).Replace
-
-// section returns the page's section for a row.
-func section(r row) string {
-	r.causes = slices.Clone(r.causes)
-	for i, cause := range r.causes {
-		r.causes[i] = relabel(r.code, cause)
-	}
-	r.remedies = slices.Clone(r.remedies)
-	for i, rem := range r.remedies {
-		r.remedies[i].text = relabel(r.code, rem.text)
-	}
-	return spellOut(r.entry(escape))
 }

@@ -26,7 +26,7 @@ func (r *row) entry(escape func(string) string) string {
 	b.WriteString("- Reported causes include:\n")
 	for _, c := range r.causes {
 		// A cause that only quotes an error or a log would be shown as a bare ERR or PANIC.
-		if text := placeholders(c); strings.Contains(text, " ") {
+		if text := r.placeholders(c); strings.Contains(text, " ") {
 			fmt.Fprintf(&b, "  - %s\n", escape(text))
 		}
 	}
@@ -34,7 +34,7 @@ func (r *row) entry(escape func(string) string) string {
 	for _, rem := range r.remedies {
 		on := map[string]string{"": "", "unix": "Linux, macOS: ", "linux": "Linux: ", "darwin": "macOS: ", "windows": "Windows: "}[rem.on]
 		text, code, _ := strings.Cut(rem.text, "\n")
-		fmt.Fprintf(&b, "  - %s%s\n", on, escape(placeholders(text)))
+		fmt.Fprintf(&b, "  - %s%s\n", on, escape(r.placeholders(text)))
 		if code != "" {
 			fmt.Fprintf(&b, "    ```go\n    %s\n    ```\n", strings.ReplaceAll(code, "\n", "\n    "))
 		}
@@ -57,10 +57,10 @@ func (r *row) response() string {
 	}
 	var parts []string
 	if r.retry > 0 {
-		parts = append(parts, fmt.Sprintf("retries, first after %s", r.retry))
+		parts = append(parts, fmt.Sprintf("retries a failed start, first after %s", r.retry))
 	}
 	if r.reduce {
-		parts = append(parts, "falls back to the test's `min`, if it has one")
+		parts = append(parts, "tries fewer nodes, if `min=N` in the test's directive allows that")
 	}
 	return cmp.Or(strings.Join(append(parts, "fails"), "; then "), "fails")
 }
@@ -68,10 +68,10 @@ func (r *row) response() string {
 func upper(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
 // placeholders turns {pid} into PID, and conditions into nothing.
-func placeholders(template string) string {
+func (r *row) placeholders(template string) string {
 	out := template
 	for _, word := range words(template) {
-		to := strings.ToUpper(word)
+		to := strings.ToUpper(label(r.code, word))
 		if strings.HasPrefix(word, "if-") {
 			to = ""
 		}
