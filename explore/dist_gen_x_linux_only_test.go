@@ -31,6 +31,7 @@ func init() {
 			{Name: "TestTornAtCreation", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 			{Name: "TestExampleRun", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}, Faults: true, Disks: true},
 			{Name: "TestExampleAction", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}, Faults: true, Disks: true},
+			{Name: "TestExampleT_Faults", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}, Faults: true, Disks: true},
 			{Name: "TestExampleExchanges", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "api", Nodes: 2, Ports: []string{"http"}}, {Name: "pay", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExampleInterleavings", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "api", Nodes: 2, Ports: []string{"http"}}, {Name: "db", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestExampleCrashes", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"testing"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
@@ -55,20 +54,22 @@ func ExampleAction() {
 	})
 }
 
-// Aim faults at the leader, and add clock steps and disk errors to the default kinds.
+// Aim faults at the leader, and add clock steps to the default kinds.
+//
+// This is the body of a test with:
+//
+//	//dist:nodes=1 ports=http
 func ExampleT_Faults() {
-	var (
-		t      *testing.T
-		dial   func(*dist.Node) (workload.RegisterClient, error)        // your adapter
-		leader func(context.Context, *dist.Cluster) (*dist.Node, error) // nil during an election
-	)
+	t := exampleT // your test's *testing.T
+
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
-		w := workload.Register(t, c, dial)
-		t.Faults(c,
-			explore.Role("leader", func(ctx context.Context) (*dist.Node, error) { return leader(ctx, c) }),
-			explore.Also("clock-step", "disk-fail"),
-		)
+		c.Serve(t.Context(), serveKV)        // your server
+		w := workload.Register(t, c, dialKV) // dialKV returns your adapter
+		leader := func(context.Context) (*dist.Node, error) {
+			return c.Node(0), nil // ask your system, and return nil during an election
+		}
+		t.Faults(c, explore.Role("leader", leader), explore.Also("clock-step"))
 		w.Check()
 	})
 }

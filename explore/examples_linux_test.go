@@ -21,6 +21,13 @@ func TestExampleAction(t *testing.T) {
 	ExampleAction()
 }
 
+//dist:nodes=1 ports=http
+func TestExampleT_Faults(t *testing.T) {
+	testenv.NeedExtended(t)
+	exampleT = t
+	ExampleT_Faults()
+}
+
 //dist:nodes=2 group=api ports=http
 //dist:nodes=1 group=pay ports=http
 func TestExampleExchanges(t *testing.T) {
