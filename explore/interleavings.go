@@ -19,7 +19,7 @@ import (
 // test's process, and return errors instead of failing t.
 //
 // The two serial orders run first. They have to pass, and each request has to succeed in one of them. Then come all orders in
-// which one request is held at an exchange while the other runs, and all with two such preemptions. If the running request waits
+// which one request is held at an exchange while the other runs, and all with two such switches. If the running request waits
 // for a lock, or polls for one, the other goes on. Nothing is broken or retried. A request that fails does not fail the test, since
 // a correct service may refuse the loser: check decides.
 //
@@ -28,7 +28,7 @@ import (
 // are a gap.
 //
 // The options are [Before], [Lease] and [Except]. Interleavings needs Linux, but no root. docs/services.md has an example, and
-// docs/reference/interleavings.md the rules. Bounding the preemptions is the idea of CHESS (Musuvathi and Qadeer, PLDI 2007).
+// docs/reference/interleavings.md the rules. Bounding the switches is the idea of CHESS (Musuvathi and Qadeer, PLDI 2007).
 func Interleavings(t testing.TB, group *dist.Cluster,
 	first, second func(ctx context.Context, n *dist.Node, id string) error,
 	check func(ctx context.Context, id string, calls []error) error,

@@ -187,7 +187,7 @@ func (v *interleaver) tryLevel(ctx context.Context, level []order.Candidate, cho
 			v.stopped = stoppedEarly
 			break
 		}
-		v.progress.Store(new(fmt.Sprintf("%d of %d orders with %s, %d failed", i, len(level), plural.Of(len(c.Preemptions), "preemption"), len(v.failures))))
+		v.progress.Store(new(fmt.Sprintf("%d of %d orders with %s, %d failed", i, len(level), plural.Either(len(c.Preemptions), "forced switch", "forced switches"), len(v.failures))))
 		r, err := v.try(ctx, c)
 		switch {
 		case err != nil:
