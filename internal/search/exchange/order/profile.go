@@ -35,8 +35,9 @@ type Profile struct {
 
 // A habit is what one request does.
 type habit struct {
-	usual    map[uint32]int // how often it sends each command, in the serial order that has more of them
-	parallel bool           // it uses several connections at once
+	usual     map[uint32]int // how often it sends each command, in the serial order that has more of them
+	parallel  bool           // it uses several connections at once
+	mayHaveID bool
 }
 
 func (h habit) has(s *Step) bool { return h.usual[s.point.Command] > 0 }
@@ -93,6 +94,9 @@ func (p *Profile) Length(request int) (n int) {
 	return n
 }
 
+// MayHaveID reports whether an exchange of a request has the id, or cannot be read.
+func (p *Profile) MayHaveID(request int) bool { return p.habits[request].mayHaveID }
+
 // commandOf returns the Command of a Point for e.
 func (p *Profile) commandOf(e *exchange.Exchange) uint32 {
 	words := slices.DeleteFunc(wordsOf(e.Label()), func(w string) bool { return p.vocabulary != nil && !p.vocabulary[w] })
@@ -126,6 +130,7 @@ func (p *Profile) learn(alike []course) {
 				p.Exchanges = append(p.Exchanges, s.Exchange)
 			}
 			h.usual[command] = max(h.usual[command], usual[command])
+			h.mayHaveID = h.mayHaveID || s.MayHaveID()
 			if s.Limit(false) != "" {
 				p.Folded = s.Exchange
 			}

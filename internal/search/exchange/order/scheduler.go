@@ -219,7 +219,9 @@ func (r *request) hold(step *Step) {
 
 func (s *Scheduler) onArrival(step *Step) {
 	request, ok := s.senderOf(step.Exchange)
-	if !ok || s.Exempt(step.Exchange) || s.isBackground(step.Exchange, request) {
+	// An exempt exchange of the running request is still one of its steps: the race may be between it and the next.
+	step.exempt = s.Exempt(step.Exchange)
+	if !ok || (step.exempt && request != s.slice.Request) || s.isBackground(step.Exchange, request) {
 		close(step.release)
 		return
 	}

@@ -36,6 +36,7 @@ type Step struct {
 
 	point    Point
 	request  int
+	exempt   bool          // see Config.Exempt
 	answered time.Time     // zero until the reply begins
 	release  chan struct{} // closed to let it through
 }
@@ -129,6 +130,8 @@ func (p *Profile) preempt(o Order, s *Slice) (next []Candidate) {
 	isCertain := func(step *Step) bool { return recurs(step) && !p.background.mayInclude(step.Exchange) }
 	for i, step := range s.Steps {
 		switch {
+		case step.exempt:
+			continue
 		case step.Repeats > maxRepeats, step.Repeats > 0 && s.Wait != nil: // a poll
 			continue
 		case i == 0 && !habit.parallel: // nothing of the request would get through

@@ -23,6 +23,7 @@ func init() {
 			{Name: "TestRacesAreFound", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestParallelQueriesOvertake", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestBackgroundTraffic", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestRaceAfterAnExemptExchange", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestOrdersWithoutVerdict", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestGapsOfOrders", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestOrdersOnOneNode", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
@@ -42,7 +43,7 @@ func init() {
 			{Name: "TestCheckIsRepeatedOnlyIfUnanswered", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestWorkAfterTheResponse", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 		},
-		Digest: "94fcd8649998ce8b",
+		Digest: "012e3c01b6184bea",
 	})
 }
 

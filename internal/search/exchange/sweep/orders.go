@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/search/exchange"
 	"github.com/distkit/dist/internal/search/exchange/order"
 	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/text/plural"
@@ -126,8 +125,7 @@ func (v *interleaver) force(ctx context.Context, r *run, o order.Order, patience
 			Start: func(i int) <-chan struct{} {
 				return r.send(ctx, requestNames[i], v.requests[i], nodes[i], timeout).done
 			},
-			// The profile has to know what is left out, for the summary.
-			Exempt: func(e *exchange.Exchange) bool { return v.profile.Exchanges != nil && v.leavesOut(e) },
+			Exempt: v.leavesOut,
 		})
 		v.tap.SetGate(scheduler)
 		r.trace = scheduler.Run(ctx)

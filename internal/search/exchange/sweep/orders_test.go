@@ -313,6 +313,15 @@ func TestBackgroundTraffic(t *testing.T) {
 	}
 }
 
+//dist:nodes=2 reuse
+func TestRaceAfterAnExemptExchange(t *testing.T) {
+	logs := func(o *order) error { return errors.Join(increments(o), sends("LOG")(o)) }
+	simulate(t, dist.Require(t), "is found", logs, func(t *testing.T, s *service) {
+		s.Except = []string{"GET"}
+		s.interleave().wantFailures("the counter is 1")
+	})
+}
+
 // serialRuns is the number of runs before the first preemption: two to warm up, ten recordings and the two serial orders.
 const serialRuns = 14
 
@@ -352,7 +361,7 @@ func TestOrdersWithoutVerdict(t *testing.T) {
 	simulate(t, c, "the race is left out", increments, func(t *testing.T, s *service) {
 		s.Except = []string{"PUT"}
 		r := s.interleave()
-		r.wantError(finding.Unknown, "nothing could be interleaved")
+		r.wantError(finding.Unknown, "nothing could be interleaved: explore.Except")
 		r.wantSummary("exchange:PUT <id>")
 	})
 	simulate(t, c, "Before fails later", twoSteps, func(t *testing.T, s *service) {
@@ -377,6 +386,13 @@ func TestGapsOfOrders(t *testing.T) {
 				return sends("GET", "ADD")(o)
 			}
 			return sends("GET", "ADD", "COMMIT")(o)
+		},
+		"id:second": func(o *order) error {
+			elsewhere := *o
+			if o.node == 1 {
+				elsewhere.id = "other"
+			}
+			return increments(&elsewhere)
 		},
 		"stray": func(o *order) error {
 			peer := *o

@@ -23,7 +23,8 @@ func (s *sweep) owed() owed.List {
 		owed.Fault.Item(string(exchange.Refused), slices.ContainsFunc(s.hit, dials) || !slices.ContainsFunc(s.missed, dials), "no dial could be refused: the nodes' system calls are not traced"),
 		owed.Worker.Item("", s.unproven == "", "a node was not seen to recover, since others did its work, and "+s.unproven),
 	}
-	list = append(list, s.owedTraffic(s.script.Blurred, s.script.LacksID())...)
+	list = append(list, s.owedTraffic(s.script.Blurred)...)
+	list = append(list, owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"))
 	for _, t := range s.script.Turns {
 		if limit := t.Limit(slices.ContainsFunc(s.Ways, exchange.Way.IsRefusal)); limit != "" && !s.leavesOut(t.Exchange) {
 			list = append(list, owed.Limit.Unmet(fmt.Sprint(s.numberOf(t)), fmt.Sprintf("exchange %d (%s) %s", s.numberOf(t), t.Label(), limit)))
@@ -59,11 +60,10 @@ func (s *sweep) owed() owed.List {
 }
 
 // owedTraffic returns what any sweep needs of the service's traffic.
-func (s *sweep) owedTraffic(blurred, lacksID bool) owed.List {
+func (s *sweep) owedTraffic(blurred bool) owed.List {
 	return owed.List{
 		owed.Server.Item("", s.elsewhere == nil, s.untapped()),
 		owed.Encrypted.Item("", !blurred, "some encrypted exchanges look like polls or pings, and were left out"),
-		owed.ID.Item("", !lacksID, "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"),
 	}
 }
 
@@ -101,10 +101,12 @@ func (s *sweep) lackOfEvidence() error {
 func (v *interleaver) owedOrders() owed.List {
 	p := v.profile
 	blurred := slices.ContainsFunc(p.Background, (*exchange.Exchange).IsEncrypted)
-	lacksID := p.Exchanges != nil && !slices.ContainsFunc(p.Exchanges, (*exchange.Exchange).MayHaveID)
-	list := append(v.owedTraffic(blurred, lacksID),
+	list := append(v.owedTraffic(blurred),
 		owed.Sender.Item("", len(v.members) > 1, "both requests go to one node, so fewer orders can be forced, and a lock in its memory passes"),
 		owed.Order.Item("limit", v.beyond == 0, fmt.Sprintf("%d more orders are beyond the limit of %d", v.beyond, maxOrders)))
+	for i, name := range requestNames {
+		list = append(list, owed.ID.Item(name, p.MayHaveID(i), "no exchange of this request has the id, so the two requests may not compete for anything"))
+	}
 	if i := slices.IndexFunc(p.Strays, func(e *exchange.Exchange) bool { return !v.leavesOut(e) }); i >= 0 {
 		e := p.Strays[i]
 		list = append(list, owed.Stray.Unmet("", fmt.Sprintf("%s sends %q for the id while it serves no call, so that was not put in order", v.nameOf(e.Link.From), e.Label())))
@@ -141,9 +143,12 @@ func (v *interleaver) lackOfOrders() error {
 		return nil
 	case v.untried != nil:
 		return nothingInterleaved("no order could be forced: each request has to do the same for each new id")
+	case slices.ContainsFunc(v.profile.Exchanges, v.leavesOut):
+		return nothingInterleaved("explore.Except leaves no exchange to hold after a request's first: leave out fewer")
 	}
 	return nothingInterleaved("neither request has two exchanges for the other to come between, and dist cannot see a race within one: " +
-		"if that is a call to another service, pass that service's group; otherwise use a search")
+		"if you have fixed the race with one atomic statement, remove this sweep; " +
+		"if the exchange is a call to another service, pass that service's group; otherwise use a search")
 }
 
 func nothingInterleaved(why string) error {

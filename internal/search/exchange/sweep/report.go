@@ -248,7 +248,7 @@ func (s *sweep) notes(exchanges []*exchange.Exchange) string {
 	var leftOut owed.List
 	for _, e := range exchanges {
 		if s.leavesOut(e) {
-			leftOut = append(leftOut, owed.Exchange.Unmet(e.Label(), "it is not broken"))
+			leftOut = append(leftOut, owed.Exchange.Unmet(e.Label(), "it is left alone"))
 		}
 	}
 	if s.Except != nil && leftOut == nil {
