@@ -59,6 +59,7 @@ func init() {
 			{Name: "TestErrorIsBlamedOnlyIfNeeded", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPowerFailsAfterKill", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestMissedDiskErrorsAreAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestLateAcksAreAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestStores", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
@@ -73,6 +74,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/explore_test.fillJournal", fillJournal)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.fillLessLater", fillLessLater)   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.fillSnapshot", fillSnapshot)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fillThenAck", fillThenAck)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.remember", remember)             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/explore_test.runScript", runScript)           // undefined? run: go generate
 	dist.RegisterFunc(serveCounters)                                                    // undefined? run: go generate

@@ -321,3 +321,23 @@ func TestMissedDiskErrorsAreAGap(t *testing.T) {
 	r.want()
 	r.wantLog("[error:miss]")
 }
+
+func fillThenAck(ctx context.Context, none struct{}) (struct{}, error) {
+	keys := []string{"a", "b"}
+	for _, key := range keys {
+		check(saveFile(dist.Self(ctx).Dir(), key, valueOf(key)))
+	}
+	for _, key := range keys {
+		explore.Ack(ctx, key)
+	}
+	return none, nil
+}
+
+//dist:nodes=1
+func TestLateAcksAreAGap(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Parallel()
+	r := &result{TB: t}
+	explore.Crashes(r, nodeWith(t, "none"), fillThenAck, checkKeys)
+	r.wantOutcome(outcome{log: "[ack]"})
+}

@@ -3,7 +3,6 @@ package crashes
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -47,11 +46,14 @@ func verify(ctx context.Context, acked []string) (none struct{}, _ error) {
 				return none, fmt.Errorf("key %s is damaged", key)
 			}
 		}
-		if err := errors.Join(db.Put(next, valueOf(next)), db.Close()); err != nil {
+		if err := db.Put(next, valueOf(next)); err != nil {
 			return none, err
 		}
 		explore.Ack(ctx, next) // it has to survive a second crash
 		acked = append(acked, next)
+		if err := db.Close(); err != nil {
+			return none, err
+		}
 	}
 	return none, nil
 }

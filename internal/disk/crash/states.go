@@ -80,6 +80,16 @@ const (
 // Points returns the number of crash points.
 func (t *Timeline) Points() int { return len(t.points) }
 
+// OperationsAfterAck returns the number of file operations that follow the first acknowledgement.
+func (t *Timeline) OperationsAfterAck() (n int) {
+	for i := 1; i < len(t.points)-1; i++ { // the last point is the end
+		if acks := t.points[i].acks; acks > 0 && acks == t.points[i-1].acks {
+			n++
+		}
+	}
+	return n
+}
+
 // Final returns the state at the end, with nothing lost.
 func (t *Timeline) Final() State {
 	c := Crash{len(t.points), Kill}

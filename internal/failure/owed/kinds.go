@@ -172,7 +172,7 @@ var (
 	}
 	ID = &Kind{
 		Name:   "id",
-		Missed: "In `Exchanges` or `Interleavings`, no exchange contains the id that dist gave your request function.",
+		Missed: "In `Exchanges` or `Interleavings`, no exchange of a request contains the id that dist gave your request function.",
 		Remedy: "put the id into the request",
 	}
 	Limit = &Kind{
@@ -225,6 +225,11 @@ var (
 		Missed: "A storage sweep's `verify` passes even without the data that `fill` wrote.",
 		Remedy: "have it look up each acknowledged key",
 	}
+	Ack = &Kind{
+		Name: "ack", Advisory: true,
+		Missed: "A storage sweep's `fill` acknowledges several writes, all after its last file operation. A store that syncs only in `Close` would pass. This gap fails no test.",
+		Remedy: "call explore.Ack as soon as each write returns, and write more after the first",
+	}
 	DiskError = &Kind{
 		Name:   "error",
 		Missed: "In `DiskErrors`, over a quarter of the operations chosen to fail do not recur when `fill` is rerun; or after an injected error `fill` hangs, or usually gives up.",
@@ -243,7 +248,7 @@ var Table = []*Kind{
 	Search, Plan, Schedule, Simulation, Outage, Fault, Hit, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
 	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Retries, Way, Order, Sender, Stray,
-	Tear, Subsector, Recovery, Verify, DiskError, Restart,
+	Tear, Subsector, Recovery, Verify, Ack, DiskError, Restart,
 }
 
 // unknown stands for the kinds in the result of a later release. They may be required, so they do not pass.

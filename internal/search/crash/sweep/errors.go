@@ -93,7 +93,7 @@ func (s *sweep) diskErrors(ctx context.Context, ways []record.Way) error {
 }
 
 func (s *sweep) noteReactions(runs, kinds int, counts [reactions]int) {
-	s.notes = append(s.notes, fmt.Sprintf("errors: %s for %s; fill went on to an Ack in %d, stopped in %d, hung in %d, and missed the error in %d",
+	s.notes = append(s.notes, fmt.Sprintf("errors: %s for %s; fill went on to an Ack in %d, made no further Ack in %d, hung in %d, and missed the error in %d",
 		plural.Of(runs, "run"), plural.Of(kinds, "kind"), counts[wentOn], counts[stopped]+counts[gaveUp], counts[hung], counts[missed]))
 	if counts[wentOn] == 0 {
 		s.notes = append(s.notes, "note: unless the store refuses all writes after an error, make fill go on, as an application would")

@@ -162,10 +162,10 @@ func (s *sweep) reportExcused() {
 	s.t.Helper()
 	// No data is at stake at creation, and bbolt documents that it cannot open such a state. Otherwise every store built on bbolt
 	// would fail the test.
-	if all := s.groupsOf(excuse.TornAtCreation).sorted(); all != nil {
+	if all := s.onlyExcused(excuse.TornAtCreation); all != nil {
 		capture.Notef(s.t, "%s\nThis does not fail the test: the write was torn while the store was being created, before its first sync and Ack.", s.headline(all[0]))
 	}
-	if all := s.groupsOf(excuse.ErrorAtCreation).sorted(); all != nil {
+	if all := s.onlyExcused(excuse.ErrorAtCreation); all != nil {
 		capture.Notef(s.t, "%s\nThis does not fail the test: the error hit a new store, and nothing had been acknowledged yet.", s.headline(all[0]))
 	}
 	// ext4 cannot leave these states, and if there is a real failure they would only repeat it.
@@ -186,12 +186,17 @@ func (s *sweep) reportExcused() {
 	s.reportAsGap(excuse.DroppedPages, owed.Restart, "the store is restarted after a failed sync, and the power fails later")
 }
 
+// onlyExcused returns the groups of an excuse whose symptoms do not also fail the test.
+func (s *sweep) onlyExcused(because *excuse.Excuse) []*group {
+	excused := s.groupsOf(because)
+	maps.DeleteFunc(excused.byCause, func(c cause, _ *group) bool { return s.groups.has(c.symptom) })
+	return excused.sorted()
+}
+
 // reportAsGap logs the symptoms that occur only with an excuse, and makes a gap of the first.
 func (s *sweep) reportAsGap(because *excuse.Excuse, kind *owed.Kind, condition string) {
 	s.t.Helper()
-	excused := s.groupsOf(because)
-	maps.DeleteFunc(excused.byCause, func(c cause, _ *group) bool { return s.groups.has(c.symptom) })
-	for i, g := range excused.sorted() {
+	for i, g := range s.onlyExcused(because) {
 		if i == 0 {
 			s.owed = append(s.owed, kind.Unmet("", fmt.Sprintf("%s fails if %s (%s)", s.name(), condition, s.gist(g.example))))
 		}

@@ -114,6 +114,9 @@ func (s *sweep) watch(ctx context.Context, explore func(*sweep, context.Context)
 		s.notes = append(s.notes, fmt.Sprintf("left out: %s; %s=%s runs all", strings.Join(s.leftOut, ", "), envCrash, everything))
 	}
 	capture.Notef(s.t, "explore: verified %s; %d failed\n%s", summary, s.groups.states, strings.Join(s.notes, "\n"))
+	if s.filled.Acks > 1 && s.filled.OperationsAfterAck() == 0 {
+		s.owed = append(s.owed, owed.Ack.Unmet("", "fill acknowledges its writes only after its last file operation, so no earlier crash has anything to lose"))
+	}
 	account.Settle(s.t, s.owed...)
 	return nil
 }
