@@ -116,7 +116,7 @@ func (e *exploration) runSeeds(t *testing.T, first trial.Result) {
 	defer cancel()
 	ctx, r, say, stop := e.beginSearch(ctx, e.test)
 	defer stop()
-	seeds := &ordinarySeeds{Strategy: search.NewRandom(e.settings.firstSeed)}
+	seeds := &ordinarySeeds{Strategy: search.NewRandom(e.settings.firstSeed())}
 	e.searcher.Runner = reusing(first, e.searcher.Runner)
 	r.Elapsed = first.Took
 	stopWatching := e.watch(r, say)

@@ -25,7 +25,7 @@ func (e *exploration) search(t testing.TB) {
 	defer cancel()
 	ctx, r, say, stop := e.beginSearch(ctx, t)
 	defer stop()
-	e.shard.begin(e.settings.firstSeed, r)
+	e.shard.begin(e.settings.firstSeed(), r)
 	defer func() {
 		e.shard.cutShort = ctx.Err() != nil || r.Hurried
 		e.owed = e.owed.With(r.Due()...).With(e.doubtedMarks()...)
@@ -33,7 +33,7 @@ func (e *exploration) search(t testing.TB) {
 
 	defer e.debug(ctx, t, r) // once its plan is saved
 
-	strategy := search.NewRandom(e.settings.firstSeed)
+	strategy := search.NewRandom(e.settings.firstSeed())
 	var marked finding.Set
 	for _, m := range e.marks {
 		marked = append(marked, m.Mark())
@@ -99,7 +99,7 @@ func (e *exploration) beginSearch(ctx context.Context, t testing.TB) (_ context.
 	}
 	ctx, stop = untilInterrupt(ctx)
 	say = e.live(t)
-	say("searching for %v with DIST_SEED=%d, up to %s at once", s.search, s.firstSeed, plural.Of(s.parallel, "trial"))
+	say("searching for %v with DIST_SEED=%d, up to %s at once", s.search, s.firstSeed(), plural.Of(s.parallel, "trial"))
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < s.search {
 		say("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second))
 	}
@@ -153,7 +153,7 @@ func (e *exploration) counts(r *search.Tally) string {
 
 // summarize returns the first line of a search's summary.
 func (e *exploration) summarize(ctx context.Context, r *search.Tally) string {
-	summary := fmt.Sprintf("%s in %v with DIST_SEED=%d", e.counts(r), r.Elapsed.Round(100*time.Millisecond), e.settings.firstSeed)
+	summary := fmt.Sprintf("%s in %v with DIST_SEED=%d", e.counts(r), r.Elapsed.Round(100*time.Millisecond), e.settings.firstSeed())
 	if e.isSimulated() {
 		summary += ", simulated"
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/distkit/dist/config"
@@ -33,7 +34,6 @@ const (
 type settings struct {
 	search       time.Duration // how long to search; 0 means one trial
 	seed         uint64        // 0: not set
-	firstSeed    uint64        // that, or else a new one for a search, and 1 for a plain go test
 	failures     int           // the search stops after this many distinct failures
 	artifacts    config.Artifacts
 	parallel     int
@@ -44,6 +44,10 @@ type settings struct {
 	shrink       time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
 	debug        bool          // DIST_DEBUG is set
 	simulate     simulation.Mode
+
+	// firstSeed returns seed, or else a new one for a search, and 1 for a plain go test. It is lazy because a simulated trial reads
+	// the settings too: if it drew a number, all its later ones would differ from those of its replay.
+	firstSeed func() uint64
 }
 
 // maxParallel guards against typos. It is far more than a machine can run.
@@ -69,10 +73,12 @@ func readSettings() (settings, error) {
 		errs[2] = fmt.Errorf("%s=%s is not a valid number of concurrent trials: write a number from 1 to %d", envParallel, text, maxParallel)
 	}
 	s.seed, errs[3] = scope.SeedFromEnv()
-	s.firstSeed = cmp.Or(s.seed, 1)
-	if s.seed == 0 && s.search > 0 {
-		s.firstSeed = search.NewSeed(rand.Uint64())
-	}
+	s.firstSeed = sync.OnceValue(func() uint64 {
+		if s.seed == 0 && s.search > 0 {
+			return search.NewSeed(rand.Uint64())
+		}
+		return cmp.Or(s.seed, 1)
+	})
 	if text := os.Getenv(envFailures); text != "" {
 		if s.failures, errs[4] = strconv.Atoi(text); errs[4] != nil || s.failures < 1 || s.failures > shard.MaxFailures {
 			errs[4] = fmt.Errorf("%s=%s is not a valid number of failures: write a number from 1 to %d", envFailures, text, shard.MaxFailures)

@@ -63,7 +63,7 @@ func (e *exploration) mayGiveUp() bool {
 func (e *exploration) probe() (trial.Result, error) {
 	ctx, cancel := beforeTimeout(e.test)
 	defer cancel()
-	spec, _ := search.NewRandom(e.settings.firstSeed).Next()
+	spec, _ := search.NewRandom(e.settings.firstSeed()).Next()
 	first := e.searcher.Runner(ctx, spec, func(trial.Phase) {})
 	if first.Unsupported != "" && e.mayGiveUp() {
 		return first, sim.Unavailable{Err: errors.New(excerpt.FirstLine(first.Unsupported))}

@@ -89,3 +89,15 @@ func TestRealPlanGuardsWhatOnlyRealProcessesShow(t *testing.T) {
 	p.run("TestMisbehave", "WAY=real", 1, `the saved plan fails`, `!simulated, with`)
 	p.run("TestMisbehave", "WAY=none", 0)
 }
+
+// A plan is found by a search, often in CI, and replayed by a plain go test elsewhere. A fingerprint need not show a shift of the
+// random numbers.
+func TestReplayDrawsTheNumbersOfTheSearch(t *testing.T) {
+	p := newProject(t, searches)
+	const drew = `drew \S+ and \d+`
+	found := p.run("TestRandomNumbers", "CI=true DIST_EXPLORE=10m DIST_EXPLORE_PARALLEL=1 DIST_EXPLORE_SHRINK=1ns", 1, drew, `plan: `)
+	all := regexp.MustCompile(drew).FindAllString(found, -1)
+	for _, env := range []string{"CI=true", "CI=", "DIST_SIMULATE=twice DIST_SEED=7 DIST_STRICT=1 ANOTHER=variable"} {
+		p.run("TestRandomNumbers", env, 1, `the saved plan fails, after 1 try`, regexp.QuoteMeta(all[len(all)-1]), `!another course`)
+	}
+}

@@ -30,6 +30,7 @@ func init() {
 			{Name: "TestRare", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestCheckAfterRun", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestForeignProgram", Requirement: requirement.Requirement{Nodes: 1, Program: "server", Simulate: true}},
+			{Name: "TestRandomNumbers", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}, Simulate: true}},
 			{Name: "TestHosts", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}, Simulate: true}, Faults: true},
 			{Name: "TestOwnNameServer", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestLargeVariables", Requirement: requirement.Requirement{Nodes: 3, Simulate: true}},
@@ -66,7 +67,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "40c9cb4e9dfcf0fb",
+		Digest: "2af62e5e800cda5e",
 	})
 	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate

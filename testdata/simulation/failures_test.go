@@ -126,3 +126,10 @@ func TestCheckAfterRun(t *testing.T) {
 func TestForeignProgram(t *testing.T) {
 	explore.Run(t, func(t *explore.T) { dist.Require(t).Node(0).RestartAs(t.Context(), "foreign") })
 }
+
+//dist:nodes=1 ports=http simulate
+func TestRandomNumbers(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		t.Errorf("drew %s and %d", dist.Require(t).Node(0).Addr("http"), rand.Uint64())
+	})
+}
