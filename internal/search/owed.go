@@ -48,6 +48,9 @@ func (t *Totals) Items() owed.List {
 	for kind, hits := range t.Hits {
 		items = append(items, owed.Hit.Item(kind, hits > 0 || t.Uncounted[kind], "never hit anything"))
 	}
+	if t.Operations > 0 && len(t.Hits) == 0 {
+		items = append(items, owed.Faultless.Unmet("", "no trial has injected a fault"))
+	}
 	for assertion, held := range t.Sometimes {
 		items = append(items, owed.Assertion.Item(assertion, held, "never held"))
 	}

@@ -150,3 +150,20 @@ func TestItemsAreBounded(t *testing.T) {
 		t.Errorf("%d items, and these are not met: %v", len(r.Owed), unmet)
 	}
 }
+
+func TestWorkloadWithoutFaultsIsAGap(t *testing.T) {
+	for name, test := range map[string]struct {
+		result trial.Result
+		want   bool
+	}{
+		"a workload alone": {trial.Result{Operations: 9}, true},
+		"with a fault":     {trial.Result{Operations: 9, Hits: map[string]int64{"kill": 1}}, false},
+		"no workload":      {trial.Result{}, false},
+	} {
+		r := NewTally(Goal{For: time.Minute})
+		r.add(judged(test.result))
+		if got := r.Due().Unmet().Has(owed.Faultless.Unmet("", "")); got != test.want {
+			t.Errorf("%s: the gaps are %v", name, r.Due().Unmet())
+		}
+	}
+}

@@ -62,6 +62,11 @@ var (
 		Missed: "A kind of fault that was drawn, or that you asked for, never [hits](hits.md), or an action is never called.",
 		Remedy: "search longer, or add work that it can hit",
 	}
+	Faultless = &Kind{
+		Name: "faultless", SearchOnly: true, Advisory: true,
+		Missed: "A search runs a workload, and injects no fault. This gap fails no test.",
+		Remedy: "call t.Faults between the start of the workload and its Check",
+	}
 	Disk = &Kind{
 		Name: "disk", SearchOnly: true,
 		Missed: "No node writes to its own directory, so disk faults and power failures have nothing to break.",
@@ -245,7 +250,7 @@ var (
 // Table has all kinds, in the order of docs/reference/verdicts.md, whose table is generated from it.
 var Table = []*Kind{
 	Begun, Action, Method,
-	Search, Plan, Schedule, Simulation, Outage, Fault, Hit, Disk, Link, Assertion, Cause,
+	Search, Plan, Schedule, Simulation, Outage, Fault, Hit, Faultless, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
 	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Retries, Way, Order, Sender, Stray,
 	Tear, Subsector, Recovery, Verify, Ack, DiskError, Restart,
