@@ -205,7 +205,7 @@ func TestFailures(t *testing.T) {
 		"SIGTERM: fails":               `listensAndHandles has stopped with an error: flush failed`,
 		"TLS: ":                        `x509: .*set addresses = "ports"`,
 		"dial: fails to restart":       `node-1 serves nothing on port http: it was restarted.*Serve`,
-		"dial: ends with its call":     `node-1 serves nothing on port http: a server that a call starts`,
+		"dial: ends with its call":     `node-1 serves nothing on port http: no server was started, or it has ended with the context`,
 		"search: binds Addr":           `a trial could not run.*bind ListenAddr`,
 		"search: fails to restart":     `found a failure.*torn log.*kill`,
 		"search: a check fails":        `found a failure.*permission denied`,

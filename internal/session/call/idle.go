@@ -33,7 +33,7 @@ func Idle(ctx context.Context, nodes []*manager.Node, said []events.Event) []str
 		if err != nil || status.Serves || len(status.Unbound) < len(ports) {
 			return nil
 		}
-		why := "a server that a call starts must not end with the context of that call"
+		why := "no server was started, or it has ended with the context of the call that started it"
 		if status.Restarted {
 			why = "it was restarted, and what a call has started does not come back"
 		}
