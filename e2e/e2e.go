@@ -73,6 +73,7 @@ func (b *Binary) Dir() string { return filepath.Join(root(), b.dir) }
 // Path builds the binary if nobody has yet.
 func (b *Binary) Path() (string, error) {
 	b.once.Do(func() {
+		testenv.DependOnSources(root())
 		var dir string
 		if dir, b.err = os.MkdirTemp("", "dist suite "); b.err != nil { // a path with spaces
 			return

@@ -29,6 +29,7 @@ func Dependencies(repository string) ([]Dependency, error) {
 var listed sync.Map
 
 func listDependencies(repository string) (all []Dependency, err error) {
+	DependOnSources(repository) // the caller is about to build it
 	var own struct{ Require []Dependency }
 	out, err := goOutput(repository, "mod", "edit", "-json")
 	if err == nil {
