@@ -256,7 +256,9 @@ func (r *run) withContainer(ctx context.Context, dir string, f func(n *directory
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.container == "" { // a late node has no container yet; create one that is never started
-		n.command = plugin.Command{Dir: n.Dir, Image: n.Image, User: n.Owner, Path: "/none"}
+		// The path has to exist in any image. Otherwise Podman fails to prepare the container (see byVolume), and
+		// unmounts it in the background, in the middle of a later request.
+		n.command = plugin.Command{Dir: n.Dir, Image: n.Image, User: n.Owner, Path: "/proc/self/exe"}
 		if n.container, err = r.createFor(ctx, n, n.command, "", endpoint{}); err != nil {
 			return err
 		}

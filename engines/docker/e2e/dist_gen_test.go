@@ -24,6 +24,7 @@ func init() {
 			{Name: "TestExec", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 			{Name: "TestExecEndsWithItsContext", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 			{Name: "TestReadAndWriteFiles", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "db"}, {Name: "late", Nodes: 1, Program: "plain", Late: true}}}},
+			{Name: "TestManyWritesBeforeStart", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Program: "db"}, {Name: "late", Nodes: 1, Program: "plain", Late: true}}}},
 			{Name: "TestDockerfile", Requirement: requirement.Requirement{Nodes: 1, Program: "built"}},
 			{Name: "TestExecWhilePausing", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 			{Name: "TestLateNodeStartsDuringExec", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "early", Nodes: 1, Program: "plain"}, {Name: "late", Nodes: 1, Program: "plain", Late: true}}}},
@@ -49,7 +50,7 @@ func init() {
 			{Name: "TestEndsBesideOtherPorts", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "plain", Nodes: 1, Program: "plain"}, {Name: "app", Nodes: 1, Ports: []string{"api", "admin"}}}}},
 			{Name: "TestReplace", Requirement: requirement.Requirement{Nodes: 1, Program: "full"}},
 		},
-		Digest: "1e0dc23dad396fb0",
+		Digest: "41b99572b86fb872",
 	})
 	runtime.Func("github.com/distkit/dist/engines/docker/e2e.serve", serve) // undefined? run: go generate
 }

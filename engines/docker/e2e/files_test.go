@@ -191,6 +191,23 @@ func TestReadAndWriteFiles(t *testing.T) {
 	}
 }
 
+// If Podman cannot prepare the container of a late node, its cleanup races with each write.
+//
+//dist:nodes=1 program=db
+//dist:group=late nodes=1 program=plain late
+func TestManyWritesBeforeStart(t *testing.T) {
+	n, ctx := require(t).Group("late").Node(0), t.Context()
+	for i := range 10 {
+		want := []byte{byte(i)}
+		if err := n.WriteFile(ctx, "/opt/file", want, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := n.ReadFile(ctx, "/opt/file"); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("read %v, %v; want %v", got, err, want)
+		}
+	}
+}
+
 //dist:nodes=1 program=built
 func TestDockerfile(t *testing.T) {
 	n := require(t).Node(0)
