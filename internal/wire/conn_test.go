@@ -214,14 +214,15 @@ func TestContextCrosses(t *testing.T) {
 	if err := <-ended; err != context.Canceled {
 		t.Errorf("far context ended with %v", err)
 	}
-	ctx, cancel = context.WithTimeout(t.Context(), 5*time.Millisecond)
-	defer cancel()
+	ctx, expire := context.WithCancel(t.Context())
+	held := heldDeadline{slowTimer{ctx}, expire}
 	go func() {
 		if !<-started {
 			t.Error("the deadline did not cross")
 		}
+		held.expire()
 	}()
-	if _, err := a.Call(ctx, "", nil); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := a.Call(held, "", nil); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("late call: %v", err)
 	}
 	<-ended
