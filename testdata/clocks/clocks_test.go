@@ -426,7 +426,7 @@ func TestNotDumpable(t *testing.T) {
 //dist:nodes=1
 func TestBypassed(t *testing.T) {
 	if os.Getenv("BYPASS") == "" {
-		t.Skip()
+		t.Skip("another test runs it")
 	}
 	n := dist.Require(t).Node(0)
 	n.Clock().Step(day)
