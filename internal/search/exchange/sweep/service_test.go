@@ -236,8 +236,11 @@ func (s *service) exchange(ctx context.Context, link fault.Target, command, id s
 	filter := tap.Open(link, c, nil)
 	interfered := func() {
 		s.do(func() {
-			if run := s.runs[len(s.runs)-1]; run.broken == "" {
-				run.broken = command
+			// The reply to a late request ends its run, so the next one may have begun by now.
+			for _, run := range s.runs {
+				if run.id == id && run.broken == "" {
+					run.broken = command
+				}
 			}
 		})
 	}
