@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/session/protect"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/shellword"
 )
 
 func (g *custom[In, Out]) Check(ctx context.Context, l *oplog.Log) check.Conclusion {
@@ -107,5 +108,5 @@ func byName(found []Anomaly, indexes []int) (kinds []oplog.Anomaly, _ error) {
 }
 
 func (*custom[In, Out]) Recheck(_ *oplog.Log, file string) string {
-	return "the history is saved in " + file
+	return "the history is saved in " + shellword.QuoteIfNeeded(file)
 }

@@ -117,3 +117,13 @@ func load(t *testing.T, name string) (*oplog.Log, []oplog.Anomaly) {
 	}
 	return l, anomalies
 }
+
+// The printed command has to name the history even if its path needs quotes.
+func TestRecheckPathWithSpaces(t *testing.T) {
+	t.Parallel()
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^TestSavedHistory$")
+	cmd.Env = append(os.Environ(), "DIST_ARTIFACTS_DIR="+filepath.Join(t.TempDir(), "kept runs"))
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS: TestSavedHistory") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}

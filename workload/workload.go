@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/check/verdict"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
+	"github.com/distkit/dist/internal/text/shellword"
 )
 
 // A Workload is a set of running clients, and the history of their operations. The test must call
@@ -114,5 +115,5 @@ func (builtIn) Recheck(l *oplog.Log, file string) string {
 	if l.Model != "" {
 		model = " -model " + l.Model
 	}
-	return fmt.Sprintf("check the saved history again: go tool distkit check -workload %s%s %s", l.Workload, model, file)
+	return fmt.Sprintf("check the saved history again: go tool distkit check -workload %s%s %s", l.Workload, model, shellword.QuoteIfNeeded(file))
 }

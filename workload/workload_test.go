@@ -411,8 +411,11 @@ func TestSavedHistory(t *testing.T) {
 	w.Await(500)(t.Context())
 	w.Check()
 	j.want("go tool distkit check -workload register ")
-	_, name, _ := strings.Cut(j.failures.String(), "-workload register ")
-	name = strings.Trim(name, "'\n")
+	_, word, _ := strings.Cut(strings.TrimSpace(j.failures.String()), "-workload register ")
+	name := strings.Trim(word, "'")
+	if name == word && strings.Contains(name, " ") {
+		t.Errorf("the path %s is not quoted", name)
+	}
 
 	l, anomalies := load(t, name)
 	if got := verdict.Check(t.Context(), l); got.Verdict != check.Invalid || len(anomalies) == 0 {

@@ -14,7 +14,6 @@ import (
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/eventually"
 	"github.com/distkit/dist/internal/sys/load"
-	"github.com/distkit/dist/internal/text/shellword"
 )
 
 const (
@@ -112,7 +111,7 @@ func (d *Driver) saved() string {
 	if err != nil {
 		return "the history was not saved: " + brief(err)
 	}
-	return d.Checker.Recheck(&d.log, shellword.QuoteIfNeeded(file))
+	return d.Checker.Recheck(&d.log, file)
 }
 
 // fit joins texts in at most limit lines. Each text keeps its first line, and the remaining lines go to earlier texts first.

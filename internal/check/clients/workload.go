@@ -42,7 +42,7 @@ type Checker interface {
 	Check(context.Context, *oplog.Log) check.Conclusion
 	// Explain describes a conclusion that is Invalid.
 	Explain(*oplog.Log, check.Conclusion) string
-	// Recheck returns instructions for inspecting the history again. file is already quoted for a shell.
+	// Recheck returns instructions for inspecting the history that is saved in file.
 	Recheck(l *oplog.Log, file string) string
 }
 
