@@ -29,7 +29,7 @@ func wantText(t *testing.T, text []byte, want ...string) {
 }
 
 func TestReportOrdersLogsAndMarksTheCause(t *testing.T) {
-	out := newProject(t, searches).run("TestGamble", "DIST_SEED=1 DIST_EXPLORE=10m DIST_EXPLORE_SHRINK=1m", 1, `inevitable after 1\.\d+s`)
+	out := newProject(t, searches).run("TestGamble", "DIST_SEED=1 DIST_EXPLORE=10m DIST_EXPLORE_SHRINK=10m", 1, `inevitable after 1\.\d+s`)
 	dir := regexp.MustCompile(`report: go tool distkit report '?([^'\n]+)`).FindStringSubmatch(out)[1]
 	merged, _ := os.ReadFile(filepath.Join(dir, "merged.log"))
 	var counting string
