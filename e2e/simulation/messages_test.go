@@ -26,7 +26,7 @@ func TestRequestArrivesAfterItsRetry(t *testing.T) {
 	p := newProject(t, searches)
 	const sentence = `POST /install/… from ctl to store arrives \S+ late`
 	// On a busy machine, the default budget for shrinking ends with two steps left.
-	p.run("TestLateInstall", "DIST_SEED=1 DIST_EXPLORE=10m DIST_EXPLORE_PARALLEL=1 DIST_EXPLORE_SHRINK=10m", 1,
+	p.run("TestLateInstall", search+"DIST_EXPLORE_SHRINK=10m", 1,
 		`an old version was installed`, `1 step, shrunk`, sentence, `message points: \d of 8 hit`, `!hunter`, `!hits:.*(kill|power-off|cut)`)
 	p.run("TestLateInstall/^[0-9a-f]+$", "FIXED=1", 0, `late-message [1-9]`)
 	plan := p.takePlan()
