@@ -10,9 +10,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/disk/record"
-	"github.com/distkit/dist/internal/search/crash/sweep"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sweep/crash/sweep"
 )
 
 // Crashes checks that a store survives a crash at every point of a workload.

@@ -26,7 +26,7 @@ import (
 	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/engine/antithesis"
 	"github.com/distkit/dist/internal/failure/finding"
-	crashsweep "github.com/distkit/dist/internal/search/crash/sweep"
+	crashsweep "github.com/distkit/dist/internal/sweep/crash/sweep"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 )

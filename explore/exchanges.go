@@ -8,10 +8,10 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/search/exchange"
-	"github.com/distkit/dist/internal/search/exchange/sweep"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/sweep"
 )
 
 // Exchanges checks that a service keeps an invariant when any one exchange of a request is broken. An exchange is a

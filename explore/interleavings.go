@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/search/exchange/sweep"
+	"github.com/distkit/dist/internal/sweep/exchange/sweep"
 )
 
 // Interleavings checks that a service keeps an invariant when two requests race, as two bookings do for the last seat. It runs

@@ -7,7 +7,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/traffic"
-	"github.com/distkit/dist/internal/search/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange"
 )
 
 // Limits of one page. explore.Exchanges records less than maxSequenceEvents for a run.

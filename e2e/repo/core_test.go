@@ -194,7 +194,7 @@ func TestForbiddenImports(t *testing.T) {
 			t.Errorf("%s imports the facade: use the packages under internal/core", f.name)
 		case (f.imports("internal/session") || f.imports("internal/failure/finding")) && f.in(belowScope...) && f.name != "runtime/manager/seed.go":
 			t.Errorf("%s knows of trials: add what they need to lease.Terms", f.name)
-		case f.imports("internal/core") && f.in("internal/search/crash"):
+		case f.imports("internal/core") && f.in("internal/sweep/crash"):
 			t.Errorf("%s runs on nodes, and imports the core: use package nodeproto", f.name)
 		}
 	}

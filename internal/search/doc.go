@@ -6,7 +6,7 @@
 // This package knows a test only as a [trial.Runner]. It imports neither testing nor dist, so a simulated
 // system in fake time can stand in for real processes.
 //
-// The packages below this one implement the rest of package explore:
+// The packages below this one implement the rest of a search:
 //
 //	trial, faultplan      a trial's spec, result and plan of faults, as plain data
 //	harness, execute      run one trial in the test's process, and the steps of its plan
@@ -14,7 +14,5 @@
 //	shrink                reduces a failing plan to the steps that matter
 //	corpus, replay        load and save plans in testdata, and read a trial's artifacts to rerun it
 //	shard                 the result of a search on one machine, and the merging of such results
-//	crash/sweep           explore.Crashes; crash/verifier runs the check on one crash state
-//	exchange/sweep        explore.Exchanges; exchange records and breaks a service's requests
 //	simulated             a simulated system, for the tests of strategies and of the shrinker
 package search

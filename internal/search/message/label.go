@@ -7,8 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/internal/search/exchange"
-	"github.com/distkit/dist/internal/search/exchange/protocol"
+	"github.com/distkit/dist/internal/protocol"
 )
 
 // This file labels requests. A sweep's label describes one request, whereas this one has to fit all of a kind, and is committed with
@@ -41,7 +40,7 @@ func labelOf(r *protocol.Request) string {
 			labels = append(labels, label)
 		}
 	}
-	return cmp.Or(exchange.JoinLabels(labels), Unnamed)
+	return cmp.Or(protocol.JoinLabels(labels), Unnamed)
 }
 
 // namespace hides all of a key but the part before its first colon, which by convention is the kind of key.
@@ -87,7 +86,7 @@ func (c *cache) get(command protocol.Command) string {
 		if c.labels == nil || len(c.labels) == maxCached {
 			c.labels = make(map[protocol.Command]string)
 		}
-		label = exchange.CommandLabel(command, withoutValues)
+		label = protocol.CommandLabel(command, withoutValues)
 		label = strings.Join(strings.Fields(strings.ReplaceAll(label, "|", " ")), " ") // see point.Or
 		c.labels[command] = label
 	}

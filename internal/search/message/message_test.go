@@ -11,7 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
-	"github.com/distkit/dist/internal/search/exchange/protocol"
+	"github.com/distkit/dist/internal/protocol"
 )
 
 func TestLabelsHideValues(t *testing.T) {

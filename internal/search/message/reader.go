@@ -5,7 +5,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
-	"github.com/distkit/dist/internal/search/exchange/protocol"
+	"github.com/distkit/dist/internal/protocol"
 )
 
 // A Message is a request, the beginning of its reply, or something that a server sends unasked. Under an unknown protocol or TLS

@@ -1,0 +1,150 @@
+package exchange
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/protocol"
+)
+
+// Limits. A sweep is meant for one short request.
+const (
+	MaxTurns     = 200
+	MaxExchanges = 2000 // of one run, including background traffic
+	maxText      = 4096 // the number of bytes that are kept of a request; replies are not kept
+)
+
+// The errors for a scenario beyond those limits.
+var (
+	ErrTooLong  = fmt.Errorf("the request has more than %d exchanges: sweep a part of it", MaxTurns)
+	ErrOverflow = fmt.Errorf("one run has more than %d exchanges: sweep a shorter request, or poll less often", MaxExchanges)
+)
+
+const (
+	// large is the size in bytes above which the sizes of requests count as equal.
+	large = protocol.Large
+	// recordOverhead is what TLS 1.3 adds to each write, in bytes.
+	recordOverhead = 22
+	// maxControl is the size in bytes of a TLS record with a window update and two pings of HTTP/2.
+	maxControl = recordOverhead + 13 + 2*17
+)
+
+// idMark replaces the run's id in texts.
+const idMark = protocol.IDMark
+
+// An Exchange is a request and its reply. In an unknown protocol, those are the bytes that the dialer has written at once, and
+// the bytes that came back before its next write.
+type Exchange struct {
+	Link  fault.Target
+	Group string // of the server
+	At    time.Time
+
+	Size      int // see protocol.Request
+	ReplySize int
+	Latency   time.Duration // until the last bytes of the reply
+
+	// Pushed says that the request, if any, was sent before the run, as with a subscription or a blocking pop.
+	Pushed bool
+	// Refused says that an outage has kept the request from the server, or that it was refused as a retry.
+	Refused bool
+
+	protocol string // "" if that is unknown
+	commands string // see describe; "" if they are unknown
+	label    string // of the commands
+	text     string // "" if encrypted
+	read     string // the text of the whole read that had the request; see Script.Find
+	payload  int    // bytes of the reply; see protocol.Piece
+	upload   int    // the same for the request
+	parts    int    // the number of pieces that those have come in
+	folded   int    // how many later requests count as part of this one; see maxPipeline
+
+	encrypted, ping, settles, movable, refusable bool // see protocol.Request
+	mayDeadlock, oversized                       bool // see protocol.Request
+	pipelined                                    bool // an earlier request came in the same read
+	hasID                                        bool
+	restHasID                                    bool // only a later piece of the request has the id, so a trap cannot go by it
+	replyHasID                                   bool
+	gated                                        bool // a gate has seen it
+
+	number int       // among all exchanges of the tap
+	dial   int       // how many dials to the server's group it takes in a run to send the request; 0 if it takes none of its own
+	prev   *Exchange // on the same connection, in the same run; may be nil
+
+	name *name // see Script.name; nil until then
+}
+
+// A Recording is the traffic of one run.
+type Recording struct {
+	Exchanges []*Exchange // in order
+	Returned  time.Time   // when the test's request returned
+	Ended     time.Time
+	Overflow  bool // there were more than MaxExchanges
+}
+
+// OfClient reports whether the test has sent the request.
+func (e *Exchange) OfClient() bool { return e.Link.From == fault.Client }
+
+// IsWork reports whether a node has sent the request during the run, and not just to maintain its connection.
+func (e *Exchange) IsWork() bool { return !e.OfClient() && !e.Pushed && !e.ping }
+
+// HasID reports whether the beginning of the request contains the run's id.
+func (e *Exchange) HasID() bool { return e.hasID }
+
+// Text returns the beginning of the request, for comparing. It may contain secrets.
+func (e *Exchange) Text() string { return e.text }
+
+// IsEncrypted reports whether the connection uses TLS.
+func (e *Exchange) IsEncrypted() bool { return e.encrypted }
+
+// MayHaveID reports whether the request or the reply contains the run's id, or cannot be read.
+func (e *Exchange) MayHaveID() bool { return e.encrypted || e.concernsID() }
+
+// Limit says what a sweep cannot do with the exchange because of its size, if it tries refusals or not; "" if there is nothing.
+func (e *Exchange) Limit(refusals bool) string {
+	switch {
+	case e.folded > 0:
+		return fmt.Sprintf("stands for the last %d commands of a pipeline of over %d", e.folded+1, maxPipeline)
+	case e.oversized && refusals && !e.OfClient():
+		return "is too large to be refused"
+	}
+	return ""
+}
+
+// Prepares reports whether the request only prepares a statement.
+func (e *Exchange) Prepares() bool { return strings.HasPrefix(e.commands, "prepare ") }
+
+// Previous returns the exchange before e on its connection, pings aside; nil if the run has had none.
+func (e *Exchange) Previous() *Exchange { return e.prev }
+
+// fetches reports whether e is the exchange from which a node learns the id, as when a poll finds a job.
+func (e *Exchange) fetches() bool { return e.replyHasID && !e.hasID && !e.restHasID }
+
+func (e *Exchange) concernsID() bool { return e.hasID || e.restHasID || e.replyHasID }
+
+// sameRoute reports whether two exchanges go to the same group, and are both from the client or both from nodes. It ignores which
+// nodes take part: any worker may get a job.
+func (e *Exchange) sameRoute(other *Exchange) bool {
+	return e.Group == other.Group && e.OfClient() == other.OfClient()
+}
+
+// words returns the words of the request, sorted, because maps are encoded in any order.
+func (e *Exchange) words() []string {
+	words := wordsOf(e.text + " " + e.commands)
+	if e.hasID {
+		words = append(words, idMark)
+	}
+	slices.Sort(words)
+	return slices.Compact(words)
+}
+
+func isLetter(r rune) bool { return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' }
+func isDigit(r rune) bool  { return '0' <= r && r <= '9' }
+
+// wordsOf splits a text into words. Numbers and times are none.
+func wordsOf(text string) []string {
+	words := strings.FieldsFunc(text, func(r rune) bool { return !isLetter(r) && !isDigit(r) && r != '_' })
+	return slices.DeleteFunc(words, func(w string) bool { return len(w) < 3 || isDigit(rune(w[0])) })
+}

@@ -1,0 +1,86 @@
+package exchange
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+	"sync"
+
+	"github.com/distkit/dist/internal/protocol"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// Labels end up in CI logs, and a password looks like any other word. So a label contains only text that is recognized as a
+// command, up to the command's first value. Replay commands depend on these patterns, so refine labels in protocol.Conceal.
+var patterns = sync.OnceValue(func() (p struct{ statement, line, command, handle *regexp.Regexp }) {
+	// An SQL statement follows binary data, whose last byte may happen to be printable.
+	p.statement = regexp.MustCompile(`(?is)^.{0,7}?[\x00-\x08].?\s*(?:/\*.*?\*/\s*)?((?:-- |(?:select|insert|update|delete|merge|with|call|create|alter|drop|truncate|lock|listen|notify|copy|savepoint|release|start|set|reset)\s)[ -~\s]*|(?:begin|commit|rollback)(?:[\s;][ -~\s]*)?)(?:[^ -~]|$)`)
+	p.line = regexp.MustCompile(`^([A-Za-z]{3,9} [!-~]*<id>[!-~]*|[A-Z]{3,9} (?:/[!-~]*)?)[ -~]*\r?\n`)
+	// A Redis command and its key. In a call of a script, the key follows the script's hash.
+	p.command = regexp.MustCompile(`\*\d+\r\n\$\d+\r\n([A-Za-z._]+)\r\n(?:\$40\r\n[[:xdigit:]]{40}\r\n\$\d\r\n[1-9]\d*\r\n)?(?:\$\d+\r\n([!-~]+)\r\n)?`)
+	p.handle = regexp.MustCompile(`(?s)\x00.{0,2}?(stmt[a-z]*_\w+)\x00`)
+	return p
+})
+
+// Label describes the request in one short line of printable text.
+func (e *Exchange) Label() string { return e.labelWith(e.label, protocol.Conceal) }
+
+// LabelContains reports whether text is part of the label, or of the label that earlier releases printed and tests may still name.
+func (e *Exchange) LabelContains(text string) bool {
+	return strings.Contains(e.Label(), text) || strings.Contains(e.labelWith(protocol.Shorten(e.commands), protocol.Redact), text)
+}
+
+// labelWith completes the label of the request's commands. In an unknown protocol, it guesses those, and passes them to hide.
+func (e *Exchange) labelWith(label string, hide func(string) string) string {
+	fallback := plural.Of(e.Size, "byte")
+	switch {
+	case e.Size == 0:
+		fallback = "a message from the server"
+	case e.encrypted:
+		fallback += " of TLS"
+	case e.protocol != "":
+		fallback += " of " + e.protocol
+	case e.hasID:
+		fallback += " with " + idMark
+	}
+	if e.protocol == "" {
+		label = gist(e.text, hide)
+	}
+	if label = cmp.Or(label, fallback); e.Pushed && e.Size > 0 {
+		return "waiting in " + label
+	}
+	return label
+}
+
+// IsUnnamed reports whether the request's protocol is known, and its command is not.
+func (e *Exchange) IsUnnamed() bool { return e.protocol != "" && e.commands == "" }
+
+// gist guesses the command in a request of an unknown protocol; "" if it finds none.
+func gist(text string, hide func(string) string) string {
+	p := patterns()
+	var commands []string
+	if m := p.line.FindStringSubmatch(text); m != nil {
+		commands = append(commands, hide(m[1]))
+	} else if strings.HasPrefix(text, "*") {
+		for _, m := range p.command.FindAllStringSubmatch(text, maxRepeats) {
+			commands = append(commands, hide(m[1]+" "+m[2]))
+		}
+	} else if m := p.statement.FindStringSubmatch(text); m != nil {
+		commands = append(commands, hide(m[1]))
+	}
+	return protocol.Shorten(strings.Join(commands, "; "))
+}
+
+// command returns a string that distinguishes a request from requests of other kinds, and is the same in every process; "" if
+// there is none.
+func command(text string) string {
+	if m := patterns().handle.FindStringSubmatch(text); m != nil {
+		return m[1]
+	}
+	return strings.Map(func(r rune) rune {
+		if isLetter(r) {
+			return r
+		}
+		return -1
+	}, gist(text, protocol.Redact))
+}

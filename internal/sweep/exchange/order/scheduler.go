@@ -1,0 +1,292 @@
+package order
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sweep/exchange"
+)
+
+// A Config describes one run.
+type Config struct {
+	Order   Order
+	Profile *Profile
+	Nodes   [2]int // that serve the requests, as in a fault.Target; they may be the same
+	// Patience is how long a request has to be without progress before it is taken to wait for the other.
+	Patience time.Duration
+	// Start begins the call of a request, and returns a channel that is closed when the call returns. Run sets no timeout for it.
+	Start func(request int) <-chan struct{}
+	// Exempt reports whether an exchange must not be held.
+	Exempt func(*exchange.Exchange) bool
+}
+
+// A Scheduler is the exchange.Gate of one run. It only ever delays an exchange, so whatever it guesses wrong, the run is one that
+// could happen in production.
+type Scheduler struct {
+	Config
+	arrivals chan *Step
+	replies  chan *exchange.Exchange
+	ended    chan struct{}
+
+	// These belong to the goroutine of Run.
+	trace    Trace
+	slice    *Slice // the current one
+	requests [2]request
+	passed   map[*exchange.Exchange]*Step
+}
+
+// A request is the state of one of the two.
+type request struct {
+	started, finished bool
+	call              <-chan struct{} // nil unless it is running
+	held              []*Step
+	last              *Step // the latest that has passed; may be nil
+	heldSince         time.Time
+	position          position
+	progressed        time.Time // when it last did something other than to repeat itself
+	waiting           []*Slice  // those that have ended in a wait since its last sign of life
+}
+
+// NewScheduler returns a scheduler that holds all exchanges until Run is called.
+func NewScheduler(c Config) *Scheduler {
+	return &Scheduler{
+		Config: c, arrivals: make(chan *Step), replies: make(chan *exchange.Exchange), ended: make(chan struct{}),
+		trace: Trace{Order: c.Order}, passed: make(map[*exchange.Exchange]*Step),
+	}
+}
+
+// Admit implements exchange.Gate.
+func (s *Scheduler) Admit(e *exchange.Exchange) {
+	step := &Step{Exchange: e, release: make(chan struct{})}
+	select {
+	case s.arrivals <- step:
+	case <-s.ended:
+	}
+	select {
+	case <-step.release:
+	case <-s.ended:
+	}
+}
+
+// Replied implements exchange.Gate.
+func (s *Scheduler) Replied(e *exchange.Exchange) {
+	select {
+	case s.replies <- e:
+	case <-s.ended:
+	}
+}
+
+// Run returns when both requests have finished, or ctx is done. From then on all exchanges pass.
+func (s *Scheduler) Run(ctx context.Context) *Trace {
+	defer close(s.ended)
+	s.switchTo(s.Order.Leader)
+	for ctx.Err() == nil {
+		s.admitHeld()
+		var timeout <-chan time.Time
+		if due, ok := s.sliceEnd(); ok {
+			if !due.After(time.Now()) {
+				s.endSlice()
+				if s.running().finished && s.other().finished {
+					break
+				}
+				s.switchTo(1 - s.slice.Request)
+				continue
+			}
+			timeout = time.After(time.Until(due))
+		}
+		select {
+		case step := <-s.arrivals:
+			s.onArrival(step)
+		case e := <-s.replies:
+			s.onReply(e)
+		case <-s.requests[0].call:
+			s.onReturn(0)
+		case <-s.requests[1].call:
+			s.onReturn(1)
+		case <-timeout:
+		case <-ctx.Done():
+		}
+	}
+	return &s.trace
+}
+
+func (s *Scheduler) running() *request { return &s.requests[s.slice.Request] }
+func (s *Scheduler) other() *request   { return &s.requests[1-s.slice.Request] }
+
+func (s *Scheduler) switchTo(request int) {
+	s.slice = &Slice{Request: request, Began: time.Now(), counts: make(map[uint32]int), alone: s.requests[1-request].finished}
+	s.trace.Slices = append(s.trace.Slices, s.slice)
+	r := s.running()
+	r.progressed = s.slice.Began
+	if !r.started {
+		r.started = true
+		r.call = s.Start(request)
+	}
+}
+
+// admitHeld lets the steps of the running request pass, except for the one at which it is to be preempted.
+func (s *Scheduler) admitHeld() {
+	r, slice := s.running(), s.slice
+	for _, step := range r.held {
+		command := step.point.Command
+		slice.counts[command]++
+		step.point = Point{Slice: len(s.trace.Slices) - 1, Command: command, Occurrence: slice.counts[command]}
+		if !slice.alone && slice.Preempted == nil && slices.Contains(s.Order.Preemptions, step.point) {
+			slice.Preempted = step
+			r.progressed = time.Now()
+		} else {
+			s.pass(step)
+		}
+	}
+	r.held = nil
+}
+
+func (s *Scheduler) pass(step *Step) {
+	step.Passed = time.Now()
+	usual := max(s.Profile.habits[step.request].usual[step.point.Command], 1)
+	step.Repeats = max(step.point.Occurrence-usual, 0)
+	r := s.running()
+	r.last = step
+	if step.Repeats == 0 {
+		r.progressed = step.Passed
+		r.position = position{r.position.steps + 1, step.point.Command}
+	}
+	if len(s.slice.Steps) < exchange.MaxExchanges {
+		s.slice.Steps = append(s.slice.Steps, step)
+		s.passed[step.Exchange] = step
+	}
+	close(step.release)
+}
+
+// sliceEnd returns when the current slice ends, unless something happens before. ok is false if it takes an event to end it.
+func (s *Scheduler) sliceEnd() (due time.Time, ok bool) {
+	r, other := s.running(), s.other()
+	switch {
+	case s.slice.Preempted != nil:
+		if s.Profile.habits[s.slice.Request].parallel {
+			return r.progressed.Add(s.Patience), true
+		}
+		return r.progressed.Add(s.timeToSettle()), true
+	case r.call == nil:
+		return r.progressed.Add(max(s.timeToSettle(), s.Profile.Linger)), true
+	case other.held == nil: // it has not begun, has finished, or is waiting too
+		return time.Time{}, false
+	}
+	// The end of a deadlock may free both requests, and must not be a race. But a victim that still has its locks has to get its
+	// turn before the wait of the other times out too, which is one patience after its own.
+	stalled, ready := r.progressed.Add(s.Patience), other.heldSince.Add(s.Patience/2)
+	if ready.After(stalled) {
+		return ready, true
+	}
+	return stalled, true
+}
+
+// timeToSettle returns how long the servers may need for the steps of the slice, so that no later step overtakes them. Some never
+// get a reply; those are done once a later one on their connection is.
+func (s *Scheduler) timeToSettle() time.Duration {
+	followed := make(map[*exchange.Exchange]bool)
+	for _, step := range slices.Backward(s.slice.Steps) {
+		if step.answered.IsZero() && !followed[step.Exchange] {
+			return s.Patience
+		}
+		followed[step.Previous()] = true
+	}
+	return 0
+}
+
+func (s *Scheduler) endSlice() {
+	r, slice := s.running(), s.slice
+	slice.Ended = time.Now()
+	switch {
+	case slice.Preempted != nil:
+		r.hold(slice.Preempted)
+	case r.call == nil:
+		r.finished = true
+	default:
+		slice.Wait = &Wait{Conflict: Conflict{slice.Request, [2]position{r.position, s.other().position}}}
+		r.waiting = append(r.waiting, slice)
+	}
+}
+
+func (r *request) hold(step *Step) {
+	if r.held == nil {
+		r.heldSince = time.Now()
+	}
+	r.held = append(r.held, step)
+}
+
+func (s *Scheduler) onArrival(step *Step) {
+	request, ok := s.senderOf(step.Exchange)
+	// An exempt exchange of the running request is still one of its steps: the race may be between it and the next.
+	step.exempt = s.Exempt(step.Exchange)
+	if !ok || (step.exempt && request != s.slice.Request) || s.isBackground(step.Exchange, request) {
+		close(step.release)
+		return
+	}
+	step.request = request
+	step.point.Command = s.Profile.commandOf(step.Exchange)
+	r := &s.requests[request]
+	if polls := r.waiting != nil && r.waiting[0].counts[step.point.Command] > 0; polls { // the pause between two tries may be of any length
+		r.waiting = nil
+	}
+	s.endWait(request)
+	r.hold(step)
+}
+
+// isBackground reports whether an exchange of a request's node is no part of the request. If it looks like both, it helps that
+// most requests do one thing at a time.
+func (s *Scheduler) isBackground(e *exchange.Exchange, request int) bool {
+	b, r := s.Profile.background, &s.requests[request]
+	if !b.mayInclude(e) || s.Profile.habits[request].parallel {
+		return b.includes(e)
+	}
+	awaitsReply := r.last != nil && r.last.answered.IsZero() && r.last.Exchange != e.Previous()
+	isOccupied := awaitsReply || r.held != nil || r.call == nil
+	return isOccupied || b.includes(e)
+}
+
+// senderOf returns the request that is in progress on the node of an exchange.
+func (s *Scheduler) senderOf(e *exchange.Exchange) (request int, ok bool) {
+	for _, request := range []int{s.slice.Request, 1 - s.slice.Request} { // if the node does not tell, it is the running one
+		if e.Link.From == s.Nodes[request] || e.Link.From < fault.Client {
+			return request, s.requests[request].started && !s.requests[request].finished
+		}
+	}
+	return 0, false
+}
+
+func (s *Scheduler) onReply(e *exchange.Exchange) {
+	step := s.passed[e]
+	if step == nil {
+		return
+	}
+	if step.answered.IsZero() {
+		step.answered = time.Now()
+		if step.Repeats == 0 {
+			s.requests[step.request].progressed = step.answered
+		}
+	}
+	s.endWait(step.request)
+}
+
+func (s *Scheduler) onReturn(request int) {
+	r := &s.requests[request]
+	r.call = nil
+	r.progressed = time.Now()
+	s.trace.returned[request] = r.progressed
+	s.endWait(request)
+}
+
+// endWait notes that a request has shown a sign of life. If it was waiting for a lock, that comes soon after a step of the other
+// request.
+func (s *Scheduler) endWait(request int) {
+	r := &s.requests[request]
+	if time.Since(s.requests[1-request].progressed) > s.Patience {
+		for _, slice := range r.waiting {
+			slice.Wait.Unaided = s.Patience + time.Since(slice.Ended)
+		}
+	}
+	r.waiting = nil
+}

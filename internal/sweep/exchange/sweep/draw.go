@@ -1,0 +1,72 @@
+package sweep
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/session/recording"
+	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/text/excerpt"
+)
+
+// maxDrawn is how many exchanges a diagram has on each side of the broken one.
+const maxDrawn = 60
+
+// beginDiagram returns a function that records the events from which the report draws a failed run. docs/reference/events.md
+// describes them.
+func (r *run) beginDiagram(what string) (add func(time.Time, events.Event)) {
+	lease := recording.LeaseOf(r.s.t.Name())
+	if lease == nil {
+		return func(time.Time, events.Event) {}
+	}
+	add = func(at time.Time, e events.Event) {
+		e.Kind, e.In = events.Exchange, r.id
+		lease.Record(at, e)
+	}
+	// The story of the failure ends here, and not with the sweep's last run.
+	lease.Record(r.began(), events.Event{Kind: events.Anomaly, Dur: r.took(), What: what, Text: excerpt.FirstLine(r.failure.Error()), Outcome: events.Failed})
+	for _, n := range r.notes {
+		add(n.at, events.Event{Node: n.node, Text: n.text})
+	}
+	return add
+}
+
+func (s *sweep) eventOf(x *exchange.Exchange) events.Event {
+	return events.Event{Node: s.nameOf(x.Link.From), Peer: s.nameOf(x.Link.To), Text: x.Label(), Bytes: x.ReplySize}
+}
+
+func (c *call) event(name string) events.Event {
+	return events.Event{Peer: c.node.Name(), Dur: c.ended.Sub(c.began), Text: name, Out: c.outcome()}
+}
+
+// draw records the diagram of a broken run.
+func (s *sweep) draw(r *run) {
+	add := r.beginDiagram(string(r.way))
+	all := r.recording.Exchanges
+	broken := slices.Index(all, r.caught)
+	for _, x := range all[max(broken-maxDrawn, 0):min(broken+maxDrawn, len(all))] {
+		e := s.eventOf(x)
+		if x.OfClient() {
+			e.Node = ""
+		}
+		switch {
+		case x == r.caught:
+			e.What, e.Reason = string(r.way), excerpt.FirstLine(r.failure.Error())
+		case x.Refused && r.way.IsRefusal():
+			e.What = string(r.way)
+			e.Text += " (refused)"
+		case x.Refused:
+			e.What = string(exchange.Outage)
+		case x.OfClient(): // the event of its call represents it
+			continue
+		}
+		add(x.At, e)
+	}
+	for i, c := range r.calls {
+		if i < maxCalls-1 || c == r.last() {
+			add(c.began, c.event(fmt.Sprint("call ", i+1)))
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package sweep
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/order"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// This file has the output of explore.Interleavings.
+
+// agendaOf lists the exchanges of each request, from the serial run in which it begins.
+func (v *interleaver) agendaOf(serial []*run) string {
+	return "interleaving these exchanges:\n" + v.columns([]*order.Slice{serial[0].trace.Slices[0], serial[1].trace.Slices[0]})
+}
+
+// reportOrders fails the test once for each symptom, and logs the summary.
+func (v *interleaver) reportOrders() {
+	v.t.Helper()
+	for i, group := range v.bySymptom() {
+		r := slices.MinFunc(group, func(a, b *run) int {
+			return cmp.Or(len(a.trace.Order.Preemptions)-len(b.trace.Order.Preemptions), len(a.trace.Waits())-len(b.trace.Waits()))
+		})
+		text := "explore: the two requests fail in this order:\n" + excerpt.Lines(r.failure.Error(), "  ")
+		if i < maxGroups {
+			text += "\n" + v.columns(r.trace.Slices) + r.outcomes() + v.hint(r)
+			v.drawOrder(r)
+		}
+		text += "\nreplay: " + v.replayCommand(orderKind, r.trace.Order)
+		capture.Errorf(v.t, "%v", finding.New(finding.Violation, "an order of two requests: "+r.symptom()).Text(text))
+	}
+	capture.Notef(v.t, "%s", v.summaryOfOrders())
+}
+
+// columns shows the steps of each request under its name.
+func (v *interleaver) columns(all []*order.Slice) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "\t%s, on %s\t%s, on %s\n", requestNames[0], v.first().Name(), requestNames[1], v.second().Name())
+	number := 0
+	for _, s := range all {
+		row := func(number, text string) {
+			var cells [2]string
+			cells[s.Request] = text
+			fmt.Fprintf(&b, "%4s\t%s\t%s\n", number, cells[0], cells[1])
+		}
+		steps := shownSteps(s)
+		for i, step := range steps {
+			if number++; isShown(i, len(steps)) {
+				row(fmt.Sprint(number), v.cellOf(step.Exchange))
+			} else if isShown(i-1, len(steps)) {
+				row("", "…")
+			}
+		}
+		if s.Wait != nil {
+			row("", "("+waitRemark(s)+")")
+		}
+	}
+	return aligned(b.String())
+}
+
+// shownSteps returns the steps of a slice, without the repeats of a poll, and without preparing what is then executed.
+func shownSteps(s *order.Slice) []*order.Step {
+	return slices.DeleteFunc(slices.Clone(s.Steps), func(step *order.Step) bool {
+		polls := s.Wait != nil && step.Repeats > 0
+		return polls || (step.Prepares() && step != s.Steps[len(s.Steps)-1])
+	})
+}
+
+// isShown reports whether a step is near one of the ends of a slice with so many.
+func isShown(i, steps int) bool { return i < maxTable/2 || i >= steps-maxTable/2 }
+
+func waitRemark(s *order.Slice) string { return "waits for " + requestNames[1-s.Request] }
+
+// cellOf returns the label of an exchange, after its server if the requests use several.
+func (v *interleaver) cellOf(e *exchange.Exchange) string {
+	if slices.ContainsFunc(v.profile.Exchanges, func(other *exchange.Exchange) bool { return other.Link.To != e.Link.To }) {
+		return v.nameOf(e.Link.To) + ": " + e.Label()
+	}
+	return e.Label()
+}
+
+// outcomes returns a line for each of the two calls.
+func (r *run) outcomes() string {
+	var b strings.Builder
+	for i, c := range r.calls {
+		fmt.Fprintf(&b, "\n%-7s %s", requestNames[i]+":", c.outcome())
+	}
+	return b.String()
+}
+
+// hint returns a line about what else may explain a failed order; "" if nothing does.
+func (v *interleaver) hint(r *run) string {
+	switch held := r.trace.LongestHold(); {
+	case r.hasTimedOut():
+		return "\nnote:   a call has timed out: if the service needs longer to end a wait, pass explore.Lease"
+	case held > 2*v.profile.Patience():
+		return fmt.Sprintf("\nnote:   a request was held for %v, so a lock or a timeout may have run out", held.Round(time.Millisecond))
+	}
+	return ""
+}
+
+// drawOrder records the diagram of a failed order.
+func (v *interleaver) drawOrder(r *run) {
+	add := r.beginDiagram(string(exchange.Preempted))
+	for i, c := range r.calls {
+		add(c.began, c.event(requestNames[i]))
+	}
+	var preempted [2]bool // by request
+	for _, s := range r.trace.Slices {
+		steps := shownSteps(s)
+		for i, step := range steps {
+			e := v.eventOf(step.Exchange)
+			if i == 0 && preempted[s.Request] {
+				e.What, e.Reason = string(exchange.Preempted), excerpt.FirstLine(r.failure.Error())
+			}
+			if isShown(i, len(steps)) {
+				add(step.Passed, e)
+			}
+		}
+		preempted[s.Request] = s.Preempted != nil
+		if s.Wait != nil {
+			add(s.Ended, events.Event{Node: r.calls[s.Request].node.Name(), Text: waitRemark(s)})
+		}
+	}
+}
+
+func (v *interleaver) summaryOfOrders() string {
+	text := fmt.Sprintf("explore: %s in %v, %d prevented by a lock, %d failed",
+		plural.Of(v.ran, "order"), time.Since(v.began).Round(10*time.Millisecond), v.prevented, len(v.failures))
+	if v.stopped != "" {
+		text += "; " + v.stopped
+	}
+	if v.timeouts > 0 {
+		text += fmt.Sprintf("\nnote:   a call has timed out in %s: to forbid that, have check reject context.DeadlineExceeded", plural.Of(v.timeouts, "order"))
+	}
+	if background := v.profile.Background; background != nil {
+		var labels []string
+		for _, e := range background[:min(len(background), maxGroups)] {
+			labels = append(labels, e.Label())
+		}
+		text += fmt.Sprintf("\nnote:   background traffic without the id was not held, such as %q", labels)
+	}
+	return text + v.notes(slices.Concat(v.profile.Exchanges, v.profile.Strays))
+}

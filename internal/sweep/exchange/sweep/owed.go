@@ -1,0 +1,156 @@
+package sweep
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/text/plural"
+)
+
+// This file says what a sweep has not tested.
+
+// owed returns what the sweep had to exercise, beyond what lackOfEvidence requires.
+func (s *sweep) owed() owed.List {
+	dials := func(t target) bool { return t.way == exchange.Refused && t.turn.Regular }
+	list := owed.List{
+		owed.Fault.Item(string(exchange.Refused), slices.ContainsFunc(s.hit, dials) || !slices.ContainsFunc(s.missed, dials), "no dial could be refused: the nodes' system calls are not traced"),
+		owed.Worker.Item("", s.unproven == "", "a node was not seen to recover, since others did its work, and "+s.unproven),
+	}
+	list = append(list, s.owedTraffic(s.script.Blurred)...)
+	list = append(list, owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"))
+	for _, t := range s.script.Turns {
+		if limit := t.Limit(slices.ContainsFunc(s.Ways, exchange.Way.IsRefusal)); limit != "" && !s.leavesOut(t.Exchange) {
+			list = append(list, owed.Limit.Unmet(fmt.Sprint(s.numberOf(t)), fmt.Sprintf("exchange %d (%s) %s", s.numberOf(t), t.Label(), limit)))
+		}
+		isNodeRequest := !t.Pushed && !t.OfClient()
+		hasUnknownCommand := t.IsUnnamed() && t.Regular && isNodeRequest
+		if hasUnknownCommand && !s.leavesOut(t.Exchange) && slices.Contains(s.Ways, exchange.ErrorReply) {
+			list = append(list, owed.Unnamed.Unmet("", fmt.Sprintf("the command of exchange %d (%s) is unknown, so no error was tried for it", s.numberOf(t), t.Label())))
+		}
+	}
+	for _, t := range s.missed {
+		if t.way == exchange.ErrorReply && t.turn.Regular && !slices.Contains(s.hit, t) {
+			list = append(list, owed.Fault.Unmet(string(t.way), fmt.Sprintf("exchange %d (%s) was never caught whole", s.numberOf(t.turn), t.turn.Label())))
+		}
+	}
+	if t := s.unsettled; t != nil {
+		list = append(list, owed.Redelivery.Unmet("", fmt.Sprintf("exchange %d (%s) was lost, and its message was not delivered again before the check", s.numberOf(t), t.Label())))
+	}
+	for _, t := range s.unjudged {
+		kind := owed.Refusal
+		if t.way != exchange.ErrorReply {
+			kind = owed.Way
+		}
+		list = append(list, kind.Unmet("", fmt.Sprintf("the request never succeeds once the server has refused exchange %d (%s), and check assumes that it does", s.numberOf(t.turn), t.turn.Label())))
+	}
+	if t := s.outlasted; t != nil {
+		list = append(list, owed.Retries.Unmet("", fmt.Sprintf("exchange %d (%s) was still being retried after %v", s.numberOf(t), t.Label(), s.limits.outage.Round(time.Millisecond))))
+	}
+	if e := s.script.Beyond; e != nil && !s.leavesOut(e) {
+		list = append(list, owed.Limit.Unmet("irregular", fmt.Sprintf("too many exchanges differ from run to run, so some were left out, such as %q", e.Label())))
+	}
+	return list
+}
+
+// owedTraffic returns what any sweep needs of the service's traffic.
+func (s *sweep) owedTraffic(blurred bool) owed.List {
+	return owed.List{
+		owed.Server.Item("", s.elsewhere == nil, s.untapped()),
+		owed.Encrypted.Item("", !blurred, "some encrypted exchanges look like polls or pings, and were left out"),
+	}
+}
+
+func (s *sweep) untapped() string {
+	return fmt.Sprintf("the group also dials %v, which is not a node, so those exchanges cannot be broken", s.elsewhere)
+}
+
+func (s *sweep) untappedLine() string {
+	if s.elsewhere == nil {
+		return ""
+	}
+	return "\nnote:   " + s.untapped()
+}
+
+// lackOfEvidence returns an error if a sweep without failures has tested too little to count as a pass.
+func (s *sweep) lackOfEvidence() error {
+	if s.failures != nil {
+		return nil
+	}
+	unknown := finding.Finding{Kind: finding.Unknown}
+	if err := scope.CheckLogs(); err != nil {
+		return unknown.Mark(err)
+	}
+	if t := s.vanished; t != nil {
+		return unknown.Mark(fmt.Errorf("not checked: exchange %d (%s) was recorded, and then missing from %d runs: the request has to do the same for each new id; if a node only backs off, pass explore.Lease",
+			s.numberOf(t), t.Label(), regularTries))
+	}
+	if s.hit == nil {
+		return unknown.Mark(errors.New("not checked: no exchange was broken in the ways that were asked for"))
+	}
+	return nil
+}
+
+// owedOrders is like owed, for two requests.
+func (v *interleaver) owedOrders() owed.List {
+	p := v.profile
+	blurred := slices.ContainsFunc(p.Background, (*exchange.Exchange).IsEncrypted)
+	list := append(v.owedTraffic(blurred),
+		owed.Sender.Item("", len(v.members) > 1, "both requests go to one node, so fewer orders can be forced, and a lock in its memory passes"),
+		owed.Order.Item("limit", v.beyond == 0, fmt.Sprintf("%d more orders are beyond the limit of %d", v.beyond, maxOrders)))
+	for i, name := range requestNames {
+		list = append(list, owed.ID.Item(name, p.MayHaveID(i), "no exchange of this request has the id, so the two requests may not compete for anything"))
+	}
+	if i := slices.IndexFunc(p.Strays, func(e *exchange.Exchange) bool { return !v.leavesOut(e) }); i >= 0 {
+		e := p.Strays[i]
+		list = append(list, owed.Stray.Unmet("", fmt.Sprintf("%s sends %q for the id while it serves no call, so that was not put in order", v.nameOf(e.Link.From), e.Label())))
+	}
+	if e := p.Folded; e != nil {
+		list = append(list, owed.Order.Unmet("pipeline", fmt.Sprintf("%q %s", e.Label(), e.Limit(false))))
+	}
+	if v.untried != nil {
+		list = append(list, owed.Order.Unmet("", fmt.Sprintf("%s could not be forced, such as one that holds %q", plural.Of(len(v.untried), "order"), v.untried[0].At.Label())))
+	}
+	return list
+}
+
+// lackOfExchanges returns an error if one of the two requests has none.
+func (v *interleaver) lackOfExchanges() error {
+	for i, n := range []*dist.Node{v.first(), v.second()} {
+		if v.profile.Length(i) == 0 {
+			return nothingInterleaved(fmt.Sprintf("%s sends nothing through the links for %s: send the request to the node that it is given, "+
+				"run the database as a node, and dial its Addr%s", n.Name(), requestNames[i], v.untappedLine()))
+		}
+	}
+	return nil
+}
+
+// lackOfOrders is like lackOfEvidence, for two requests.
+func (v *interleaver) lackOfOrders() error {
+	if v.failures != nil {
+		return nil
+	}
+	switch err := scope.CheckLogs(); {
+	case err != nil:
+		return finding.Finding{Kind: finding.Unknown}.Mark(err)
+	case v.overlap:
+		return nil
+	case v.untried != nil:
+		return nothingInterleaved("no order could be forced: each request has to do the same for each new id")
+	case slices.ContainsFunc(v.profile.Exchanges, v.leavesOut):
+		return nothingInterleaved("explore.Except leaves no exchange to hold after a request's first: leave out fewer")
+	}
+	return nothingInterleaved("neither request has two exchanges for the other to come between, and dist cannot see a race within one: " +
+		"if you have fixed the race with one atomic statement, remove this sweep; " +
+		"if the exchange is a call to another service, pass that service's group; otherwise use a search")
+}
+
+func nothingInterleaved(why string) error {
+	return finding.Finding{Kind: finding.Unknown}.Mark(errors.New("not checked: nothing could be interleaved: " + why))
+}

@@ -1,0 +1,95 @@
+package sweep
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/sweep/exchange"
+)
+
+// recordings is how many recorded runs the script is built from.
+const recordings = 5
+
+// A rehearsal performs a run without a fault. It returns an error if that fails.
+type rehearsal func(*run) error
+
+// rehearse performs some runs to warm the nodes up, and then those to record, which it returns. It also returns how long a run
+// and its check may be expected to take.
+func (s *sweep) rehearse(warmUps, toRecord []rehearsal) (recorded []*run, usual time.Duration, err error) {
+	s.limits = limits{patience: firstPatience}
+	var checks []time.Duration
+	perform := func(f rehearsal) (*run, error) {
+		r := s.newRun()
+		err := f(r)
+		checks = append(checks, r.checkTook)
+		return r, err
+	}
+	for _, f := range warmUps {
+		if _, err := perform(f); err != nil {
+			return nil, 0, err
+		}
+	}
+
+	// A slow check may have waited for background work, which belongs in the recordings. Skip the first check, which ran on
+	// cold nodes.
+	s.limits.linger = min(minLinger+2*slices.Max(checks[1:]), maxLinger)
+	var slowest time.Duration
+	for discarded := 0; len(recorded) < len(toRecord); {
+		r, err := perform(toRecord[len(recorded)])
+		if err != nil {
+			return nil, 0, err
+		}
+		if r.checkTook > 2*slices.Min(checks)+minLinger/2 && discarded < recordings {
+			s.limits.linger = min(s.limits.linger+2*r.checkTook, maxLinger)
+			discarded++
+			continue
+		}
+		recorded = append(recorded, r)
+		slowest = max(slowest, r.took())
+	}
+	return recorded, slowest + slices.Max(checks[1:]), nil
+}
+
+// record warms the nodes up, and makes the script.
+func (s *sweep) record(ctx context.Context) error {
+	count := 0
+	on := func(n *dist.Node) rehearsal {
+		return func(r *run) error {
+			count++
+			if err := r.once(ctx, n); err != nil || r.failure == nil {
+				return err
+			}
+			return r.unprovoked(fmt.Sprint("the scenario fails without any fault, in run ", count))
+		}
+	}
+	first := on(s.first())
+	runs, usual, err := s.rehearse([]rehearsal{on(s.second()), first, first}, slices.Repeat([]rehearsal{first}, recordings))
+	if err != nil {
+		return err
+	}
+	var recorded []*exchange.Recording
+	for _, r := range runs {
+		recorded = append(recorded, r.recording)
+	}
+	if s.script, err = exchange.NewScript(recorded); err != nil {
+		return err
+	}
+	s.latest = recorded[0]
+	s.limits = limitsFor(usual, s.Lease, s.script.Linger)
+	if err := s.findUntapped(); err != nil {
+		return err
+	}
+	if !s.script.Dials() {
+		return fmt.Errorf("the group dials nothing through the links for this request, so there is nothing to break: "+
+			"run its database as a node and its stubs with stub.Serve, have it dial their Addr, and wait in request for any background work%s", s.untappedLine())
+	}
+	return nil
+}
+
+func (s *sweep) findUntapped() (err error) {
+	s.elsewhere, err = s.proxy.Untapped()
+	return err
+}

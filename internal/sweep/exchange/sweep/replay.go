@@ -1,0 +1,67 @@
+package sweep
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/order"
+)
+
+// envExchange is the variable that selects targets: "all", one target as WAY:KEY:SWEEP, or one order as order:KEY:SWEEP.
+const (
+	envExchange = "DIST_EXCHANGE"
+	everything  = "all"
+	orderKind   = "order"
+)
+
+var errOtherSweep = errors.New(envExchange + " is from a sweep of another kind, so the test has changed since: unset it")
+
+// A selection is what envExchange asks of a sweep.
+type selection struct {
+	all   bool
+	way   exchange.Way
+	key   exchange.Key
+	order *order.Order // nil unless one is selected
+}
+
+// isReplay reports whether a target is selected.
+func (s selection) isReplay() bool { return s.way != "" }
+
+// selectionOf returns the selection for a test's nth sweep.
+func selectionOf(n int) (selection, error) {
+	value := os.Getenv(envExchange)
+	if value == "" || value == everything {
+		return selection{all: value == everything}, nil
+	}
+	kind, rest, _ := strings.Cut(value, ":")
+	keyText, numberText, _ := strings.Cut(rest, ":")
+	chosen, ok := parseSelection(kind, keyText)
+	number, err := strconv.Atoi(numberText)
+	switch {
+	case !ok || err != nil:
+		return selection{}, fmt.Errorf("%s=%q names no exchange: copy the command from a failure, set it to %s, or unset it", envExchange, value, everything)
+	case number != n:
+		return selection{}, nil
+	}
+	return chosen, nil
+}
+
+func parseSelection(kind, keyText string) (_ selection, ok bool) {
+	if kind == orderKind {
+		o, ok := order.Parse(keyText)
+		return selection{order: &o}, ok && o.Preemptions != nil
+	}
+	key, ok := exchange.ParseKey(keyText)
+	return selection{way: exchange.Way(kind), key: key}, ok && slices.Contains(exchange.Ways, exchange.Way(kind))
+}
+
+// replayCommand returns the command that selects only one run.
+func (s *sweep) replayCommand(kind string, key fmt.Stringer) string {
+	return fmt.Sprintf("%s=%s:%v:%d %s", envExchange, kind, key, s.number, scope.Identify(s.t).Command())
+}
