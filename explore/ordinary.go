@@ -165,7 +165,7 @@ func (s *ordinarySeeds) Observe(_ trial.Spec, o search.Outcome) {
 		return
 	}
 	if strings.Count(s.fingerprints, "\n") < search.PlainTrials {
-		s.fingerprints += fmt.Sprintf("\nDIST_SEED=%d: %v of virtual time, fingerprint %s", o.Plan.Seed, o.Length.Round(time.Millisecond), o.Fingerprint)
+		s.fingerprints += fmt.Sprintf("\nDIST_SEED=%d: %v of virtual time, fingerprint %s", o.Plan.Seed, o.Simulation.Length.Round(time.Millisecond), o.Simulation.Fingerprint)
 	}
 	if s.shown == nil || (s.shown.Verdict == judge.Skipped && o.Verdict == judge.Passed) {
 		s.shown = &o

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,7 +69,7 @@ func repeats(o, failure search.Outcome) bool {
 // suspectModel tries a new simulated failure on real processes if every trial has it, as a limit of the model would cause. It
 // sets f.suspect if the model may be to blame. If every trial has the failure, it also returns a calm run without steps.
 func (e *exploration) suspectModel(ctx context.Context, t testing.TB, f *discovery) (calm search.Outcome, always bool) {
-	if f.failure.Fingerprint == "" {
+	if !f.failure.IsSimulated() {
 		return calm, false
 	}
 	briefly, cancel := context.WithTimeout(ctx, calmTime)
@@ -77,7 +78,7 @@ func (e *exploration) suspectModel(ctx context.Context, t testing.TB, f *discove
 	if always {
 		e.live(t)("a failure needs no fault: %s", oneLine(f.failure.Failure))
 		f.onReal = e.tryOnReal(ctx, t, calm.Plan, calm, suspectTries)
-		unconfirmed := f.onReal.tries() == 0 && calm.Denied != nil
+		unconfirmed := f.onReal.tries() == 0 && calm.Simulation.Denied != nil
 		f.suspect = f.onReal.allPassed() || unconfirmed
 	}
 	return calm, always
@@ -85,7 +86,7 @@ func (e *exploration) suspectModel(ctx context.Context, t testing.TB, f *discove
 
 // confirm tries the shrunk plan of a simulated failure on real processes, unless they have had their turn.
 func (e *exploration) confirm(ctx context.Context, t testing.TB, f *discovery) {
-	if f.failure.Fingerprint != "" && f.onReal == nil && ctx.Err() == nil {
+	if f.failure.IsSimulated() && f.onReal == nil && ctx.Err() == nil {
 		f.onReal = e.tryOnReal(ctx, t, f.plan, f.failure, planTries)
 	}
 }
@@ -97,11 +98,11 @@ func (e *exploration) tryOnReal(ctx context.Context, t testing.TB, plan faultpla
 		return &comparison{obstacle: "the test has simulate=only"}
 	case e.settings.debug:
 		return &comparison{obstacle: "each try would wait for a debugger"}
-	case failure.Length > realTime:
-		return &comparison{obstacle: fmt.Sprintf("the trial takes %v of virtual time", failure.Length.Round(time.Second))}
+	case failure.Simulation.Length > realTime:
+		return &comparison{obstacle: fmt.Sprintf("the trial takes %v of virtual time", failure.Simulation.Length.Round(time.Second))}
 	}
 	e.live(t)("trying it on real processes")
-	limit := 2*failure.Length + realSlack
+	limit := 2*failure.Simulation.Length + realSlack
 	ctx, cancel := context.WithTimeout(ctx, realTime+limit) // a trial's own limit grows on a busy machine, and excludes builds
 	defer cancel()
 
@@ -134,7 +135,7 @@ func (e *exploration) tryOnReal(ctx context.Context, t testing.TB, plan faultpla
 // Each line begins with a newline.
 func (f discovery) blame() (lines string) {
 	if f.onReal == nil {
-		return trial.DenialLines(f.failure.Denied)
+		return strings.Join(append([]string{""}, f.failure.Simulation.Denials()...), "\n")
 	}
 	lines = "\n" + f.onReal.String()
 	if f.onReal.failures > 0 {
@@ -143,9 +144,9 @@ func (f discovery) blame() (lines string) {
 	if f.suspect && f.onReal.allPassed() {
 		lines += "\nthe two modes differ: every simulated trial fails, so this is either a limit of the simulation, or a bug that its latency exposes"
 	}
-	lines += trial.DenialLines(f.failure.Denied)
+	lines += strings.Join(append([]string{""}, f.failure.Simulation.Denials()...), "\n")
 	if f.plan.Vary == nil { // otherwise there is a better explanation
-		lines += fmt.Sprintf("\nthe simulated date is %s: to change it, set date in [simulation] of distributed.toml", f.failure.Date)
+		lines += fmt.Sprintf("\nthe simulated date is %s: to change it, set date in [simulation] of distributed.toml", f.failure.Simulation.Date)
 	}
 	if f.suspect && f.onReal.begun {
 		lines += "\n" + simulation.Env + "=off runs the test on real processes"

@@ -20,7 +20,7 @@ import (
 // it has the same budget as shrinking.
 func (e *exploration) markInevitable(ctx context.Context, t testing.TB, f *discovery) {
 	failure, budget := f.failure, e.settings.shrinkBudget(f.failure.Result)
-	repeatable := failure.Repeat != nil && failure.Diverged == ""
+	repeatable := failure.Repeat != nil && failure.Simulation.Diverged == ""
 	if !repeatable || failure.Artifacts == "" {
 		return
 	}

@@ -103,7 +103,7 @@ func (f discovery) String() string {
 	} else {
 		b.WriteString(f.steps())
 	}
-	if f.failure.Fingerprint != "" {
+	if f.failure.IsSimulated() {
 		b.WriteString(f.variations())
 	}
 	for _, change := range f.adapted {
@@ -112,11 +112,11 @@ func (f discovery) String() string {
 	if f.repeats != "" {
 		b.WriteString("\n" + f.repeats)
 	}
-	if f.failure.Fingerprint != "" {
-		b.WriteString("\nsimulated, with fingerprint " + f.failure.Fingerprint)
+	if f.failure.IsSimulated() {
+		b.WriteString("\nsimulated, with fingerprint " + f.failure.Simulation.Fingerprint)
 	}
-	if f.failure.Diverged != "" {
-		b.WriteString("\nthe simulation may not repeat exactly: " + f.failure.Diverged)
+	if f.failure.Simulation.Diverged != "" {
+		b.WriteString("\nthe simulation may not repeat exactly: " + f.failure.Simulation.Diverged)
 	}
 	if f.inevitable != "" {
 		b.WriteString("\n" + f.inevitable)
@@ -139,7 +139,7 @@ func (f discovery) String() string {
 	if f.unshrunk && f.saved != nil && !shrink.IsMinimal(f.plan) {
 		fmt.Fprintf(&b, "\nshrink: %s=5m %s", envShrink, f.command)
 	}
-	if f.failure.Fingerprint != "" && (f.saved != nil || isOrdinary) {
+	if f.failure.IsSimulated() && (f.saved != nil || isOrdinary) {
 		fmt.Fprintf(&b, "\ndebug:  %s=all %s -timeout=0", session.EnvDebug, f.command)
 	}
 	b.WriteString(reportLine("report", f.failure.Artifacts))
@@ -151,7 +151,7 @@ func (f discovery) String() string {
 
 // seedLine says what an ordinary test has instead of steps.
 func (f discovery) seedLine() string {
-	line := fmt.Sprintf("it ended after %v of virtual time", f.failure.Length.Round(time.Millisecond))
+	line := fmt.Sprintf("it ended after %v of virtual time", f.failure.Simulation.Length.Round(time.Millisecond))
 	if f.plan.Vary == nil {
 		line += ", and fails without any variation"
 	}
@@ -210,8 +210,8 @@ func (f discovery) variations() (lines string) {
 	if unproven != nil {
 		lines += "\nit may need " + strings.Join(unproven, ", or ")
 	}
-	if isRunOfPlan := f.failure.Fingerprint == f.plan.Fingerprint; isRunOfPlan {
-		f.yielded = f.failure.Yielded
+	if isRunOfPlan := f.failure.Simulation.Fingerprint == f.plan.Fingerprint; isRunOfPlan {
+		f.yielded = f.failure.Simulation.Yielded
 	}
 	if len(f.yielded) <= maxYields && f.plan.Vary[vary.Yield] > 0 {
 		for _, y := range f.yielded {

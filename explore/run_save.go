@@ -94,7 +94,7 @@ func (e *exploration) improve(ctx context.Context, t testing.TB, f *discovery) {
 	ctx, stop := untilInterrupt(ctx)
 	defer stop()
 	searcher := e.searcher
-	if f.failure.Fingerprint == "" {
+	if !f.failure.IsSimulated() {
 		searcher = e.realSearcher()
 	}
 	failure := f.failure

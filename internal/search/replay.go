@@ -64,12 +64,12 @@ func (r *Replay) Next() (trial.Spec, bool) {
 
 // Observe implements [Strategy].
 func (r *Replay) Observe(s trial.Spec, o Outcome) {
-	if isComparable := o.Fingerprint != "" && r.plan.Fingerprint != ""; isComparable && !r.answered {
-		r.Strayed = o.Fingerprint != r.plan.Fingerprint
+	if isComparable := o.IsSimulated() && r.plan.Fingerprint != ""; isComparable && !r.answered {
+		r.Strayed = o.Simulation.Fingerprint != r.plan.Fingerprint
 	}
 	r.answered = true
-	if o.Fingerprint != "" && o.Verdict != judge.Failed {
-		r.fingerprints[try{s.Try, s.Change}] = o.Fingerprint
+	if o.IsSimulated() && o.Verdict != judge.Failed {
+		r.fingerprints[try{s.Try, s.Change}] = o.Simulation.Fingerprint
 	}
 }
 

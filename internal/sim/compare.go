@@ -20,10 +20,10 @@ func (s *Simulator) compare(ctx context.Context, j job.Job, first job.Report) st
 		return "there was no time for a second run"
 	case err != nil:
 		return "a second run did not finish: " + err.Error()
-	case second.Fingerprint == first.Fingerprint:
+	case second.Facts.Fingerprint == first.Facts.Fingerprint:
 		return ""
 	}
-	return fmt.Sprintf("a second run had the fingerprint %016x; %s", second.Fingerprint, firstDifference(first.Trace, second.Trace))
+	return fmt.Sprintf("a second run had the fingerprint %s; %s", second.Facts.Fingerprint, firstDifference(first.Trace, second.Trace))
 }
 
 // firstDifference shows the first effects in which two traces differ.

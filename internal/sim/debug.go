@@ -55,13 +55,13 @@ func (s *Simulator) Debug(ctx context.Context, r trial.Result, tell func(string)
 	}
 	cmd := exec.CommandContext(ctx, dlv, "exec", b.path, "--headless", "--api-version=2", "--listen=127.0.0.1:0", "-r", "stdin:"+input, "-r", "stdout:"+output)
 	cmd.Env = append(runtimeEnv(), "XDG_CONFIG_HOME="+dir, "DIST_DEBUG=all") // see simIsDebugged in the runtime
-	err = serveDelve(cmd, func(addr string) { tell(fmt.Sprintf(debugInstructions, r.Fingerprint, addr)) })
+	err = serveDelve(cmd, func(addr string) { tell(fmt.Sprintf(debugInstructions, r.Simulation.Fingerprint, addr)) })
 	if ctx.Err() != nil {
 		return fmt.Errorf("stay in Delve: %w: pass -timeout=0", context.Cause(ctx))
 	}
 	var report job.Report
 	if text, _ := os.ReadFile(output); json.Unmarshal(text, &report) == nil { // otherwise the user has quit early
-		tell(fmt.Sprintf("under Delve, the trial had the fingerprint %016x", report.Fingerprint))
+		tell("under Delve, the trial had the fingerprint " + report.Facts.Fingerprint)
 	}
 	return err
 }

@@ -29,7 +29,7 @@ func (s *Simulator) Inevitable(ctx context.Context, failed trial.Result, as judg
 	base := s.newJob(*failed.Repeat)
 	base.Discard, base.Verbose = true, false
 	seed := base.Seed
-	at, err := bisect(failed.Length, func(at time.Duration) (bool, error) {
+	at, err := bisect(failed.Simulation.Length, func(at time.Duration) (bool, error) {
 		var wg sync.WaitGroup
 		var failures atomic.Int32
 		errs := make([]error, batch)

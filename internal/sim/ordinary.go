@@ -59,8 +59,11 @@ func (s *Simulator) unpackOrdinary(report job.Report) (trial.Result, error) {
 		run.Output = []byte(relocate(string(run.Output), run.Artifacts, dir))
 	}
 	r, err := resultOf(s.test.ID.Top, run)
+	if err != nil {
+		return r, errors.New(withDenials(err.Error(), report.Facts))
+	}
 	r.Artifacts = dir
-	return r, err
+	return r, nil
 }
 
 // resultOf returns the result of a run. It fails if the test has not even begun.
@@ -69,7 +72,7 @@ func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
 		Transcript: transcript.Parse(top, string(run.Output), capture.CutFraming), Summary: run.Summary,
 		IsSearch: run.IsSearch, HasFaults: run.HasFaults, Hangs: run.Hang != "",
 	}
-	r := trial.Result{Ordinary: o, Yielded: run.Yielded, Denied: run.Denied}
+	r := trial.Result{Ordinary: o}
 
 	exit := cmp.Or(run.Exit, "exit status 0")
 	failed := o.Transcript.FirstFailure()
@@ -81,8 +84,8 @@ func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
 	case o.Hangs:
 		fail("hangs", run.Hang)
 	case !o.Transcript.HasBegun:
-		return r, fmt.Errorf("the test binary ended with %s before the test began: TestMain runs again for each seed\n%s%s",
-			exit, excerpt.Lines(string(run.Output), "  "), trial.DenialLines(run.Denied))
+		return r, fmt.Errorf("the test binary ended with %s before the test began: TestMain runs again for each seed\n%s",
+			exit, excerpt.Lines(string(run.Output), "  "))
 	case verdict == "":
 		fail("exits", fmt.Sprintf("the test binary ended with %s during %s", exit, failed.Name))
 	case verdict == transcript.Fail:

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/rerun"
@@ -111,9 +112,14 @@ func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err erro
 		return r, fmt.Errorf("read the result of a simulated trial: %w", err)
 	}
 	if r.Problem != "" {
-		return r, errors.New(r.Problem + trial.DenialLines(r.Denied) + callers(r.Stack))
+		return r, errors.New(withDenials(r.Problem, r.Facts) + callers(r.Stack))
 	}
 	return r, nil
+}
+
+// withDenials adds to the text of a problem what the model has denied, which may be its cause.
+func withDenials(problem string, f facts.Simulation) string {
+	return strings.Join(append([]string{problem}, f.Denials()...), "\n")
 }
 
 // runtimeEnv returns the real environment of a trial's process, which only Go's runtime reads.

@@ -54,13 +54,11 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	if s.test.Ordinary {
 		r.Plan = spec.Plan
 	}
-	r.Date = j.Epoch.Format(time.DateOnly)
 	r.Setup = s.setupSince(began)
 	r.Took = time.Since(began) - r.Setup
-	r.Fingerprint = fmt.Sprintf("%016x", report.Fingerprint)
-	r.Plan.Fingerprint = r.Fingerprint
+	r.Simulation = report.Facts
+	r.Plan.Fingerprint = r.Simulation.Fingerprint
 	r.Repeat = &spec
-	r.Length = report.Length
 	verdict := judge.Trial(r, spec.Known).Verdict
 	if !spec.Replay && (verdict == judge.Failed || verdict == judge.Known) {
 		r.Plan.Origin = encodeOrigin(spec, r.Plan)
@@ -72,14 +70,14 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	}
 	switch failed := verdict == judge.Failed; {
 	case failed && spec.Discard:
-		r.Diverged = "it has run only once"
+		r.Simulation.Diverged = "it has run only once"
 	case failed && !spec.Replay && r.Plan.Origin == "":
-		r.Diverged = "the search has seen too many crash points to save them with the plan"
+		r.Simulation.Diverged = "the search has seen too many crash points to save them with the plan"
 	case failed:
-		r.Diverged = s.compare(ctx, j, report)
+		r.Simulation.Diverged = s.compare(ctx, j, report)
 	case s.test.Twice:
 		if diverged := s.compare(ctx, j, report); diverged != "" {
-			return s.withoutVerdict(ctx, spec, fmt.Errorf("the trial with the fingerprint %s does not repeat: %s", r.Fingerprint, diverged))
+			return s.withoutVerdict(ctx, spec, fmt.Errorf("the trial with the fingerprint %s does not repeat: %s", r.Simulation.Fingerprint, diverged))
 		}
 	}
 	return r

@@ -66,7 +66,7 @@ func Variations(ctx context.Context, s *search.Searcher, failure search.Outcome,
 	k.measureVariations(ctx, cmp.Or(budget, variationTime))
 	k.discardLosers(nil)
 	c := k.shortest() // the plan is not saved, so it may fail rarely
-	return Result{Plan: c.witness.Plan, Needs: k.needs(k.leader()), Yielded: c.witness.Yielded}
+	return Result{Plan: c.witness.Plan, Needs: k.needs(k.leader()), Yielded: c.witness.Simulation.Yielded}
 }
 
 // measureVariations finds out what the leader has to vary. Without that, the output could not explain a failure that has no steps.

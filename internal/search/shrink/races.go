@@ -44,7 +44,7 @@ const maxAttempts = 3
 // isSatisfied reports whether another starting point is unlikely to give a better plan than the leader.
 func (k *shrinker) isSatisfied(attempts int) bool {
 	c := k.leader()
-	if !k.isSimulated() {
+	if !k.failure.IsSimulated() {
 		return c.namesRace()
 	}
 	isVague := manySites(c.plan) || manyYields(c.plan)
@@ -61,7 +61,7 @@ func (k *shrinker) isSatisfied(attempts int) bool {
 func (k *shrinker) wantsPreemption() bool {
 	p := k.leader().plan
 	yieldsAreVague := manyYields(p) && k.failure.Space.Kinds[fault.Preempt] != nil
-	return !k.isSimulated() || len(sitesOf(p.Steps)) > 0 || yieldsAreVague
+	return !k.failure.IsSimulated() || len(sitesOf(p.Steps)) > 0 || yieldsAreVague
 }
 
 // manySites reports whether a plan has too many sites to pinpoint a race.
@@ -88,7 +88,7 @@ func (a *raceAttempt) stalled() bool {
 		return false
 	}
 	k := a.shrinker
-	neverRepeats := k.isSimulated() && a.passes >= maxTries && k.leader().failures == 1
+	neverRepeats := k.failure.IsSimulated() && a.passes >= maxTries && k.leader().failures == 1
 	preemptionMayHelp := manyYields(k.shortest().plan) && k.wantsPreemption()
 	return manySites(k.shortest().plan) || ((neverRepeats || preemptionMayHelp) && a.number < maxAttempts)
 }

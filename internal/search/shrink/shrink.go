@@ -65,7 +65,7 @@ func Run(ctx context.Context, s *search.Searcher, failure search.Outcome, budget
 
 // recordWitness repeats a simulated failure for its artifacts, if the candidate has none. Other schedules may fail too rarely.
 func (k *shrinker) recordWitness(ctx context.Context, c *candidate) {
-	failedInSimulation := c.witness != nil && c.witness.Fingerprint != ""
+	failedInSimulation := c.witness != nil && c.witness.IsSimulated()
 	if c == k.original || c.recorded != nil || !failedInSimulation {
 		return
 	}
@@ -92,8 +92,8 @@ func (k *shrinker) result(c *candidate, finished bool) Result {
 	r := Result{Plan: c.plan, Finished: finished, Broad: k.broad, Needs: k.needs(c), Recorded: c.recorded, Other: k.other}
 	if failed := cmp.Or(c.recorded, c.witness); failed != nil {
 		r.Plan.Schedule, r.Plan.Origin = failed.Plan.Schedule, failed.Plan.Origin
-		r.Plan.Fingerprint = failed.Fingerprint
-		r.Exact = failed.Fingerprint != "" && failed.Diverged == ""
+		r.Plan.Fingerprint = failed.Simulation.Fingerprint
+		r.Exact = failed.IsSimulated() && failed.Simulation.Diverged == ""
 	}
 	r.Failures, r.Runs = c.repeats()
 	r.Tries = min(triesFor(r.Failures, r.Runs)+len(c.plan.Neighbors()), maxTries)
@@ -189,8 +189,6 @@ func (k *shrinker) best(rate func(*candidate) float64) (best *candidate) {
 	return best
 }
 
-func (k *shrinker) isSimulated() bool { return k.failure.Fingerprint != "" }
-
 func (k *shrinker) leader() *candidate { return k.best((*candidate).rate) }
 
 // shrink returns the best candidate that it finds within the budget, or before ctx ends.
@@ -217,7 +215,7 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 		return nil
 	}})
 	k.settleDetail(k.original)
-	if k.failure.Space.Kinds[fault.Preempt] != nil || k.isSimulated() {
+	if k.failure.Space.Kinds[fault.Preempt] != nil || k.failure.IsSimulated() {
 		k.attemptRepeatedly(ctx, percent(85), searched)
 	} else {
 		k.attempt(try, percent(85))
@@ -325,7 +323,7 @@ func (k *shrinker) try(ctx context.Context, r round) {
 
 // isCutShort reports whether the budget has ended before a simulated failure could run twice. recordWitness then has time for that.
 func isCutShort(ctx context.Context, o search.Outcome) bool {
-	return ctx.Err() != nil && o.Diverged != ""
+	return ctx.Err() != nil && o.Simulation.Diverged != ""
 }
 
 // deleteSteps finds candidates with fewer steps. It goes on until latest if they still have many.

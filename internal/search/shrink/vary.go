@@ -71,7 +71,7 @@ func (c *candidate) yielded() (sites []string) {
 	if c.witness == nil {
 		return nil
 	}
-	for _, y := range c.witness.Yielded {
+	for _, y := range c.witness.Simulation.Yielded {
 		sites = append(sites, y.Site)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(sites)))

@@ -21,10 +21,10 @@ func inSimulation(t *testing.T, fails func(trial.Spec, *rand.Rand) bool) (best R
 			r = simulated.LostWrite
 		}
 		r.Plan = p
-		r.Fingerprint = "any"
+		r.Simulation.Fingerprint = "any"
 		for i := range 100 {
 			if site := fmt.Sprint("site ", i); mayYield(p, site) {
-				r.Yielded = append(r.Yielded, vary.Yielded{Site: site})
+				r.Simulation.Yielded = append(r.Simulation.Yielded, vary.Yielded{Site: site})
 			}
 		}
 		return r

@@ -11,11 +11,10 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/excerpt"
-	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/internal/text/transcript"
 )
@@ -60,14 +59,9 @@ type Result struct {
 	Stack   string // what the trial was doing, if it was cut off after MinStuck
 
 	// Only for a simulated trial.
-	Fingerprint string        // equal for equal runs
-	Repeat      *Spec         // runs the same trial again
-	Length      time.Duration // in virtual time
-	Yielded     []vary.Yielded
-	Date        string   // on which it began: "2030-01-01"
-	Denied      []string // what the kernel has denied or ignored only because it is a model
-	Diverged    string   // why a failure is not known to repeat exactly; "" if it is
-	Unsupported string   // why the simulation could not finish it
+	Simulation  facts.Simulation
+	Repeat      *Spec  // runs the same trial again
+	Unsupported string // why the simulation could not finish it
 
 	// Ordinary is set if the trial is a whole test. The search's own process fills it in.
 	Ordinary *Ordinary `json:"-"`
@@ -85,6 +79,9 @@ type Ordinary struct {
 	IsSearch   bool // it does have one, and was stopped there
 }
 
+// IsSimulated reports whether the trial has run to its end in a simulation.
+func (r Result) IsSimulated() bool { return r.Simulation.Fingerprint != "" }
+
 // HasFaults reports whether any fault was injected, by a step or by the test's own code.
 func (r Result) HasFaults() bool {
 	return len(r.Hits) > 0 || (r.Ordinary != nil && r.Ordinary.HasFaults)
@@ -93,14 +90,6 @@ func (r Result) HasFaults() bool {
 // IsCostlyHang reports whether an ordinary test has taken so long to hang that it is better reported than run again.
 func (r Result) IsCostlyHang() bool {
 	return r.Ordinary != nil && r.Ordinary.Hangs && r.Took > 2*time.Second
-}
-
-// DenialLines returns a newline and a line for each entry of a Result's Denied.
-func DenialLines(denied []string) (lines string) {
-	for _, denial := range denied {
-		lines += "\nnot simulated: " + inert.Line(denial)
-	}
-	return lines
 }
 
 // MinStuck is how long any trial may have run when it is cut off, without being suspected of hanging.

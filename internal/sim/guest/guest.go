@@ -66,8 +66,6 @@ func (g Guest) Run(test harness.Test) {
 	}
 	machine.Vary(spec.Plan.Vary, spec.Plan.Yields)
 	result := test.Run(context.Background(), spec, func(trial.Phase) {})
-	result.Yielded = machine.Yielded()
-	result.Denied = machine.Denied()
 	switch report, err := pack(result); {
 	case err != nil:
 		machine.Refuse(err.Error())

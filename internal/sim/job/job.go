@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
@@ -42,16 +42,14 @@ type Fork struct {
 type Report struct {
 	Result   json.RawMessage `json:",omitempty"` // a trial.Result
 	Ordinary *OrdinaryRun
-	Needs    string   // a program of the configuration that is not linked in
-	Problem  string   // why the simulation could not go on
-	Denied   []string // beside a Problem; see trial.Result
-	Stack    string   // of the goroutine that has met the Problem
+	Needs    string // a program of the configuration that is not linked in
+	Problem  string // why the simulation could not go on
+	Stack    string // of the goroutine that has met the Problem
 
-	Files       map[string][]byte // the artifacts, by their paths below the Result's directory
-	Fingerprint uint64
-	Length      time.Duration // in virtual time
-	Trace       []sched.Effect
-	Coverage    *Coverage // nil without -cover
+	Files    map[string][]byte // the artifacts, by their paths below the Result's directory
+	Facts    facts.Simulation
+	Trace    []sched.Effect
+	Coverage *Coverage // nil without -cover
 }
 
 // An OrdinaryRun is what a test binary has done that was to run one ordinary test.
@@ -65,10 +63,6 @@ type OrdinaryRun struct {
 	Exit      string // "exit status 2"; "" for the status 0
 	Hang      string // where it hangs, if it has not exited
 	Artifacts string // the directory of Report.Files
-
-	// As in a trial.Result.
-	Yielded []vary.Yielded
-	Denied  []string
 }
 
 // Coverage is what package runtime/coverage writes.

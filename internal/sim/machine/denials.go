@@ -57,8 +57,8 @@ func noteDenial(host, what string) {
 	denials = denials[max(len(denials)-maxDenials, 0):]
 }
 
-// Denied describes the denials so far.
-func Denied() (lines []string) {
+// denied describes the denials so far.
+func denied() (lines []string) {
 	for _, d := range denials {
 		lines = append(lines, d.what+", asked for by "+d.asker)
 	}

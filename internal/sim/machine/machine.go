@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel"
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
@@ -95,12 +96,23 @@ func run() (r job.Report) {
 	default:
 		return *provisional
 	}
-	r.Denied = Denied()
+	r.Facts = factsSoFar()
 	return r
 }
 
+// factsSoFar describes the trial up to now.
+func factsSoFar() facts.Simulation {
+	return facts.Simulation{
+		Fingerprint: fmt.Sprintf("%016x", Kernel.Queue.Trace.Sum),
+		Date:        Job.Epoch.Format(time.DateOnly),
+		Length:      now(),
+		Yielded:     yielded(),
+		Denied:      denied(),
+	}
+}
+
 func withTrace(r job.Report) job.Report {
-	r.Fingerprint, r.Length = Kernel.Queue.Trace.Sum, now()
+	r.Facts = factsSoFar()
 	if Job.Verbose || r.Files != nil {
 		r.Trace = Kernel.Queue.Trace.Effects()
 	}

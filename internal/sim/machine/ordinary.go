@@ -42,7 +42,7 @@ func ordinaryReport(hang string) job.Report {
 	if size, _ := testLog.Usage(); size > job.MaxOutput {
 		return job.Report{Problem: fmt.Sprintf("the test has printed more than the limit of %d MiB: log less", job.MaxOutput>>20)}
 	}
-	run := &job.OrdinaryRun{Output: testLog.Tail(job.MaxOutput), Hang: hang, HasFaults: hasFaults, Yielded: Yielded(), Denied: Denied()}
+	run := &job.OrdinaryRun{Output: testLog.Tail(job.MaxOutput), Hang: hang, HasFaults: hasFaults}
 	if Test.Killer != 0 {
 		run.Exit = "signal: " + Test.Killer.String()
 	} else if Test.Status != 0 {

@@ -26,8 +26,8 @@ func Vary(odds vary.Odds, sites []string) {
 	}
 }
 
-// Yielded returns the lines at which goroutines have yielded since Vary.
-func Yielded() []vary.Yielded {
+// yielded returns the lines at which goroutines have yielded since Vary.
+func yielded() []vary.Yielded {
 	if chooser == nil {
 		return nil
 	}
