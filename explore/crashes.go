@@ -6,12 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/campaign/gotest"
 	"github.com/distkit/dist/internal/disk/record"
 	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sweep/crash/sweep"
 )
 
@@ -94,7 +93,7 @@ func DiskErrors(t testing.TB, n *dist.Node, fill func(context.Context, struct{})
 // runSweep fails the test for the error of a sweep of crash states.
 func runSweep(t testing.TB, name string, run func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := sweepContext(t)
+	ctx, cancel := gotest.SweepContext(t)
 	defer cancel()
 	if err := run(ctx); err != nil {
 		if cause := context.Cause(ctx); cause != nil && !errors.Is(err, cause) {
@@ -113,17 +112,4 @@ func runSweep(t testing.TB, name string, run func(context.Context) error) {
 // Outside of these sweeps it does nothing, so that fill can be called on its own.
 func Ack(ctx context.Context, key string) {
 	sweep.Ack(key)
-}
-
-var errNoTime = errors.New("-timeout is about to expire: raise it, or shorten the scenario")
-
-// beforeTimeout returns a context that expires early enough for the caller to report its results before dist starts
-// to dump the nodes' stacks because of -timeout.
-func beforeTimeout(t testing.TB) (context.Context, context.CancelFunc) {
-	deadline, ok := scope.Deadline(t)
-	if !ok {
-		return context.WithCancel(t.Context())
-	}
-	margin := min(time.Until(deadline)/4, 10*time.Second)
-	return context.WithDeadlineCause(t.Context(), deadline.Add(-margin), errNoTime)
 }

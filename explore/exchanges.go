@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/campaign/gotest"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/session/capture"
@@ -58,7 +59,7 @@ func Exchanges(t testing.TB, group *dist.Cluster,
 // sweepService applies the options of a function to its scenario, and fails t if run reaches no verdict.
 func sweepService(t testing.TB, function string, scenario sweep.Scenario, opts []Option, run func(context.Context, testing.TB, sweep.Scenario) error) {
 	t.Helper()
-	ctx, cancel := sweepContext(t)
+	ctx, cancel := gotest.SweepContext(t)
 	defer cancel()
 	err := configure(&scenario, collect(function, opts))
 	if err == nil {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/harness"
-	"github.com/distkit/dist/internal/session/scope"
 )
 
 // A T is the [testing.TB] of one trial. Pass it wherever a test would pass its *testing.T. A failure, or
@@ -25,10 +24,9 @@ type T struct {
 
 type parent = testing.TB
 
-// newTest returns the harness.Test that runs trials of body on behalf of t.
-func newTest(t testing.TB, body func(*T)) harness.Test {
-	deadline, _ := scope.Deadline(t)
-	return harness.Test{Name: scope.Identify(t).Path, Deadline: deadline, Body: func(trial *harness.Trial) { body(&T{t, trial}) }}
+// asTrial adapts the function of a trial of t to the harness.
+func asTrial(t testing.TB, body func(*T)) func(*harness.Trial) {
+	return func(trial *harness.Trial) { body(&T{t, trial}) }
 }
 
 // Name returns the name of the test, a slash, and the name of the trial.

@@ -20,6 +20,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
+	"github.com/distkit/dist/internal/campaign"
+	"github.com/distkit/dist/internal/campaign/gotest"
+	"github.com/distkit/dist/internal/campaign/output"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search"
@@ -36,7 +39,7 @@ import (
 
 // runTrial runs and judges one trial. Its result goes through JSON on the way.
 func runTrial(ctx context.Context, t *testing.T, s trial.Spec, body func(*T)) (o search.Outcome) {
-	text, err := json.Marshal(newTest(t, body).Run(ctx, s, func(trial.Phase) {}))
+	text, err := json.Marshal(gotest.Trials(t, asTrial(t, body)).Run(ctx, s, func(trial.Phase) {}))
 	if err := errors.Join(err, json.Unmarshal(text, &o.Result)); err != nil {
 		t.Error(err)
 	}
@@ -435,12 +438,13 @@ func TestOutputShowsCauses(t *testing.T) {
 			t.Log(killed("node-2"))
 		}, "node-1 did not stop and was killed   [DIST-PROGRAM-STOP]\n  cause: program kv did not exit within 1s", 1},
 	} {
-		out := discovery{failure: tryOnce(t, c.body)}.String()
+		printer := output.Printer{Command: func(string) string { return "" }}
+		out := printer.Failure(&campaign.Failure{Trial: tryOnce(t, c.body)})
 		if !strings.Contains(out, c.want) || strings.Count(out, "\nalso: ") != c.also {
 			t.Errorf("%s: want %q and %d other diagnoses:\n%s", name, c.want, c.also, out)
 		}
 	}
-	if got := oneLine(tryOnce(t, func(t *T) { t.Error(crashed) }).Failure); !strings.Contains(got, "no snapshot") {
+	if got := tryOnce(t, func(t *T) { t.Error(crashed) }).Failure.Summary(); !strings.Contains(got, "no snapshot") {
 		t.Errorf("the summary has no cause: %s", got)
 	}
 }

@@ -155,7 +155,7 @@ func isOneCall(body *ast.BlockStmt) (ok bool) {
 
 // These packages work on plain data, and so can run in fake time, or outside a test binary.
 func TestSearchKnowsNoTest(t *testing.T) {
-	list := exec.Command("go", "list", "-deps", "./internal/search")
+	list := exec.Command("go", "list", "-deps", "./internal/search", "./internal/campaign")
 	for name := range strings.FieldsSeq("corpus execute judge shard shrink simulated") {
 		list.Args = append(list.Args, "./internal/search/"+name)
 	}
@@ -167,7 +167,7 @@ func TestSearchKnowsNoTest(t *testing.T) {
 	}
 	for _, forbidden := range []string{"testing", path.Clean(module)} {
 		if slices.Contains(deps, forbidden) {
-			t.Errorf("the search or the executor depends on %s: pass what it needs as data", forbidden)
+			t.Errorf("the campaign, the search or the executor depends on %s: pass what it needs as data", forbidden)
 		}
 	}
 }

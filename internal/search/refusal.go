@@ -18,13 +18,13 @@ func (r *series) blameRefusal(ctx context.Context) {
 		return
 	}
 	needsEvidence := end.Failure.Refused
-	if end.Failure.Unserved && !r.searcher.served { // Verdict blames the test's setup, unless a calm trial gets further
+	if end.Failure.Unserved && !r.stage.served { // Verdict blames the test's setup, unless a calm trial gets further
 		needsEvidence = end.Plan.Vary != nil
 	}
 	if !needsEvidence {
 		return
 	}
-	last, always := r.searcher.WithoutFaults(ctx, *end, faultlessTries, func(o Outcome) bool {
+	last, always := r.stage.WithoutFaults(ctx, *end, faultlessTries, func(o Outcome) bool {
 		return o.Failure.Refused && o.Failure.Signature == end.Failure.Signature
 	})
 	last.Discard()
@@ -38,7 +38,7 @@ func (r *series) blameRefusal(ctx context.Context) {
 
 // WithoutFaults runs a failed trial again, without its steps and variations, and reports whether each of so many tries is alike. If so,
 // it returns the last one, with its artifacts.
-func (s *Searcher) WithoutFaults(ctx context.Context, failure Outcome, tries int, isAlike func(Outcome) bool) (last Outcome, always bool) {
+func (s Stage) WithoutFaults(ctx context.Context, failure Outcome, tries int, isAlike func(Outcome) bool) (last Outcome, always bool) {
 	plan := failure.Plan.Calm()
 	plan.Steps = nil
 	started, repeats := 0, 0

@@ -29,17 +29,17 @@ var (
 	starved   = simulated.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Starved}, "no progress")
 )
 
-func newSearcher(m *simulated.System, seed uint64, parallel int) *Searcher {
-	return &Searcher{Runner: m.Runner(seed), Parallel: parallel}
+func newSearcher(m *simulated.System, seed uint64, parallel int) Stage {
+	return Stage{Searcher: &Searcher{Runner: m.Runner(seed), Parallel: parallel}}
 }
 
-func searchFor(ctx context.Context, s *Searcher, seed uint64, budget time.Duration) *Tally {
+func searchFor(ctx context.Context, s Stage, seed uint64, budget time.Duration) *Tally {
 	r := NewTally(Goal{For: budget})
 	s.Run(ctx, NewRandom(seed), r)
 	return r
 }
 
-func find(t *testing.T, m *simulated.System, seed uint64, budget time.Duration) (r *Tally, s *Searcher, took time.Duration) {
+func find(t *testing.T, m *simulated.System, seed uint64, budget time.Duration) (r *Tally, s Stage, took time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		s = newSearcher(m, seed, 6)
@@ -245,7 +245,7 @@ func TestSearchEndsBeforeItsDeadline(t *testing.T) {
 		}}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if r := searchFor(ctx, s, 1, time.Hour); r.Trials() != 18 || r.Excused[excuse.CutOff.Name] != 0 {
+		if r := searchFor(ctx, Stage{Searcher: s}, 1, time.Hour); r.Trials() != 18 || r.Excused[excuse.CutOff.Name] != 0 {
 			t.Errorf("want six rounds of three trials, and none cut off: %s%s", r.Counts(), r.Details())
 		}
 	})
@@ -274,7 +274,8 @@ func TestParallelismFollowsTheLoad(t *testing.T) {
 				return running
 			}
 			var progress [][]trial.Phase
-			s := &Searcher{Parallel: 1, Most: 8, Overloaded: func() bool { return add(0) > test.tolerated }, Progress: func(stalled []trial.Phase) { progress = append(progress, stalled) }}
+			s := Stage{Searcher: &Searcher{Parallel: 1, Most: 8, Overloaded: func() bool { return add(0) > test.tolerated }}}
+			s.Progress = func(stalled []trial.Phase) { progress = append(progress, stalled) }
 			s.Runner = func(_ context.Context, sp trial.Spec, enter func(trial.Phase)) trial.Result {
 				defer add(-1)
 				enter(trial.AwaitingService)

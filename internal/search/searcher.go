@@ -12,18 +12,14 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// A Searcher runs the trials of one test. Its methods must be called from one goroutine, and its fields may be changed between
-// calls.
+// A Searcher runs the trials of one test, and learns how many of them the machine can run at once. Use it through a [Stage], from
+// one goroutine.
 type Searcher struct {
 	Runner   trial.Runner
-	Known    finding.Set // see trial.Spec
-	Parallel int         // how many trials run at once
-	Most     int         // the upper bound for adapting Parallel; 0: Parallel only falls, when trials are starved
+	Parallel int // how many trials run at once
+	Most     int // the upper bound for adapting Parallel; 0: Parallel only falls, when trials are starved
 
-	// These may be nil.
-	Overloaded func() bool                 // reports whether the trials are starving each other now
-	Progress   func(stalled []trial.Phase) // called every five seconds; if no trial has ended meanwhile, stalled has the phase of each trial
-	Running    func(seeds []uint64)        // called whenever the set of running trials changes
+	Overloaded func() bool // reports whether the trials are starving each other now; may be nil
 
 	started int           // the number of trials started
 	served  bool          // some trial has had a write acknowledged, or has passed
@@ -31,6 +27,16 @@ type Searcher struct {
 	ended   bool          // some trial has ended since Progress was last due
 	shown   time.Time     // when Progress was last due
 	usual   time.Duration // a moving average of the duration of trials
+}
+
+// A Stage is one use of a Searcher, such as a replay or the shrinking of a failure. It is a value, so no stage can change another.
+type Stage struct {
+	*Searcher
+	Known finding.Set // see trial.Spec
+
+	// These may be nil.
+	Progress func(stalled []trial.Phase) // called every five seconds; if no trial has ended meanwhile, stalled has the phase of each trial
+	Running  func(seeds []uint64)        // called whenever the set of running trials changes
 }
 
 // progressEvery is how often a search reports its progress.
@@ -57,7 +63,7 @@ type flight struct {
 // their outcomes to done. next is called again after each outcome. Each returns when no trial is running and next has no more,
 // when ctx ends, or when done returns false, which cancels the other trials. The result has the trials that were cut off while
 // their outcome was still needed.
-func (s *Searcher) Each(ctx context.Context, alone bool, next func() (trial.Spec, bool), done func(trial.Spec, Outcome) bool) (cutOff []Outcome) {
+func (s Stage) Each(ctx context.Context, alone bool, next func() (trial.Spec, bool), done func(trial.Spec, Outcome) bool) (cutOff []Outcome) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var flights []*flight
@@ -124,7 +130,7 @@ func (f *flight) run(ctx context.Context, runner trial.Runner, serving chan<- st
 	ended <- f
 }
 
-func (s *Searcher) announce(flights []*flight) {
+func (s Stage) announce(flights []*flight) {
 	if s.Running != nil {
 		var seeds []uint64
 		for _, f := range flights {
@@ -134,7 +140,7 @@ func (s *Searcher) announce(flights []*flight) {
 	}
 }
 
-func (s *Searcher) showProgress(flights []*flight) {
+func (s Stage) showProgress(flights []*flight) {
 	var stalled []trial.Phase
 	if !s.ended {
 		for _, f := range flights {

@@ -43,7 +43,7 @@ const (
 
 // A series is one call of Run.
 type series struct {
-	searcher  *Searcher
+	stage     Stage
 	strategy  Strategy
 	tally     *Tally
 	began     time.Time
@@ -53,8 +53,8 @@ type series struct {
 
 // Run runs the trials of a strategy, and adds them to a tally, until a trial fails or is unusable, the tally's goal is reached,
 // or ctx ends. After a failure, another call continues the series for the remaining time.
-func (s *Searcher) Run(ctx context.Context, strategy Strategy, t *Tally) {
-	r := series{searcher: s, strategy: strategy, tally: t, began: time.Now().Add(-t.Elapsed), started: t.Trials()}
+func (s Stage) Run(ctx context.Context, strategy Strategy, t *Tally) {
+	r := series{stage: s, strategy: strategy, tally: t, began: time.Now().Add(-t.Elapsed), started: t.Trials()}
 	t.End, t.First = nil, nil
 	for t.End == nil && t.unresolved == nil {
 		suspects := r.untilSuspect(ctx)
@@ -93,7 +93,7 @@ func (r *series) wantsMore(ctx context.Context) bool {
 // untilSuspect runs trials until one ends the series, or times out under an unknown load. After such a timeout it lets the
 // running trials finish, and returns all trials that have timed out.
 func (r *series) untilSuspect(ctx context.Context) (suspects []Outcome) {
-	cutOff := r.searcher.Each(ctx, false, func() (trial.Spec, bool) {
+	cutOff := r.stage.Each(ctx, false, func() (trial.Spec, bool) {
 		if len(suspects) > 0 || !r.wantsMore(ctx) {
 			return trial.Spec{}, false
 		}
@@ -138,7 +138,7 @@ func (r *series) repeatAlone(ctx context.Context, suspects []Outcome) {
 	t := r.tally
 	tries := max(cmp.Or(t.goal.Tries, aloneTries), len(suspects))
 	ended, repeated := 0, -1
-	r.searcher.Each(ctx, true, func() (trial.Spec, bool) {
+	r.stage.Each(ctx, true, func() (trial.Spec, bool) {
 		if t.End != nil || ended == tries {
 			return trial.Spec{}, false
 		}

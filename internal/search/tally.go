@@ -13,7 +13,7 @@ type Tally struct {
 	End      *Outcome      // the trial that ended the series, or nil
 	First    *Outcome      // if End is a timeout that recurred when rerun alone: the original trial
 	Hurried  bool          // the series stopped starting trials because its deadline was near
-	Elapsed  time.Duration // in the calls of Searcher.Run that have returned
+	Elapsed  time.Duration // in the calls of Stage.Run that have returned
 	Untried  int           // combinations of new choices that a replay has no tries for
 
 	goal        Goal
@@ -42,6 +42,9 @@ func NewTally(goal Goal) *Tally {
 	}
 	return t
 }
+
+// Extend gives a series that has ended a later goal, for the next call of Stage.Run.
+func (t *Tally) Extend(goal Goal) { t.goal, t.Hurried = goal, false }
 
 // Tries returns the number of tries that a saved plan gets.
 func (t *Tally) Tries() int { return t.goal.Tries }

@@ -20,9 +20,8 @@ const (
 
 // Measure replaces Run in a plain go test, which has time for only a few trials. It finds out whether the failure needs any
 // fault, and whether it always repeats. Most such failures come from a broken edit, and their plans should cost next to nothing.
-func Measure(ctx context.Context, s *search.Searcher, failure search.Outcome, progress func(best Result)) Result {
-	k := newShrinker(s, failure)
-	defer k.showProgress(progress)()
+func Measure(ctx context.Context, s search.Stage, failure search.Outcome, progress func(best Result)) Result {
+	k := newShrinker(s, failure, progress)
 	ctx, cancel := context.WithTimeout(ctx, measureTime)
 	defer cancel()
 	deadline, _ := ctx.Deadline()
@@ -60,9 +59,8 @@ func Measure(ctx context.Context, s *search.Searcher, failure search.Outcome, pr
 }
 
 // Variations only finds out which variations a simulated failure without steps needs. A budget of 0 stands for that of a plain go test.
-func Variations(ctx context.Context, s *search.Searcher, failure search.Outcome, budget time.Duration, progress func(best Result)) Result {
-	k := newShrinker(s, failure)
-	defer k.showProgress(progress)()
+func Variations(ctx context.Context, s search.Stage, failure search.Outcome, budget time.Duration, progress func(best Result)) Result {
+	k := newShrinker(s, failure, progress)
 	k.measureVariations(ctx, cmp.Or(budget, variationTime))
 	k.discardLosers(nil)
 	c := k.shortest() // the plan is not saved, so it may fail rarely

@@ -54,10 +54,9 @@ func IsMinimal(p faultplan.Plan) bool {
 	return isShort && !manySites(p) && !manyYields(p)
 }
 
-// Run shrinks a failure for at most the budget, or until ctx ends. Meanwhile progress replaces the Searcher's Progress function.
-func Run(ctx context.Context, s *search.Searcher, failure search.Outcome, budget time.Duration, progress func(best Result)) Result {
-	k := newShrinker(s, failure)
-	defer k.showProgress(progress)()
+// Run shrinks a failure for at most the budget, or until ctx ends. It calls progress instead of the Stage's Progress.
+func Run(ctx context.Context, s search.Stage, failure search.Outcome, budget time.Duration, progress func(best Result)) Result {
+	k := newShrinker(s, failure, progress)
 	c := k.shrink(ctx, budget)
 	k.recordWitness(ctx, c)
 	return k.result(c, ctx.Err() == nil && c.runs > 1)
@@ -82,12 +81,6 @@ func (k *shrinker) recordWitness(ctx context.Context, c *candidate) {
 	})
 }
 
-func (k *shrinker) showProgress(progress func(best Result)) (stop func()) {
-	own := k.searcher.Progress
-	k.searcher.Progress = func([]trial.Phase) { progress(k.result(k.leader(), false)) }
-	return func() { k.searcher.Progress = own }
-}
-
 func (k *shrinker) result(c *candidate, finished bool) Result {
 	r := Result{Plan: c.plan, Finished: finished, Broad: k.broad, Needs: k.needs(c), Recorded: c.recorded, Other: k.other}
 	if failed := cmp.Or(c.recorded, c.witness); failed != nil {
@@ -105,7 +98,7 @@ func (k *shrinker) result(c *candidate, finished bool) Result {
 
 // A shrinker looks for the best plan that fails as a given trial did.
 type shrinker struct {
-	searcher   *search.Searcher
+	searcher   search.Stage
 	failure    search.Outcome
 	rand       *rand.Rand
 	original   *candidate
@@ -118,8 +111,9 @@ type shrinker struct {
 	budget time.Duration
 }
 
-func newShrinker(s *search.Searcher, failure search.Outcome) *shrinker {
+func newShrinker(s search.Stage, failure search.Outcome, progress func(best Result)) *shrinker {
 	k := &shrinker{searcher: s, failure: failure, rand: rand.New(rand.NewPCG(failure.Plan.Seed, 1)), byKey: make(map[string]*candidate)}
+	k.searcher.Progress = func([]trial.Phase) { progress(k.result(k.leader(), false)) }
 	k.startFrom(failure)
 	k.original = k.start
 	return k

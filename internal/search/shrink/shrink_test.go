@@ -42,8 +42,8 @@ func shrinkSteps(t *testing.T, m *simulated.System, seed uint64, steps int, fail
 }
 
 func shrinkerOf(m *simulated.System, seed uint64, failure trial.Result) *shrinker {
-	s := &search.Searcher{Runner: m.Runner(seed), Parallel: 6}
-	return newShrinker(s, search.Outcome{Result: failure, Judgment: judge.Trial(failure, nil)})
+	s := search.Stage{Searcher: &search.Searcher{Runner: m.Runner(seed), Parallel: 6}}
+	return newShrinker(s, search.Outcome{Result: failure, Judgment: judge.Trial(failure, nil)}, func(Result) {})
 }
 
 // atRate judges a plan by how often it fails.

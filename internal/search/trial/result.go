@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/internal/text/transcript"
+	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // A Result holds everything that a trial has observed. It has no verdict: package judge derives the verdict.
@@ -131,6 +132,14 @@ func (f Failure) Line() string {
 		first += " " + testify.Summary(rest)
 	}
 	return excerpt.FirstLine(first)
+}
+
+// Summary returns the failure in one line. For a diagnosis it adds the cause, because the first lines of two different crashes are alike.
+func (f Failure) Summary() string {
+	if f.Cause == "" {
+		return f.Line()
+	}
+	return f.Line() + ": " + diagnostics.Printable(excerpt.FirstLine(f.Cause))
 }
 
 // Reports reports whether id covers the failure, or another finding in its message.

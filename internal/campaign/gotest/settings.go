@@ -1,4 +1,4 @@
-package explore
+package gotest
 
 import (
 	"cmp"
@@ -12,25 +12,24 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/campaign"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/shard"
-	"github.com/distkit/dist/internal/search/shrink"
-	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// The environment variables of [Run].
+// The environment variables of a campaign.
 const (
-	envExplore  = "DIST_EXPLORE"
+	envExplore  = campaign.EnvExplore
 	envFailures = "DIST_EXPLORE_FAILURES"
 	envParallel = "DIST_EXPLORE_PARALLEL"
-	envShrink   = "DIST_EXPLORE_SHRINK"
+	envShrink   = campaign.EnvShrink
 )
 
-// settings holds the configuration of [Run], from the environment and distributed.toml.
+// settings holds the configuration of a campaign, from the environment and distributed.toml.
 type settings struct {
 	search       time.Duration // how long to search; 0 means one trial
 	seed         uint64        // 0: not set
@@ -41,7 +40,7 @@ type settings struct {
 	adaptive     bool          // parallel is only an upper bound
 	skipBy       string        // the setting that skips plans that the machine cannot execute; "" if such plans fail
 	keep         bool          // keep the artifacts of the single trial, even if it passes
-	shrink       time.Duration // negative: not set; 0: a failure is neither saved nor shrunk
+	shrink       time.Duration // see campaign.Test
 	debug        bool          // DIST_DEBUG is set
 	simulate     simulation.Mode
 
@@ -54,7 +53,7 @@ type settings struct {
 const maxParallel = 1024
 
 func readSettings() (settings, error) {
-	s := settings{shrink: -1, failures: 1}
+	s := settings{shrink: campaign.DefaultShrink, failures: 1}
 	var errs [7]error
 	c, _ := config.Load(scope.ConfigDir) // the first trial reports an error
 	if text := os.Getenv(envExplore); text != "" {
@@ -108,15 +107,4 @@ func defaultParallel(c *config.Config) int {
 		n = min(n, manager.AtOnce(c).Nodes/3)
 	}
 	return max(n, 1)
-}
-
-// shrinkBudget returns the time allowed for shrinking a failure, or 0 if the failure should only be measured.
-func (s settings) shrinkBudget(failure trial.Result) time.Duration {
-	if s.shrink >= 0 {
-		return s.shrink
-	}
-	if s.search == 0 { // go test may show nothing until the test has ended
-		return 0
-	}
-	return shrink.Budget(failure)
 }

@@ -1,4 +1,4 @@
-package explore
+package gotest
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // This file replaces the ordinary tests that may be simulated. dist.Require would be too late for that: the code before it has
@@ -26,7 +27,7 @@ func init() { simulation.Install = install }
 
 // install implements simulation.Install.
 func install(s simulation.Session) error {
-	if guest != nil {
+	if simulated.On {
 		return guest.Install(s)
 	}
 	sim.ExitIfAsked()

@@ -1,4 +1,4 @@
-package explore
+package gotest
 
 import (
 	"bytes"
@@ -19,7 +19,7 @@ import (
 	"github.com/distkit/dist/internal/sys/testflag"
 )
 
-// replayed is the set of plan directories that calls to Run have read, as slash-separated paths.
+// replayed is the set of plan directories that calls of explore.Run have read, as slash-separated paths.
 var replayed sync.Map
 
 func init() { scope.AfterTests = reportOrphans }

@@ -1,4 +1,4 @@
-package explore
+package gotest
 
 import (
 	"path/filepath"
@@ -11,6 +11,8 @@ import (
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/failure/source"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/harness"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -21,8 +23,8 @@ var prebuilding sync.Mutex
 
 // prebuild builds the programs that trials may run, if distkit search is going to ship them to pods. It builds
 // every package in the configuration, because a trial may choose any program, or upgrade to it.
-func (e *exploration) prebuild() error {
-	t := e.test
+func (s subject) prebuild(trials harness.Test, plans corpus.Corpus) error {
+	t := s.t
 	if !prebuilt.Filling() {
 		return nil
 	}
@@ -54,5 +56,6 @@ func (e *exploration) prebuild() error {
 	if _, err := builder.BuildAll(t.Context(), r); err != nil {
 		return failure.Diagnose(failure.Of(err, diagnostics.Failure{Phase: diagnostics.PhasePrepare, Op: "build programs for the pods"}))
 	}
-	return e.simulate()
+	_, _, err = s.chooseBackend(trials, plans) // which builds the simulation
+	return err
 }

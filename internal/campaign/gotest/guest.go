@@ -1,6 +1,6 @@
 //go:build distsim
 
-package explore
+package gotest
 
 import simulated "github.com/distkit/dist/internal/sim/guest"
 

@@ -1,4 +1,4 @@
-package explore
+package gotest
 
 import (
 	"fmt"
@@ -8,22 +8,36 @@ import (
 	"testing"
 )
 
-// subtests runs the replays and the search of one call of Run, so that one that fails or is skipped does not end the others.
+// subtests runs the replays and the search of one call of explore.Run, so that one that fails or is skipped does not end the others.
 type subtests struct {
 	t        testing.TB
 	failures []string // of the parts, if t has no subtests
+
+	names             []string // also of those that -run or -skip has left out
+	selected, skipped int
 }
 
 // run runs f as a subtest if the test is a *testing.T, and as a part otherwise.
 func (s *subtests) run(name string, f func(testing.TB)) {
 	s.t.Helper()
+	s.names = append(s.names, name)
+	counted := func(t testing.TB) {
+		t.Helper()
+		s.selected++
+		defer func() {
+			if t.Skipped() {
+				s.skipped++
+			}
+		}()
+		f(t)
+	}
 	if t, ok := s.t.(*testing.T); ok {
-		t.Run(name, func(t *testing.T) { t.Helper(); f(t) })
+		t.Run(name, func(t *testing.T) { t.Helper(); counted(t) })
 		return
 	}
 	p := &part{TB: s.t}
 	var wg sync.WaitGroup
-	wg.Go(func() { f(p) })
+	wg.Go(func() { counted(p) })
 	wg.Wait()
 	s.failures = append(s.failures, p.failures...)
 }

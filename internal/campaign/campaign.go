@@ -1,0 +1,150 @@
+package campaign
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/shard"
+	"github.com/distkit/dist/internal/search/trial"
+)
+
+// The variables that remedies name. A campaign does not read them.
+const (
+	EnvExplore = "DIST_EXPLORE"
+	EnvShrink  = "DIST_EXPLORE_SHRINK"
+)
+
+// A Test describes the subject of a campaign, and what the user wants of it.
+type Test struct {
+	// Ordinary says that a trial is a whole run of the test, without steps. Its seed repeats a failure, so no plan is saved.
+	Ordinary bool
+	Corpus   corpus.Corpus // of its plans; zero for an ordinary test
+
+	Seed   uint64        // of the first new trial; the others are derived from it
+	For    time.Duration // how long the user wants to search; 0 for a plain go test, which has time for only a few trials
+	Shrink time.Duration // the budget for each failure; DefaultShrink, or 0 to neither save nor shrink it
+	Keep   bool          // keep the artifacts of new trials that pass
+
+	// WantsSimulation says that the test asks for a simulation, whether or not its backend is one.
+	WantsSimulation bool
+	// SkipBy names the setting that skips a plan that the machine cannot execute; "" if such a plan fails.
+	SkipBy string
+
+	// Observe is called on the goroutine that has called the campaign. It may be nil.
+	Observe func(Event)
+	// Interruptible returns a context that Ctrl-C ends with search.ErrInterrupted. A campaign uses it while it works on a failure
+	// that it has yet to report. It may be nil.
+	Interruptible func(context.Context) (_ context.Context, stop func())
+}
+
+// DefaultShrink is the Test.Shrink that leaves the budget to the campaign.
+const DefaultShrink = -1
+
+// A Campaign holds what the trials of one test have shown so far. Call its methods from one goroutine.
+type Campaign struct {
+	test     Test
+	backend  Backend
+	searcher *search.Searcher // of the backend
+	real     *search.Searcher // of real processes; nil if the test forbids them
+
+	marks    marks
+	replays  replays
+	trials   newTrials
+	failures failures
+
+	gaps       owed.List // of the replays
+	skipped    owed.List // the saved plans whose trials have skipped themselves
+	claimsPass bool      // some result is not a skip
+}
+
+// New returns a campaign that has run no trial yet.
+func New(t Test, b Backend) *Campaign {
+	if t.Observe == nil {
+		t.Observe = func(Event) {}
+	}
+	if t.Interruptible == nil {
+		t.Interruptible = func(ctx context.Context) (context.Context, func()) { return ctx, func() {} }
+	}
+	c := &Campaign{test: t, backend: b}
+	c.searcher = c.newSearcher(b)
+	if !b.IsSimulated() {
+		c.real = c.searcher
+	} else if b.Real != nil {
+		c.real = c.newSearcher(*b.Real)
+	}
+	return c
+}
+
+func (c *Campaign) newSearcher(b Backend) *search.Searcher {
+	s := &search.Searcher{Parallel: b.Parallel, Overloaded: b.Overloaded}
+	if b.Adaptive {
+		s.Parallel, s.Most = 1, b.Parallel
+	}
+	s.Runner = func(ctx context.Context, spec trial.Spec, enter func(trial.Phase)) trial.Result {
+		if r, ok := c.trials.probed(spec); ok {
+			return r
+		}
+		spec.Keep = c.test.Keep && !spec.Replay
+		r := b.Run(ctx, spec, enter)
+		c.marks.observe(r)
+		return r
+	}
+	return s
+}
+
+// conclude records a result, and returns it.
+func (c *Campaign) conclude(r Result) Result {
+	c.claimsPass = c.claimsPass || !r.Skips()
+	c.test.Observe(Changed{})
+	return r
+}
+
+// Gaps returns what the replays and the search together had to exercise, met or not.
+func (c *Campaign) Gaps() owed.List {
+	gaps := c.gaps
+	if c.claimsPass {
+		gaps = gaps.With(c.skipped...)
+	}
+	if c.trials.tally == nil {
+		return gaps
+	}
+	gaps = gaps.With(c.trials.tally.Due()...)
+	if c.test.For == 0 {
+		return gaps
+	}
+	if verdict, reason := c.trials.tally.Verdict(); verdict == judge.Skipped && c.Failures() == 0 {
+		gaps = gaps.With(shard.Skipped(reason))
+	}
+	return gaps.With(c.marks.gaps()...)
+}
+
+// Failures returns the number of different failures so far.
+func (c *Campaign) Failures() int { return c.failures.distinct }
+
+// Added returns the plans that the campaign has saved for new failures.
+func (c *Campaign) Added() []*corpus.Entry { return c.failures.added }
+
+// failures is what a campaign has found.
+type failures struct {
+	all      []*Failure
+	added    []*corpus.Entry
+	reported finding.Set // with their symptoms; the rest of the search treats them as known
+	distinct int
+}
+
+// count records a failure whose investigation has ended. first is the trial in which it occurred, before shrinking.
+func (fs *failures) count(f *Failure, first search.Outcome) {
+	if !slices.Concat(f.known, fs.reported).Given(first.Plan.Causes()).Has(first.Failure.Identity) {
+		fs.distinct++
+	}
+	fs.reported = append(fs.reported, first.Failure.Identity, f.File().Identity)
+	for _, also := range slices.Concat(first.Failure.Also, f.Trial.Failure.Also) { // one bug often shows as several anomalies
+		fs.reported = append(fs.reported, also.Identity)
+	}
+}
