@@ -82,11 +82,13 @@ func (p *planPass) planTests() {
 			continue
 		}
 		calls := fn.reached
-		if fn.stated == nil && len(calls) == 0 {
-			continue
+		if fn.stated != nil || len(calls) > 0 {
+			p.result.Tests = append(p.result.Tests, p.planTest(fn, calls))
+		} else if t, ok := p.planWithoutCluster(fn); ok {
+			p.result.Tests = append(p.result.Tests, t)
 		}
-		p.result.Tests = append(p.result.Tests, p.planTest(fn, calls))
 	}
+	p.checkSimulateDefault()
 	for _, t := range p.result.Tests {
 		p.result.Plan.Tests = append(p.result.Plan.Tests, t.Test)
 	}
@@ -232,7 +234,7 @@ func (p *planPass) checkDirective(fn *function, calls []*reached) {
 		return
 	}
 	if len(calls) == 0 {
-		if p.registers() {
+		if p.registers() || onlyAsksForSimulation(d.Requirement) {
 			return
 		}
 		p.report(Unused, d.at(), nil, "%s has a dist directive and never calls dist.Require: it runs without a cluster", fn.decl.Name.Name)

@@ -26,7 +26,7 @@ func (p *planPass) planSimulation(fn *function, stated requirement.Requirement, 
 		r.Simulate = p.maySearch(fn)
 		return
 	}
-	if p.reaches(fn, func(callee *types.Func) bool { return exploreName(callee) == "Run" }) {
+	if p.reaches(fn, isSearch) {
 		return
 	}
 	t.Simulated = fn.kind == 'T'
@@ -36,6 +36,36 @@ func (p *planPass) planSimulation(fn *function, stated requirement.Requirement, 
 			at, _ = fn.stated.find("", word)
 		}
 		p.report(BadRequirement, at, nil, "%s cannot be simulated, because %s, or remove the word %s", t.Name, obstacle, word)
+	}
+}
+
+// planWithoutCluster plans a test that has no directive and needs no cluster, if the package's default is to simulate all tests.
+// It gets no word, so it runs as ever where a simulation lacks something: nothing says that it needs virtual time.
+func (p *planPass) planWithoutCluster(fn *function) (_ Test, ok bool) {
+	if p.def == nil || !p.def.SimulateOnly {
+		return Test{}, false
+	}
+	if p.reaches(fn, isSearch) || p.obstacleToSimulation(fn, requirement.Requirement{}) != "" {
+		return Test{}, false
+	}
+	t := requirement.Test{Name: fn.decl.Name.Name, Simulated: true}
+	return Test{Test: t, Constraint: fn.file.constraint, Pos: fn.decl.Name.Pos(), Why: "no cluster; simulated by the package's default"}, true
+}
+
+// onlyAsksForSimulation reports whether a directive has an effect even on a test without a cluster, and no word that has none.
+func onlyAsksForSimulation(r requirement.Requirement) bool {
+	text := r.String()
+	return text == requirement.WordSimulate || text == requirement.WordSimulateOnly
+}
+
+// checkSimulateDefault reports the word simulate in a package's default if no test has it. The package has no search then.
+func (p *planPass) checkSimulateDefault() {
+	if p.def == nil || !p.def.Simulate || p.def.SimulateOnly {
+		return
+	}
+	if !slices.ContainsFunc(p.result.Tests, func(t Test) bool { return t.Requirement.Simulate }) {
+		at, _ := p.def.find("", requirement.WordSimulate)
+		p.report(Unused, at, nil, "simulate has no effect: in a package's default it applies only to searches: write it above each test, or write simulate=only")
 	}
 }
 
@@ -55,6 +85,8 @@ func (p *planPass) obstacleToSimulation(fn *function, r requirement.Requirement)
 	}
 	return ""
 }
+
+func isSearch(fn *types.Func) bool { return exploreName(fn) == "Run" }
 
 func isSweep(fn *types.Func) bool { return isCrashes(fn) || isServiceSweep(fn) }
 

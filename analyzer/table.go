@@ -98,8 +98,8 @@ var Findings = []Finding{
 	},
 	{
 		Code:  Unused,
-		Title: "directive of a test that never calls dist.Require",
-		Text:  "The directive declares what the test needs, and `dist.Require` acquires it. Without the call, the test runs without a cluster and passes without testing what it should. Not reported if the test passes its `t` somewhere distvet cannot follow, such as to a function value or a test suite, or runs subtests defined elsewhere, such as in a package-level table.",
+		Title: "directive that has no effect",
+		Text:  "The directive declares what the test needs, and `dist.Require` acquires it. Without the call, the test runs without a cluster and passes without testing what it should. Not reported if the test passes its `t` somewhere distvet cannot follow, such as to a function value or a test suite, or runs subtests defined elsewhere, such as in a package-level table. Also reported for the word `simulate` in the default of a package that has no search.",
 		Bad:   "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\t… // starts servers by itself\n}",
 		Good:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)",
 	},

@@ -73,6 +73,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		for _, w := range p.Warnings {
 			fmt.Fprintln(stderr, w)
 		}
+		for _, f := range p.Findings {
+			if f.Code == analyzer.Unused { // nothing else would tell an author who does not run distvet
+				fmt.Fprintln(stderr, f)
+			}
+		}
 		warnOfMain(stderr, p.Findings)
 		for i := range p.Files {
 			f := &p.Files[i]

@@ -105,7 +105,7 @@ func (r *Request) apart() bool {
 // Spares returns how many nodes a test may take from the warm pool: the nodes of the test binary that were started ahead of time.
 func Spares(t requirement.Test, c *config.Config, short bool) int {
 	r := Request{Requirement: t.Requirement, Faults: t.Faults, Disks: t.Disks, Config: c}
-	isSimulated := t.Requirement.Simulate || t.Requirement.SimulateOnly
+	isSimulated := t.Simulated || t.Requirement.Simulate || t.Requirement.SimulateOnly
 	if t.Requirement.RunsPrograms() || isSimulated || r.apart() {
 		return 0
 	}
