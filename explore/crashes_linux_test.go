@@ -348,9 +348,9 @@ for example at point 9, after 1 Ack, in model names: a power failure that keeps 
   ----  crash
      8  sync state
 lost 600 bytes of state
-kept: [^\n]*/dir
-verify it again: DIST_CRASH='[^\n]*' go test -v[^\n]* -run '\^TestReport\$' github.com/distkit/dist/explore$`)
-	kept := regexp.MustCompile(`DIST_CRASH='(.*?)'`).FindStringSubmatch(r.String())[1]
+kept: +[^\n]*/dir
+replay: DIST_CRASH=[^\n]* go test -v[^\n]* -run '\^TestReport\$' github.com/distkit/dist/explore$`)
+	kept := regexp.MustCompile(`DIST_CRASH='?(.*?)'? go test`).FindStringSubmatch(r.String())[1]
 	if data, err := os.ReadFile(filepath.Join(kept, "dir", "state")); err != nil || len(data) > 0 {
 		t.Errorf("the kept state has %q, %v", data, err)
 	}

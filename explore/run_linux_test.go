@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -160,10 +161,10 @@ func (s subject) save(name, plan string) {
 
 func TestRunFindsShrinksAndReplays(t *testing.T) {
 	s := newSubject(t)
-	m := s.run("forgets", exitFail, `--- FAIL: TestSubject/search.*the write is lost.*chosen: .*\d\. [^\n]*kill.*repeats \d+ of \d+ times`+
+	m := s.run("forgets", exitFail, `--- FAIL: TestSubject/search.*the write is lost.*chosen: .*\d\. [^\n]*kill`+
 		`.*plan: +(\S+).*replay: go test .*-run '(\S+)'.*report: go tool distkit report '?([^'\n]+)'?\n`,
 		"DIST_EXPLORE=4m", "DIST_SEED=1", "DIST_EXPLORE_SHRINK=2m")
-	if lines := strings.Count(m[0], "\n"); lines > 24 {
+	if lines := strings.Count(m[0], "\n"); lines > 13 {
 		t.Errorf("the failure takes %d lines:\n%s", lines, m[0])
 	}
 	if plans := s.plans(); len(plans) != 1 || plans[0] != filepath.Join(s.dir, m[1]) {
@@ -179,8 +180,9 @@ func TestRunFindsShrinksAndReplays(t *testing.T) {
 func TestPlainRunFailsWithoutShrinking(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
-	m := s.run("forgets", exitFail, `--- FAIL.*the write is lost.*plan: +(\S+).*shrink: DIST_EXPLORE_SHRINK=5m go test.*report: go tool distkit report '?([^'\n]+)'?\n`)
+	m := s.run("forgets", exitFail, `--- FAIL.*the write is lost.*DIST_EXPLORE_SHRINK=5m may reduce.*plan: +(\S+).*report: go tool distkit report '?([^'\n]+)'?\n`)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "replay.txt")))), `^go test [^\n]*\n`+m[1]+`\n$`)
+	s.match(string(must(os.ReadFile(filepath.Join(m[2], "output.txt")))), `the write is lost.*repeats \d+ of \d+ times.*shrink: DIST_EXPLORE_SHRINK=5m go test.*hits: kill`)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "plan.json")))), `"nodes": \["node-1"\],.*"kind":"kill"`)
 	s.run("forgets", exitFail, `saved `+m[1]+`; shrinking .*the saved plan fails`, "DIST_EXPLORE_SHRINK=1ms")
 
@@ -272,7 +274,7 @@ func TestRunReplays(t *testing.T) {
 	s.save("large.json", planOfLarge)
 	s.save("small.json", strings.Replace(planOfLarge, "large", "small", 1))
 	s.save("README.md", "notes")
-	s.run("passes", exitPass, `large.json: 3 trials.*small.json: 3 trials.*search.*1 trial, .*DIST_SEED=1;.*\nPASS\n`, "-test.v")
+	s.run("passes", exitPass, `large.json: 3 trials.*small.json: 3 trials.*search.*1 trial, .*DIST_SEED=1\n.*no failure found.*\nPASS\n`, "-test.v")
 	s.run("large fails", exitFail, `FAIL: TestSubject/large.*too large.*PASS: TestSubject/small [^\n]*\nFAIL\n|too large.*FAIL: TestSubject/large.*PASS: TestSubject/small [^\n]*\nFAIL\n`, "-test.v")
 	s.run("large fails", exitPass, `^PASS\n`, "-test.run=^TestSubject$/small")
 	s.run("passes", exitFail, `nothing was tested.*large, small, search.*FAIL\n`, "-test.run=^TestSubject$/gone")
@@ -285,6 +287,32 @@ func TestRunReplays(t *testing.T) {
 	s.save("steps.json", strings.Replace(planOfLarge, `[]`, "[\n"+`{"kind": "kill", "nodes": ["all"]}]`, 1))
 	s.run("passes", exitFail, `TestSubject/large.json:3: the plan does not fit the test: [^\n]*"huge".*Edit the plan`+
 		`.*TestSubject/small.json:2: the file is truncated.*TestSubject/steps.json:5: the plan does not fit.*\nFAIL\n`)
+}
+
+var _ = flag.Int("n", 0, "a flag of the package's own, whose name the go command has too")
+
+func TestCommandsCarryTheTestsFlags(t *testing.T) {
+	s := newSubject(t)
+	s.run("another bug", exitFail, `replay: go test -v [^\n]*-short -run \S+ \S+ -args -n=3\n`, "-test.short", "-n=3")
+}
+
+func TestRunPassesBriefly(t *testing.T) {
+	s := newSubject(t)
+	s.run("passes", exitPass, `^explore: TestSubject: searching for 1ms[^\n]*\nexplore: TestSubject: no failure found: \d+ trials?[^\n]*\n`+
+		` +note: +without a workload[^\n]*\n +to test more: DIST_EXPLORE=1m go test [^\n]*\nPASS\n`, "DIST_EXPLORE=1ms")
+}
+
+func TestVariablesWithoutEffect(t *testing.T) {
+	s := newSubject(t)
+	const needsOnlyACluster = "-test.run=^TestTrialsAreApart$"
+	variables := []string{"DIST_EXPLORE=1ms", "DIST_EXPLORE_FAILURES=2", "DIST_EXPLORE_SHRINK=1s", "DIST_SIMULATE=on", "DIST_CRASH=all", "DIST_EXCHANGE=all"}
+	out := s.run("", exitPass, `.*`, append(variables, needsOnlyACluster)...)[0]
+	for _, variable := range variables {
+		s.match(out, "dist: "+variable+" has affected no test of this package: it is for ")
+	}
+	if out := s.run("passes", exitPass, `.*`, "DIST_EXPLORE=1ms", "DIST_EXPLORE_FAILURES=2", "DIST_SEED=3")[0]; strings.Contains(out, "affected no test") {
+		t.Errorf("a search has used them:\n%s", out)
+	}
 }
 
 func TestRunSettings(t *testing.T) {
@@ -406,7 +434,7 @@ func TestRunRenewsReleasedSignatures(t *testing.T) {
 func TestRunSavesBrokenEditWithoutSteps(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
-	name := s.run("broken edit", exitFail, `0 steps, shrunk from \d+.*up to 3 times.*--- FAIL: TestSubject/(\w+)`)[1]
+	name := s.run("broken edit", exitFail, `up to 3 times.*0 steps, shrunk from \d+.*--- FAIL: TestSubject/search.*--- FAIL: TestSubject/(\w+)`, "-test.v")[1]
 	s.run("broken edit", exitFail, `the saved plan fails.*0 steps`, "-test.run=^TestSubject$/"+name) // as gotestsum --rerun-fails would
 }
 

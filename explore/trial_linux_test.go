@@ -30,6 +30,7 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/nemesis"
@@ -438,8 +439,8 @@ func TestOutputShowsCauses(t *testing.T) {
 			t.Log(killed("node-2"))
 		}, "node-1 did not stop and was killed   [DIST-PROGRAM-STOP]\n  cause: program kv did not exit within 1s", 1},
 	} {
-		printer := output.Printer{Command: func(string) string { return "" }}
-		out := printer.Failure(&campaign.Failure{Trial: tryOnce(t, c.body)})
+		printer := output.Printer{Command: rerun.Test}
+		out, _ := printer.Result(campaign.Result{Failure: &campaign.Failure{Trial: tryOnce(t, c.body)}})
 		if !strings.Contains(out, c.want) || strings.Count(out, "\nalso: ") != c.also {
 			t.Errorf("%s: want %q and %d other diagnoses:\n%s", name, c.want, c.also, out)
 		}

@@ -38,9 +38,30 @@ func TestOrdinaryTestsThatPass(t *testing.T) {
 	p.run("TestAnHour", "DIST_SIMULATE=off DIST_STRICT=1", 0, `--- SKIP`, `!not covered`)
 	p.run("TestWay", "WAY=skip", 0, `--- SKIP`, `not today`)
 	p.run("TestWay", "WAY=skip-later", 0, `5 trials \(4 skipped\)`, `not covered: .*most of them skipped`)
-	p.run("TestSubtests/mistyped", "", 0, `--- SKIP`, `no tests to run`)
+	p.run("TestSubtests/mistyped", "", 0, `--- SKIP`, `\ntesting: warning: no tests to run\n`)
+	p.run("TestSubtests/mistyped|TestAnHour", "", 0, `!\ntesting: warning`)
 	p.run("TestWay", "WAY=search", 0, `--- PASS: TestWay/search`, `5 trials`)
 	p.run("TestWay", "WAY=gap", 0, `not covered: TestWay: .*\[idle\]`)
+}
+
+func TestCountTriesNewSeeds(t *testing.T) {
+	p := newProject(t, searches)
+	seedsOf := func(env, count string) (seeds []string, out []byte) {
+		cmd := p.command("TestAnHour", env)
+		cmd.Args = append(cmd.Args, "-test.count="+count)
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return regexp.MustCompile(`DIST_SEED=\d+:`).FindAllString(string(out), -1), out
+	}
+	once, _ := seedsOf("", "1")
+	twice, out := seedsOf("", "2")
+	if distinct := slices.Compact(slices.Sorted(slices.Values(twice))); len(distinct) != 10 || !slices.Equal(twice[:5], once) {
+		t.Errorf("want the seeds %q, and five others:\n%s", once, out)
+	}
+	_, out = seedsOf("DIST_SEED=7", "2")
+	wantText(t, out, `-count repeats the same simulated run, because DIST_SEED is set`)
 }
 
 func TestOrdinaryTestsThatFail(t *testing.T) {

@@ -33,8 +33,8 @@ func (c *Campaign) findInevitable(ctx context.Context, f *Failure) {
 	case err == nil:
 		f.Inevitable = &at
 	case ctx.Err() != nil:
-		f.note("there was no time to find out when the failure became inevitable: raise %s", EnvShrink)
+		f.NotBisected = "there was no time: raise " + EnvShrink
 	default:
-		f.note("cannot tell when the failure became inevitable: %s", excerpt.FirstLine(err.Error()))
+		f.NotBisected = excerpt.FirstLine(err.Error())
 	}
 }

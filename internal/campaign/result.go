@@ -73,16 +73,17 @@ type Failure struct {
 	Adapted []string // how the replay has differed from the saved plan
 
 	// What it takes.
-	Trial      search.Outcome // a run that has it; of Plan, if one was recorded
-	Plan       faultplan.Plan // the best so far
-	ShrunkFrom int            // the number of steps before shrinking
-	Unshrunk   bool           // shrinking has not finished
-	Needs      []vary.Kind    // the variations that shrinking has shown to matter
-	Yielded    []vary.Yielded // where Plan yields; needed if Trial is a run of another plan
-	Repeats    Repeats
-	Inevitable *time.Duration  // since when it was certain, on the report's timeline; nil if that is not known
-	Other      *search.Outcome // a different failure, seen while shrinking
-	Notes      []string
+	Trial       search.Outcome // a run that has it; of Plan, if one was recorded
+	Plan        faultplan.Plan // the best so far
+	ShrunkFrom  int            // the number of steps before shrinking
+	Unshrunk    bool           // shrinking has not finished
+	Needs       []vary.Kind    // the variations that shrinking has shown to matter
+	Yielded     []vary.Yielded // where Plan yields; needed if Trial is a run of another plan
+	Repeats     Repeats
+	Inevitable  *time.Duration  // since when it was certain, on the report's timeline; nil if that is not known
+	NotBisected string          // why it is not known, if the campaign has tried to find out
+	Other       *search.Outcome // a different failure, seen while shrinking
+	Notes       []string
 
 	// Whether a simulation is to blame.
 	OnReal  *Comparison // nil unless it was to be tried on real processes

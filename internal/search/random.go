@@ -55,6 +55,20 @@ func NewRandom(seed uint64) *Random {
 // NewSeed turns random bits into a valid seed, small enough for tools that read JSON numbers as floats.
 func NewSeed(bits uint64) uint64 { return bits>>16 + 1 }
 
+// PlainSeed returns the first seed of a plain go test, in a repetition of -count that is numbered from 0. Like the seeds that a
+// Random derives for its first trials, it has the ordinary theme.
+func PlainSeed(repetition int) uint64 {
+	if repetition == 0 {
+		return 1
+	}
+	seeds := rand.New(rand.NewPCG(uint64(repetition), 2))
+	seed := NewSeed(seeds.Uint64())
+	for faultplan.ThemeOf(seed) != faultplan.Ordinary {
+		seed = NewSeed(seeds.Uint64())
+	}
+	return seed
+}
+
 // Next implements [Strategy].
 func (r *Random) Next() (trial.Spec, bool) {
 	seed := r.nextSeed()

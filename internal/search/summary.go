@@ -27,13 +27,19 @@ func (t *Tally) Details() string {
 	for _, change := range t.adapted.names(true) {
 		lines += line("adapted", change)
 	}
-	if t.Operations == 0 && t.goal.For > 0 && t.With(judge.Passed) > 0 {
-		lines += line("note", "without a workload or a history, only the test's own checks can show that the faults met any work")
-	}
+	lines += line("note", t.Doubt())
 	for _, e := range excuse.Table {
 		lines += t.excuseLines(e)
 	}
 	return lines
+}
+
+// Doubt says why the pass of a search may mean little, although it has no gap; "" if there is no such reason.
+func (t *Tally) Doubt() string {
+	if t.Operations == 0 && t.goal.For > 0 && t.With(judge.Passed) > 0 && t.Earliest.Ordinary == nil {
+		return "without a workload or a history, only the test's own checks can show that the faults met any work"
+	}
+	return ""
 }
 
 func (t *Tally) excuseLines(e *excuse.Excuse) string {
@@ -64,11 +70,11 @@ func line(label, text string) string {
 	return "\n" + label + ": " + text
 }
 
-// IdleSteps returns a line for each step of a plan that had no effect in any replay. Each line begins with a newline.
-func (t *Tally) IdleSteps(steps []faultplan.Step) (lines string) {
+// IdleSteps returns a line for each step of a plan that had no effect in any replay.
+func (t *Tally) IdleSteps(steps []faultplan.Step) (lines []string) {
 	for i, step := range steps {
 		if t.isIdle(i) {
-			lines += fmt.Sprintf("\nstep %d had no effect in any try, so the plan may no longer test the original failure: %s   [%s]", i+1, step.Text(i), t.whyIdle[i])
+			lines = append(lines, fmt.Sprintf("step %d had no effect in any try, so the plan may no longer test the original failure: %s   [%s]", i+1, step.Text(i), t.whyIdle[i]))
 		}
 	}
 	return lines

@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
+	"github.com/distkit/dist/internal/session/unused"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/preset"
 	"github.com/distkit/dist/internal/sys/standby"
@@ -190,6 +191,9 @@ func (s *Session) End(code int) int {
 		if p.Fails && code == 0 {
 			code = 1
 		}
+	}
+	for _, line := range unused.Report() {
+		fmt.Fprintln(os.Stderr, line)
 	}
 	if s.reportRealClusters() && code == 0 {
 		code = 1

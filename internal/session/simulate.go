@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/session/tenant"
+	"github.com/distkit/dist/internal/session/unused"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/testflag"
@@ -100,7 +101,11 @@ func (s *Session) recordHang() {
 // noteRealCluster remembers a test that asks for real processes although it may be meant for simulation. s.mu is held.
 func (s *Session) noteRealCluster(r Request, plan requirement.Test) error {
 	mode, err := simulation.ReadMode()
-	if simulated.On || r.Scope.Isolated || mode == simulation.Off {
+	if simulated.On || r.Scope.Isolated {
+		return nil
+	}
+	unused.NoteTest()
+	if mode == simulation.Off {
 		return nil
 	}
 	if s.onReal == nil {

@@ -34,6 +34,7 @@ import (
 type Test struct {
 	ID       scope.ID
 	Ordinary bool
+	Only     bool   // it must not run on real processes
 	Package  string // its import path
 	Config   *config.Config
 	Programs []string // those that its directive names; others are linked in when a trial asks for them

@@ -27,25 +27,27 @@ import (
 
 // This file makes a trial of one run of an ordinary test.
 
-// selection returns the value of -run, and the other flags, that run the ordinary test alone, but otherwise as this process would.
+// selection returns the value of -run, and any -test.skip, that run the ordinary test alone, with the subtests that this process would run.
 func (t Test) selection() (pattern string, flags []string) {
 	pattern = cmp.Or(session.Narrow(testflag.Value("run"), t.ID.Top), rerun.Pattern(t.ID.Top))
 	if skip := session.Narrow(testflag.Value("skip"), t.ID.Top); skip != "" {
 		flags = append(flags, "-test.skip="+skip)
 	}
-	return pattern, append(flags, testFlags(isForOrdinaryTest)...)
+	return pattern, flags
 }
 
 // Command returns the go test command that selects the same ordinary test, with the same subtests and flags.
-func (s *Simulator) Command() string {
-	pattern, flags := s.test.selection()
-	return rerun.Matching(pattern, flags...)
+func (s *Simulator) Command() rerun.Command {
+	c := rerun.Test(s.test.ID.Top)
+	c.Pattern, c.Select = s.test.selection()
+	c.Select = append(c.Select, testflag.Given(isForSubtests)...)
+	return c
 }
 
 // ordinaryArgs returns the arguments of a test binary that runs the ordinary test.
 func (t Test) ordinaryArgs() []string {
 	pattern, flags := t.selection()
-	return append([]string{transcript.Flag, "-test.run=" + pattern}, flags...)
+	return slices.Concat([]string{transcript.Flag, "-test.run=" + pattern}, flags, testflag.Given(isForOrdinaryTest))
 }
 
 // unpackOrdinary is unpack for an ordinary test.
@@ -71,6 +73,7 @@ func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
 	o := &trial.Ordinary{
 		Transcript: transcript.Parse(top, string(run.Output), capture.CutFraming), Summary: run.Summary,
 		IsSearch: run.IsSearch, HasFaults: run.HasFaults, Hangs: run.Hang != "",
+		SelectsNothing: bytes.Contains(run.Output, []byte("\ntesting: warning: no tests to run\n")),
 	}
 	r := trial.Result{Ordinary: o}
 
@@ -96,7 +99,7 @@ func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
 		fail("fails "+failed.Attr("dist.code"), trial.Failure{Text: text}.Line()) // the transcript has the rest
 	case run.Exit != "":
 		fail("fails afterwards", "the test binary ended with "+exit+" after the test")
-	case verdict == transcript.Skip, bytes.Contains(run.Output, []byte("\ntesting: warning: no tests to run\n")): // -run has matched no subtest
+	case verdict == transcript.Skip, o.SelectsNothing:
 		r.Skipped = top + " was skipped"
 	}
 	return r, nil

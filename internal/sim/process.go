@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/lazy"
@@ -44,7 +45,7 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 		spec = trial.Spec{Plan: spec.Plan} // so the seed alone repeats it
 	} else {
 		test, flags := s.test.ID.Selector()
-		j.Args = slices.Concat(j.Args, []string{"-test.run=" + rerun.Pattern(test)}, testFlags(isForTrial), flags)
+		j.Args = slices.Concat(j.Args, []string{"-test.run=" + rerun.Pattern(test)}, testflag.Given(isForTrial), flags)
 		j.Env = guestEnv(rerun.Env(), "failed")
 	}
 	spec.Name = "trial"

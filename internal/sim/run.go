@@ -101,7 +101,9 @@ func (s *Simulator) withoutVerdict(ctx context.Context, spec trial.Spec, err err
 			text += fmt.Sprintf("\nTo repeat the trial, copy %s to the test's directory in testdata/dist.", filepath.Join(dir, name))
 		}
 	}
-	text += "\nDIST_SIMULATE=off runs the test on real processes."
+	if !s.test.Only {
+		text += "\nDIST_SIMULATE=off runs the test on real processes."
+	}
 	return trial.Result{Plan: plan, Failures: []trial.Failure{trial.NewFailure(finding.New(finding.Unusable, "not simulated"), text)}}
 }
 

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"flag"
 	"reflect"
 	"regexp"
 	"strings"
@@ -12,18 +11,6 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
-
-func TestOwnFlags(t *testing.T) {
-	defined := flag.NewFlagSet("", flag.ContinueOnError)
-	defined.String("test.run", "", "")
-	defined.Bool("test.v", false, "")
-	defined.Bool("test.short", false, "")
-	defined.Int("keys", 0, "")
-	got := keptFlags(defined, strings.Fields("-test.run X -test.v -keys 3 -ginkgo.v=true -test.short --keys=4 file -keys=5"), isForTrial)
-	if want := "-keys 3 -test.short --keys=4"; strings.Join(got, " ") != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
 
 func TestFirstDifference(t *testing.T) {
 	trace := func(messages string) []sched.Effect {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/campaign"
@@ -21,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/progress"
 )
 
 // This file decides whether trials are simulated.
@@ -140,15 +142,28 @@ func (s subject) buildSimulator() (*sim.Simulator, error) {
 	ctx, cancel := beforeTimeout(s.t)
 	defer cancel()
 	simulator, err := sim.New(ctx, sim.Test{
-		ID: s.id, Ordinary: s.ordinary, Package: packagePath(), Config: c, Programs: planned.Programs(),
+		ID: s.id, Ordinary: s.ordinary, Only: s.word == simulation.Only, Package: packagePath(), Config: c, Programs: planned.Programs(),
 		Twice: s.settings.simulate.IsTwice(), Debug: s.settings.debug,
-		Progress: func(format string, args ...any) { s.live(s.t, fmt.Sprintf(format, args...)) },
+		Progress: s.buildProgress(),
 		CoverDir: theSession.CoverDir, ProgramCoverDir: theSession.ProgramCoverDir,
 	})
 	if err == nil {
 		inputs.Uncache() // the cache cannot see what a simulation reads
 	}
 	return simulator, err
+}
+
+// buildProgress returns a function that prints the progress of a build: without -v, its first line and then ever fewer.
+func (s subject) buildProgress() func(format string, args ...any) {
+	var pacer *progress.Pacer
+	return func(format string, args ...any) {
+		if pacer == nil {
+			pacer = progress.NewPacer(time.Minute)
+		} else if !testing.Verbose() && !pacer.Due() {
+			return
+		}
+		s.live(s.t, fmt.Sprintf(format, args...))
+	}
 }
 
 // simulatedBackend returns the backend of a simulator. real runs the same trials on real processes.

@@ -46,6 +46,7 @@ func (o ordinaryTest) simulate(t *testing.T) (done bool) {
 	if s.isSwitchedOff() {
 		return false
 	}
+	s.useVariables()
 	if interrupted.Load() {
 		s.t.Skip("explore: interrupted")
 	}
@@ -119,6 +120,9 @@ func (r *run) runSeeds(t *testing.T) {
 	r.report(r.t, result)
 	r.debug(ctx, r.t, result)
 	if result.Skips() {
+		if result.Shown.Ordinary.SelectsNothing {
+			t.Run("", func(*testing.T) {}) // a test whose subtests are all left out does not count as run, so go test warns
+		}
 		t.SkipNow()
 	}
 	if result.Failure == nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,21 +13,10 @@ import (
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/session"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/rerun"
-	"github.com/distkit/dist/internal/text/plural"
 )
-
-// A subject is a test that wants a campaign: one call of explore.Run, or an ordinary test.
-type subject struct {
-	t        testing.TB
-	id       scope.ID
-	settings settings
-	word     simulation.Word
-	ordinary bool
-}
 
 // A run connects the campaign of a subject to package testing.
 type run struct {
@@ -38,6 +26,7 @@ type run struct {
 	simulator *sim.Simulator // that of the backend; nil if it has none
 	printer   *output.Printer
 	shard     shardFile
+	seed      uint64 // of the first new trial
 
 	current testing.TB           // the subtest that is running, or else t
 	running func(seeds []uint64) // see keepLastWords
@@ -45,16 +34,16 @@ type run struct {
 
 // newRun begins a campaign. plans is zero for an ordinary test.
 func (s subject) newRun(b campaign.Backend, plans corpus.Corpus) *run {
-	r := &run{subject: s, backend: b, current: s.t, running: func([]uint64) {}}
+	r := &run{subject: s, backend: b, seed: s.firstSeed(b), current: s.t, running: func([]uint64) {}}
 	r.simulator, _ = b.Simulator.(*sim.Simulator)
 	r.printer = &output.Printer{
-		Ordinary: s.ordinary, For: s.settings.search, Failures: s.settings.failures, Command: r.command,
-		Live: func(text string) { s.live(r.current, text) },
-		Log:  func(text string) { r.current.Logf("explore: %s", text) },
+		Verbose: testing.Verbose(), Ordinary: s.ordinary, For: s.settings.search, Command: r.command, Distkit: rerun.Distkit(),
+		Print: func(text string) { r.live(r.current, text) },
 	}
 	r.campaign = campaign.New(campaign.Test{
 		Ordinary: s.ordinary, Corpus: plans,
-		Seed: s.settings.firstSeed(), For: s.settings.search, Shrink: s.settings.shrink, Keep: s.settings.keep,
+		Seed: r.seed, For: s.settings.search, Shrink: s.settings.shrink, Keep: s.settings.keep,
+		FixedDir: fixedDir(), Thorough: s.wantsAllTries(),
 		WantsSimulation: s.wantsSimulation(), SkipBy: s.settings.skipBy,
 		Observe: r.observe, Interruptible: untilInterrupt,
 	}, b)
@@ -72,16 +61,6 @@ func (r *run) observe(event campaign.Event) {
 	r.printer.Observe(event)
 }
 
-// live prints at once. Without -v, a test's log appears only at the end, and only if the test fails.
-func (s subject) live(t testing.TB, text string) {
-	text = "explore: " + s.t.Name() + ": " + strings.ReplaceAll(text, "\n", "\n    ")
-	if testing.Verbose() {
-		fmt.Fprintln(t.Output(), text)
-	} else {
-		fmt.Fprintln(os.Stderr, text)
-	}
-}
-
 // beginSearch returns the context of the new trials. Call stop after the last.
 func (r *run) beginSearch() (_ context.Context, stop func()) {
 	ctx, cancel := beforeTimeout(r.t)
@@ -90,12 +69,12 @@ func (r *run) beginSearch() (_ context.Context, stop func()) {
 		return ctx, cancel
 	}
 	ctx, release := untilInterrupt(ctx)
-	r.printer.Live(fmt.Sprintf("searching for %v with DIST_SEED=%d, up to %s at once", s.search, s.firstSeed(), plural.Of(r.backend.Parallel, "trial")))
+	r.printer.Begin(r.seed, r.backend.Parallel)
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < s.search {
-		r.printer.Live(fmt.Sprintf("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second)))
+		r.live(r.current, fmt.Sprintf("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second)))
 	}
 	var dismiss func()
-	r.running, dismiss = keepLastWords(r.command(searchName))
+	r.running, dismiss = keepLastWords(r.command(output.SearchName).String())
 	return ctx, func() {
 		dismiss()
 		release()
@@ -127,20 +106,24 @@ func (r *run) report(t testing.TB, result campaign.Result) {
 	for _, warning := range result.Warnings {
 		r.live(t, warning)
 	}
-	switch {
-	case result.Failure != nil:
-		r.printer.Record(result.Failure)
-		t.Errorf("%s", r.printer.Failure(result.Failure))
-	case result.Fails():
-		t.Errorf("%s", r.printer.Inconclusive(result))
-		if text := output.Blame(result); text != "" {
-			t.Logf("explore: %s", text)
-		}
-	case result.Skips():
-	case result.Plan == nil && r.settings.search > 0:
-		r.live(t, r.printer.Summary(result))
-	default:
-		t.Logf("explore: %s", r.printer.Summary(result))
+	if result.Skips() {
+		return
+	}
+	say := func(text string) { t.Helper(); t.Logf("explore: %s", text) }
+	if wasAwaited := result.Plan == nil && r.settings.search > 0; wasAwaited && !result.Fails() {
+		say = func(text string) { r.live(t, text) }
+	}
+	short, details := r.printer.Result(result)
+	if details != "" && r.wantsDetails() {
+		say(details)
+	}
+	if result.Failure != nil {
+		r.printer.Record(result)
+	}
+	if result.Fails() {
+		t.Errorf("explore: %s", short)
+	} else {
+		say(short)
 	}
 }
 
@@ -157,16 +140,19 @@ func (r *run) debug(ctx context.Context, t testing.TB, result campaign.Result) {
 	}
 }
 
-// command returns the command that runs only one subtest of a search, or the ordinary test.
-func (r *run) command(subtest string) string {
-	command := rerun.Command(r.t.Name() + "/" + subtest)
+// command implements output.Printer.Command.
+func (r *run) command(subtest string) rerun.Command {
+	c := r.id.Command()
 	if r.ordinary {
-		command = r.simulator.Command()
-	} else if _, hasSubtests := r.t.(*testing.T); !hasSubtests {
-		command = r.id.Command()
+		c = r.simulator.Command()
+	} else if _, hasSubtests := r.t.(*testing.T); hasSubtests && subtest != "" {
+		c = rerun.Test(r.t.Name() + "/" + subtest)
 	}
-	if r.settings.simulate != "" {
-		return fmt.Sprintf("%s=%s %s", simulation.Env, r.settings.simulate, command)
+	if mode := r.settings.simulate; mode != "" {
+		c = c.With(simulation.Env, string(mode))
 	}
-	return command
+	if strict := os.Getenv("DIST_STRICT"); strict != "" && r.ordinary { // a gap may be the failure
+		c = c.With("DIST_STRICT", strict)
+	}
+	return c
 }

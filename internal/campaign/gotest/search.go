@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/campaign"
+	"github.com/distkit/dist/internal/campaign/output"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/corpus"
@@ -18,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
+	"github.com/distkit/dist/internal/session/unused"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/testflag"
@@ -25,9 +27,6 @@ import (
 )
 
 // This file implements explore.Run.
-
-// searchName is the name of the subtest that runs new trials.
-const searchName = "search"
 
 var (
 	searches scope.Counter // the calls of Search in each test
@@ -46,6 +45,8 @@ func Search(t testing.TB, at string, body func(*harness.Trial)) {
 		return
 	}
 	simulation.Decide(s.id.Top)
+	unused.Failures.Use()
+	s.useVariables()
 	searched.Store(s.id.Top, true)
 	if s.settings.search > 0 {
 		inputs.Uncache() // a search runs new trials each time, even with the same seed
@@ -102,7 +103,7 @@ func (r *run) runSubtests(saved corpus.Corpus, fallback fallback) {
 		parts.run(p.Name(), func(t testing.TB) { t.Helper(); r.replay(t, p) })
 	}
 	if !r.campaign.Blocked() && r.wantsFailures() {
-		parts.run(searchName, r.searchAll)
+		parts.run(output.SearchName, r.searchAll)
 	}
 	for _, warning := range r.campaign.ReviewMarks() {
 		r.live(t, warning)

@@ -1,19 +1,15 @@
 package gotest
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"runtime"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/campaign"
-	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/scope"
@@ -41,12 +37,9 @@ type settings struct {
 	skipBy       string        // the setting that skips plans that the machine cannot execute; "" if such plans fail
 	keep         bool          // keep the artifacts of the single trial, even if it passes
 	shrink       time.Duration // see campaign.Test
+	strict       bool          // gaps fail the test
 	debug        bool          // DIST_DEBUG is set
 	simulate     simulation.Mode
-
-	// firstSeed returns seed, or else a new one for a search, and 1 for a plain go test. It is lazy because a simulated trial reads
-	// the settings too: if it drew a number, all its later ones would differ from those of its replay.
-	firstSeed func() uint64
 }
 
 // maxParallel guards against typos. It is far more than a machine can run.
@@ -72,12 +65,6 @@ func readSettings() (settings, error) {
 		errs[2] = fmt.Errorf("%s=%s is not a valid number of concurrent trials: write a number from 1 to %d", envParallel, text, maxParallel)
 	}
 	s.seed, errs[3] = scope.SeedFromEnv()
-	s.firstSeed = sync.OnceValue(func() uint64 {
-		if s.seed == 0 && s.search > 0 {
-			return search.NewSeed(rand.Uint64())
-		}
-		return cmp.Or(s.seed, 1)
-	})
 	if text := os.Getenv(envFailures); text != "" {
 		if s.failures, errs[4] = strconv.Atoi(text); errs[4] != nil || s.failures < 1 || s.failures > shard.MaxFailures {
 			errs[4] = fmt.Errorf("%s=%s is not a valid number of failures: write a number from 1 to %d", envFailures, text, shard.MaxFailures)
@@ -87,7 +74,7 @@ func readSettings() (settings, error) {
 	s.debug, errs[6] = session.IsDebugged()
 	s.keep = s.search == 0 && c != nil && c.Artifacts.Keep == "always"
 	if c != nil {
-		s.artifacts = c.Artifacts
+		s.artifacts, s.strict = c.Artifacts, c.Strict
 		s.instrumented = len(c.Instrument) > 0
 		for _, p := range c.Programs {
 			s.instrumented = s.instrumented || len(p.Instrument) > 0

@@ -1,47 +1,71 @@
-// Package output words the events and results of a campaign.
 package output
 
 import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"maps"
 	"path/filepath"
-	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/campaign"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search"
-	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/replay"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/session"
-	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/excerpt"
-	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/internal/text/shellword"
+	"github.com/distkit/dist/internal/text/result"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// maxSteps is the maximum number of steps shown for a saved plan.
-const maxSteps = 12
+// This file words a failure.
 
-// A discovery is a failure with its wording.
-type discovery struct {
-	*campaign.Failure
-	command string
-}
+const (
+	// maxLines is how long a failure may get before the steps of a saved plan are left to its file.
+	maxLines = 12
+	// fewSteps is the length of a plan that is shown whole in any case.
+	fewSteps = 3
+)
 
-// Failure returns the text of a failure.
-func (p *Printer) Failure(f *campaign.Failure) string {
-	return inert.Text(discovery{f, p.replayCommand(f)}.String())
+// failure returns the short result of a failure, and its details.
+func (p *Printer) failure(f *campaign.Failure) (_ result.Text, details string) {
+	doubts, ofSimulation := blame(f)
+	text := result.Text{
+		Headline: headline(f),
+		Problem:  withoutProof(f.Trial.Failure.Text),
+		Notes:    append(rarity(f), f.Notes...),
+		Next:     []result.Item{planItem(f), {Label: result.Replay, Text: p.replayCommand(f).String()}, p.reportItem(result.Report, f.Trial.Artifacts)},
+	}
+	var more []string
+	if text.Problem != f.Trial.Failure.Text {
+		more = append(more, excerpt.Lines(f.Trial.Failure.Text, "  "))
+	}
+
+	before := alsoWrong(f.Trial, excerpt.Lines(text.Problem, "  "))
+	after := slices.Concat(race(f), variations(f), adaptations(f), doubts, saveError(f))
+	if !p.Ordinary {
+		before = append(before, stepsHeader(f)...)
+	}
+	text.Causes = slices.Concat(before, after)
+	steps := stepsOf(f)
+	if room := max(maxLines-text.Lines(), 2); len(steps) > max(room, fewSteps) && f.Saved != nil {
+		more = append(append(more, "all steps:"), steps...)
+		steps = append(steps[:room-1:room-1], fmt.Sprintf("  … and %d more", len(steps)-room+1))
+	}
+	text.Causes = slices.Concat(before, steps, after)
+
+	more = slices.Concat(more, statistics(f), ofSimulation, p.furtherCommands(f))
+	if len(more) == 0 {
+		return text, ""
+	}
+	return text, "details of the failure below:\n" + strings.Join(more, "\n")
 }
 
 func headline(f *campaign.Failure) string {
@@ -57,161 +81,34 @@ func headline(f *campaign.Failure) string {
 	}
 }
 
-func repeats(r campaign.Repeats) string {
-	switch {
-	case r.Exact:
-		return fmt.Sprintf("repeats exactly until the code changes, and with %s schedules", cmp.Or(r.Share, "an unknown share of all"))
-	case r.Share != "" && r.Stored:
-		return "repeats " + r.Share + " times, as measured when it was saved"
-	case r.Share != "":
-		return fmt.Sprintf("repeats %s times; a replay tries up to %s", r.Share, plural.Of(r.Tries, "time"))
-	case r.NoTime:
-		return "there was no time to measure how often this plan fails: raise " + campaign.EnvShrink
+// anomaly matches the statement of a workload's anomaly, up to the operations that prove it.
+var anomaly = lazy.Regexp(`\A(.*workload: invalid .*(?:\n.*){1,2}?)\n(?: +1\. |fault |also found: |checked: )`)
+
+// withoutProof shortens the text of a workload's failure. Any other is the user's own, a diagnosis, or all that is known of a hang.
+func withoutProof(text string) string {
+	if m := anomaly().FindStringSubmatch(text); m != nil {
+		return m[1]
 	}
-	return ""
+	return text
 }
 
-func (f discovery) String() string {
-	var b strings.Builder
-	isOrdinary := f.Trial.Ordinary != nil
-	shown := excerpt.Lines(f.Trial.Failure.Text, "  ")
-	fmt.Fprintf(&b, "explore: %s:\n%s\n%s", headline(f.Failure), shown, otherDiagnoses(f.Trial.Diagnoses, shown))
-	b.WriteString(otherChecks(f.Trial))
-	if f.Trial.Failure.Kind == finding.Timeout && f.Trial.Waits != nil {
-		b.WriteString(excerpt.Lines(strings.Join(f.Trial.Waits, "\n"), "") + "\n")
+// alsoWrong returns what else has gone wrong in a trial. shown is the text of its failure.
+func alsoWrong(o search.Outcome, shown string) []string {
+	lines := slices.Concat(otherDiagnoses(o.Diagnoses, shown), otherChecks(o))
+	if o.Failure.Kind == finding.Timeout && o.Waits != nil {
+		lines = append(lines, excerpt.Lines(strings.Join(o.Waits, "\n"), ""))
 	}
-	if f.Trial.TimedOut {
-		b.WriteString("It also timed out with no other trial running.\n")
-	}
-	if isOrdinary {
-		b.WriteString(f.seedLine())
-	} else {
-		b.WriteString(f.steps())
-	}
-	if f.Trial.IsSimulated() {
-		b.WriteString(f.variations())
-	}
-	for _, change := range f.Adapted {
-		b.WriteString("\nadapted: " + change)
-	}
-	if repeats(f.Repeats) != "" {
-		b.WriteString("\n" + repeats(f.Repeats))
-	}
-	if f.Trial.IsSimulated() {
-		b.WriteString("\nsimulated, with fingerprint " + f.Trial.Simulation.Fingerprint)
-	}
-	if f.Trial.Simulation.Diverged != "" {
-		b.WriteString("\nthe simulation may not repeat exactly: " + f.Trial.Simulation.Diverged)
-	}
-	if f.Inevitable != nil {
-		fmt.Fprintf(&b, "\ninevitable after %v on the report's timeline: from there, all %d continuations with other schedules and no new faults fail", f.Inevitable.Round(time.Millisecond), sim.Continuations)
-	}
-	b.WriteString(blame(f.Failure))
-	if f.Other != nil {
-		fmt.Fprintf(&b, "\nshrinking also found a different failure: %s", f.Other.Failure.Summary())
-	}
-	for _, note := range f.Notes {
-		b.WriteString("\nnote:   " + note)
-	}
-	if f.SaveErr != nil {
-		fmt.Fprintf(&b, "\ncannot save the plan: %v; the file would contain:\n%s", f.SaveErr, bytes.TrimSpace(f.File().Format()))
-	} else if f.Saved != nil {
-		b.WriteString("\nplan:   " + f.Saved.Path)
-	} else if f.Suspect && !isOrdinary && f.Trial.Artifacts != "" {
-		fmt.Fprintf(&b, "\nplan:   %s (not saved in testdata, since any run repeats this failure)", filepath.Join(f.Trial.Artifacts, replay.PlanFile))
-	}
-	fmt.Fprintf(&b, "\nreplay: %s", f.command)
-	if f.Unshrunk && f.Saved != nil && !shrink.IsMinimal(f.Plan) {
-		fmt.Fprintf(&b, "\nshrink: %s=5m %s", campaign.EnvShrink, f.command)
-	}
-	if f.Trial.IsSimulated() && (f.Saved != nil || isOrdinary) {
-		fmt.Fprintf(&b, "\ndebug:  %s=all %s -timeout=0", session.EnvDebug, f.command)
-	}
-	b.WriteString(reportLine("report", f.Trial.Artifacts))
-	if f.First != f.Trial.Artifacts {
-		b.WriteString(reportLine("first failure", f.First))
-	}
-	return b.String()
-}
-
-// seedLine says what an ordinary test has instead of steps.
-func (f discovery) seedLine() string {
-	line := fmt.Sprintf("it ended after %v of virtual time", f.Trial.Simulation.Length.Round(time.Millisecond))
-	if f.Plan.Vary == nil {
-		line += ", and fails without any variation"
-	}
-	return line
-}
-
-// steps returns the choices and the steps of the plan.
-func (f discovery) steps() string {
-	var b strings.Builder
-	if len(f.Plan.Choices) > 0 {
-		var values []string
-		for _, c := range f.Plan.Choices {
-			values = append(values, c.Value)
-		}
-		fmt.Fprintf(&b, "chosen: %s\n", excerpt.FirstLine(strings.Join(values, ", ")))
-	}
-	n := len(f.Plan.Steps)
-	results := f.Trial.Steps
-	race := f.Trial.Race()
-	if !reflect.DeepEqual(f.Trial.Plan.Steps, f.Plan.Steps) { // no run of the shrunk plan was recorded
-		results, race = nil, ""
-	}
-	b.WriteString(plural.Of(n, "step"))
-	if f.ShrunkFrom > n {
-		fmt.Fprintf(&b, ", shrunk from %d", f.ShrunkFrom)
-	}
-	if n == 0 {
-		b.WriteString(": it fails even if Faults injects nothing")
-	} else {
-		b.WriteString(":")
-	}
-	if n > maxSteps && f.Saved != nil {
-		fmt.Fprintf(&b, "%s\n  … and %d more", stepLines(f.Trial.Space.Nodes, f.Plan.Steps[:maxSteps], results), n-maxSteps)
-	} else {
-		b.WriteString(stepLines(f.Trial.Space.Nodes, f.Plan.Steps, results))
-	}
-	if race != "" {
-		b.WriteString("\n" + race)
-	}
-	return b.String()
-}
-
-// maxYields is the maximum number of lines that are shown for yields. More would not point to the cause.
-const maxYields = 6
-
-// variations says what the plan of a simulated failure varies. Each line begins with a newline.
-func (f discovery) variations() (lines string) {
-	var unproven []string
-	for _, row := range f.Plan.Vary.Rows() {
-		if slices.Contains(f.Needs, row.Kind) {
-			lines += "\nit needs " + row.Need
-		} else {
-			unproven = append(unproven, row.Need)
-		}
-	}
-	if unproven != nil {
-		lines += "\nit may need " + strings.Join(unproven, ", or ")
-	}
-	yielded := f.Yielded
-	if isRunOfPlan := f.Trial.Simulation.Fingerprint == f.Plan.Fingerprint; isRunOfPlan {
-		yielded = f.Trial.Simulation.Yielded
-	}
-	if len(yielded) <= maxYields && f.Plan.Vary[vary.Yield] > 0 {
-		for _, y := range yielded {
-			lines += fmt.Sprintf("\na goroutine yielded at %s, in %s", y.Place, preempt.Brief(y.Site))
-		}
+	if o.TimedOut {
+		lines = append(lines, "It also timed out with no other trial running.")
 	}
 	return lines
 }
 
-// maxDiagnoses is the maximum number of diagnoses, and of failed checks, shown in addition to the failure.
-const maxDiagnoses = 3
+// maxOthers is the maximum number of diagnoses, and of failed checks, shown in addition to the failure.
+const maxOthers = 3
 
 // otherDiagnoses returns two lines for each diagnosis of the trial whose cause is not in shown.
-func otherDiagnoses(all []trial.Diagnosis, shown string) (lines string) {
+func otherDiagnoses(all []trial.Diagnosis, shown string) (lines []string) {
 	n := 0
 	for _, d := range all {
 		cause := excerpt.FirstLine(d.Cause)
@@ -220,67 +117,105 @@ func otherDiagnoses(all []trial.Diagnosis, shown string) (lines string) {
 			continue
 		}
 		n++
-		if n <= maxDiagnoses {
-			lines += fmt.Sprintf("also:   %s   [%s]\n  cause: %s\n", excerpt.FirstLine(d.Problem), d.Code, cause)
+		if n <= maxOthers {
+			lines = append(lines, diagnostics.Printable(fmt.Sprintf("also:   %s   [%s]\n  cause: %s", excerpt.FirstLine(d.Problem), d.Code, cause)))
 		}
 	}
-	if n > maxDiagnoses {
-		lines += fmt.Sprintf("  … and %d more in the trial's log\n", n-maxDiagnoses)
+	if n > maxOthers {
+		lines = append(lines, fmt.Sprintf("  … and %d more in the trial's log", n-maxOthers))
 	}
-	return diagnostics.Printable(lines)
+	return lines
 }
 
-// otherChecks returns one line for each of the first few checks of the test that failed in addition to the trial's
-// main failure.
-func otherChecks(o search.Outcome) (lines string) {
+// otherChecks returns one line for each of the first few checks of the test that failed in addition to the trial's main failure.
+func otherChecks(o search.Outcome) (lines []string) {
 	shown := finding.Set{o.Failure.Broad()}
 	for _, f := range o.Failures {
 		isOtherCheck := f.Kind == finding.Assertion && f.Message != o.Failure.Message
-		if isOtherCheck && !shown.Has(f.Identity) && len(shown) <= maxDiagnoses {
+		if isOtherCheck && !shown.Has(f.Identity) && len(shown) <= maxOthers {
 			shown = append(shown, f.Broad())
-			lines += "also:   " + f.Line() + "\n"
+			lines = append(lines, "also:   "+f.Line())
 		}
 	}
 	return lines
 }
 
-// stepLines returns a numbered line, after a newline, for each step. nodes and results may be nil.
-func stepLines(nodes []string, steps []faultplan.Step, results []trial.Step) (lines string) {
-	for i, step := range steps {
-		step = faultplan.Cluster{Nodes: nodes}.Plain(step) // the plan may have been saved by an earlier release
-		lines += fmt.Sprintf("\n  %d. %s", i+1, step.Text(i))
-		switch {
-		case i >= len(results):
-		case results[i].Note() != "":
-			lines += "   [" + results[i].Note() + "]"
-		case results[i].Nodes != nil && slices.ContainsFunc(step.Nodes, faultplan.Target.HasOffset):
-			lines += "   [" + strings.Join(results[i].Nodes, ", ") + "]"
-		}
+func adaptations(f *campaign.Failure) (lines []string) {
+	for _, change := range f.Adapted {
+		lines = append(lines, "adapted: "+change)
 	}
 	return lines
 }
 
-// activities describes the phases of the running trials: "; running: 3 injecting faults; 1 stopping a cluster".
-func activities(phases []trial.Phase) string {
-	counts := make(map[trial.Phase]int)
-	for _, p := range phases {
-		counts[p]++
+func saveError(f *campaign.Failure) []string {
+	if f.SaveErr == nil {
+		return nil
 	}
-	var parts []string
-	for _, p := range slices.Sorted(maps.Keys(counts)) {
-		parts = append(parts, fmt.Sprint(counts[p], " ", p))
-	}
-	if parts == nil {
-		return ""
-	}
-	return "; running: " + strings.Join(parts, "; ")
+	return []string{fmt.Sprintf("cannot save the plan: %v; the file would contain:\n%s", f.SaveErr, bytes.TrimSpace(f.File().Format()))}
 }
 
-// reportLine returns a newline and the command that renders a report from a trial's artifacts, or "" if there are
-// no artifacts.
-func reportLine(label, artifacts string) string {
-	if artifacts == "" {
-		return ""
+// rarity warns if a replay may well miss the failure.
+func rarity(f *campaign.Failure) []string {
+	if f.Saved == nil || f.Repeats.Exact || f.Repeats.Stored || !f.Saved.IsRare() {
+		return nil
 	}
-	return "\n" + label + ": go tool distkit report " + shellword.QuoteIfNeeded(artifacts)
+	return []string{"the failure is rare, so a replay may miss it: the plan has repeated it " + f.Saved.Repeats + " times"}
+}
+
+// statistics says how often a failure repeats, and what else shrinking has seen.
+func statistics(f *campaign.Failure) (lines []string) {
+	switch r := f.Repeats; {
+	case r.Exact:
+		lines = append(lines, fmt.Sprintf("repeats exactly until the code changes, and with %s schedules", cmp.Or(r.Share, "an unknown share of all")))
+	case r.Share != "" && r.Stored:
+		lines = append(lines, "repeats "+r.Share+" times, as measured when it was saved")
+	case r.Share != "":
+		lines = append(lines, fmt.Sprintf("repeats %s times; a replay tries up to %s", r.Share, plural.Of(r.Tries, "time")))
+	case r.NoTime:
+		lines = append(lines, "there was no time to measure how often this plan fails: raise "+campaign.EnvShrink)
+	}
+	if f.Other != nil {
+		lines = append(lines, "shrinking also found a different failure: "+f.Other.Failure.Summary())
+	}
+	return lines
+}
+
+func planItem(f *campaign.Failure) result.Item {
+	item := result.Item{Label: result.Plan}
+	switch {
+	case f.SaveErr != nil:
+	case f.Saved != nil && f.Saved == f.From:
+		item.Text = f.Saved.Path
+	case f.Saved != nil:
+		item.Text = f.Saved.Path + " (go test replays it from now on)"
+	case f.Suspect && f.Trial.Ordinary == nil && f.Trial.Artifacts != "":
+		item.Text = filepath.Join(f.Trial.Artifacts, replay.PlanFile) + " (not saved in testdata, since any run repeats this failure)"
+	}
+	return item
+}
+
+func (p *Printer) replayCommand(f *campaign.Failure) rerun.Command {
+	if f.Replay != nil {
+		return p.Command(f.Replay.Name())
+	}
+	return p.Command(SearchName).With("DIST_SEED", strconv.FormatUint(f.Seed, 10))
+}
+
+// canShrink reports whether a saved plan would probably get shorter with a budget for that.
+func canShrink(f *campaign.Failure) bool {
+	return f.Unshrunk && f.Saved != nil && !shrink.IsMinimal(f.Plan)
+}
+
+func (p *Printer) furtherCommands(f *campaign.Failure) (lines []string) {
+	command := p.replayCommand(f)
+	if canShrink(f) {
+		lines = appendItem(lines, result.Item{Label: "shrink", Text: command.With(campaign.EnvShrink, "5m").String()})
+	}
+	if repeatsExactly := f.Trial.IsSimulated() && (f.Saved != nil || p.Ordinary); repeatsExactly {
+		lines = appendItem(lines, result.Item{Label: "debug", Text: command.With(session.EnvDebug, "all").Untimed().String()})
+	}
+	if f.First != f.Trial.Artifacts {
+		lines = appendItem(lines, p.reportItem("first failure", f.First))
+	}
+	return lines
 }

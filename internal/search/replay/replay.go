@@ -19,10 +19,11 @@ const (
 	PlanFile    = "plan.json"
 	ParkedFile  = "parked.txt" // where the trial's goroutines were preempted, if that was at few sites
 	CommandFile = "replay.txt" // the command, and in a second line the path of the saved plan, if there is one
+	OutputFile  = "output.txt" // what go test -v prints about the failure
 )
 
-// maxText is the size limit of CommandFile and ParkedFile, in bytes.
-const maxText = 16 << 10
+// maxText is the size limit of each file but the plan, in bytes.
+const maxText = 64 << 10
 
 // A Trial holds the plan of a kept trial, and the command that replays it. Each string is one line that is safe to print.
 type Trial struct {
@@ -31,6 +32,7 @@ type Trial struct {
 	Parked  []string `json:"parked,omitempty"` // the lines of ParkedFile
 	Command string   `json:"replay,omitempty"`
 	Saved   string   `json:"saved,omitempty"`  // the path of the plan in the package's testdata
+	Output  []string `json:"output,omitempty"` // the lines of OutputFile
 	Errors  []string `json:"errors,omitempty"` // why a file that exists was not read
 }
 
@@ -50,8 +52,10 @@ func Read(dir string) *Trial {
 	}
 	command = append(command, "", "")
 	t.Command, t.Saved = strings.TrimSpace(command[0]), strings.TrimSpace(command[1])
-	t.Parked, err = readLines(root.FS(), ParkedFile)
-	for _, err := range []error{planErr, commandErr, err} {
+	var parkedErr, outputErr error
+	t.Parked, parkedErr = readLines(root.FS(), ParkedFile)
+	t.Output, outputErr = readLines(root.FS(), OutputFile)
+	for _, err := range []error{planErr, commandErr, parkedErr, outputErr} {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			t.Errors = append(t.Errors, inert.Line(err.Error()))
 		}

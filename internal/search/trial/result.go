@@ -73,11 +73,12 @@ type Result struct {
 
 // Ordinary describes one run of a test that has no explore.Run.
 type Ordinary struct {
-	Transcript *transcript.Test
-	Summary    []byte // a summary.Report, as JSON
-	Hangs      bool
-	HasFaults  bool
-	IsSearch   bool // it does have one, and was stopped there
+	Transcript     *transcript.Test
+	Summary        []byte // a summary.Report, as JSON
+	Hangs          bool
+	HasFaults      bool
+	SelectsNothing bool // -run or -skip has left out all its subtests
+	IsSearch       bool // it does have one, and was stopped there
 }
 
 // IsSimulated reports whether the trial has run to its end in a simulation.

@@ -40,9 +40,11 @@ func (id ID) Selector() (test string, flags []string) {
 }
 
 // Command returns the shell command that runs the test or spec again.
-func (id ID) Command() string {
+func (id ID) Command() rerun.Command {
 	test, flags := id.Selector()
-	return rerun.Command(test, flags...)
+	c := rerun.Test(test)
+	c.Select = flags
+	return c
 }
 
 // nameOf returns the name of the test or spec that asks for a cluster, and the name of its top-level test.

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strconv"
 	"sync"
+
+	"github.com/distkit/dist/internal/session/unused"
 )
 
 // EnvSeed names the environment variable that seeds all random choices.
@@ -13,6 +15,7 @@ const EnvSeed = "DIST_SEED"
 
 // SeedFromEnv returns the seed in EnvSeed; 0 if it is not set.
 func SeedFromEnv() (uint64, error) {
+	unused.Seed.Use()
 	text := os.Getenv(EnvSeed)
 	if text == "" {
 		return 0, nil

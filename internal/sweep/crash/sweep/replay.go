@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/unused"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/wire"
@@ -59,6 +60,7 @@ func (s *sweep) keep(f failure, explanation string) (kept string, err error) {
 // replay verifies the state that envCrash names, if that state came from this sweep.
 func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 	s.t.Helper()
+	unused.Crash.Use()
 	kept := os.Getenv(envCrash)
 	if kept == "" || kept == everything {
 		return false, nil
@@ -75,7 +77,7 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 		return false, fmt.Errorf("%s does not name a kept crash state: %w: copy the command from a failure, set it to all, or unset it", envCrash, err)
 	}
 	if k.Test != s.t.Name() || k.Call != s.call {
-		s.t.Logf("explore: %s is for sweep %d of %s, so this one verifies all states", envCrash, k.Call, k.Test)
+		account.Show(s.t, fmt.Sprintf("explore: %s is for sweep %d of %s, so this one verifies all states", envCrash, k.Call, k.Test))
 		return false, nil
 	}
 	tree, err := crash.Read(stateIn(kept))

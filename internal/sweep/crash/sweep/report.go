@@ -20,7 +20,7 @@ import (
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/internal/text/shellword"
+	"github.com/distkit/dist/internal/text/result"
 )
 
 // A failure is a state on which verify has failed.
@@ -220,7 +220,7 @@ func (s *sweep) report() {
 			s.fail(g.example.Result, excerpt.Lines(strings.Join(rest, "\n"), ""))
 			break
 		}
-		s.fail(g.example.Result, s.headline(g)+"\n"+s.explain(g))
+		s.fail(g.example.Result, s.explain(g).String())
 	}
 }
 
@@ -317,20 +317,24 @@ func (p *probe) story() string {
 	return b.String() + "\n"
 }
 
-// explain describes a group's example, and keeps its directory.
-func (s *sweep) explain(g *group) string {
+// explain returns the result of a group, and keeps the directory of its example.
+func (s *sweep) explain(g *group) result.Text {
 	f := g.example
-	var b strings.Builder
-	b.WriteString(s.describe(g))
+	story := s.describe(g)
 	if err := nettrace.Available(); err != nil && f.state.Model != crash.Kill {
-		fmt.Fprintf(&b, "if the store relies on sync(2) or syncfs(2), it may be correct: dist cannot see those calls here: %v\n", err)
+		story += fmt.Sprintf("if the store relies on sync(2) or syncfs(2), it may be correct: dist cannot see those calls here: %v\n", err)
 	}
-	if kept, err := s.keep(f, b.String()); err != nil {
-		fmt.Fprintf(&b, "the directory was not kept: %v\nrun the sweep again: DIST_SEED=%d %s", err, s.seed, scope.Identify(s.t).Command())
+	text := result.Text{Headline: s.headline(g), Causes: []string{strings.TrimSuffix(story, "\n")}}
+	command := scope.Identify(s.t).Command()
+	if kept, err := s.keep(f, story); err != nil {
+		text.Notes = []string{"the directory was not kept, so the replay runs the whole sweep: " + err.Error()}
+		command = command.With("DIST_SEED", fmt.Sprint(s.seed))
 	} else {
-		fmt.Fprintf(&b, "kept: %s\nverify it again: %s=%s %s", stateIn(kept), envCrash, shellword.Quote(kept), scope.Identify(s.t).Command())
+		text.Next = []result.Item{{Label: "kept", Text: stateIn(kept)}}
+		command = command.With(envCrash, kept)
 	}
-	return b.String()
+	text.Next = append(text.Next, result.Item{Label: result.Replay, Text: command.String()})
+	return text
 }
 
 // details returns the text of a result beyond the first line of its symptom.

@@ -18,8 +18,10 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sweep/crash/verifier"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/result"
 )
 
 // A sweep is one call of Crashes or DiskErrors.
@@ -104,21 +106,40 @@ func (s *sweep) watch(ctx context.Context, explore func(*sweep, context.Context)
 		}
 	}()
 	capture.Progress(s.t, progressEvery, done, func() string { return s.progress(time.Since(began)) })
-	s.report()
 	summary := fmt.Sprintf("%d of %s at %s (%s, %s), in %v", s.verified, plural.Of(s.planned, "state"), plural.Of(s.points, "crash point"),
 		plural.Of(s.filled.Operations, "file operation"), plural.Of(s.filled.Acks, "Ack"), time.Since(s.began).Round(time.Millisecond))
 	if err != nil {
+		s.report()
 		return fmt.Errorf("incomplete: verified only %s: %w", summary, cmp.Or(context.Cause(ctx), err))
 	}
 	if s.leftOut != nil {
 		s.notes = append(s.notes, fmt.Sprintf("left out: %s; %s=%s runs all", strings.Join(s.leftOut, ", "), envCrash, everything))
 	}
-	capture.Notef(s.t, "explore: verified %s; %d failed\n%s", summary, s.groups.states, strings.Join(s.notes, "\n"))
+	statistics := "\n" + strings.Join(s.notes, "\n")
+	if s.groups.states > 0 && !capture.WantsDetails(s.t) { // they would distract from the failure
+		statistics = ""
+	}
+	capture.Notef(s.t, "explore: verified %s; %d failed%s", summary, s.groups.states, statistics)
+	s.report()
 	if s.filled.Acks > 1 && s.filled.OperationsAfterAck() == 0 {
 		s.owed = append(s.owed, owed.Ack.Unmet("", "fill acknowledges its writes only after its last file operation, so no earlier crash has anything to lose"))
 	}
 	account.Settle(s.t, s.owed...)
+	if s.groups.states == 0 && !s.t.Failed() {
+		capture.Notef(s.t, "explore: %v", result.Pass(fmt.Sprintf("%s passes on %s that a crash can leave", s.name(), plural.Of(s.verified, "state")), s.more()))
+	}
 	return nil
+}
+
+// more returns the one thing that would test more than a sweep that has passed.
+func (s *sweep) more() string {
+	switch {
+	case s.leftOut != nil:
+		return scope.Identify(s.t).Command().With(envCrash, everything).String()
+	case s.runs == 0:
+		return "make the store's file operations fail with explore.DiskErrors"
+	}
+	return "have fill use more of the store, such as its compaction"
 }
 
 func (s *sweep) progress(elapsed time.Duration) string {

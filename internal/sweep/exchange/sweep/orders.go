@@ -56,7 +56,11 @@ func Interleave(ctx context.Context, t testing.TB, scenario Scenario, second Req
 		err = cmp.Or(err, s.findUntapped())
 		v.reportOrders()
 		account.Settle(t, v.owedOrders()...)
-		return cmp.Or(err, v.lackOfOrders())
+		if err := cmp.Or(err, v.lackOfOrders()); err != nil {
+			return err
+		}
+		s.pass(chosen, plural.Of(v.ran, "order")+" of the two requests", "break the exchanges of each request with explore.Exchanges")
+		return nil
 	})
 }
 

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/order"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/result"
 )
 
 // This file has the output of explore.Interleavings.
@@ -23,22 +23,21 @@ func (v *interleaver) agendaOf(serial []*run) string {
 	return "interleaving these exchanges:\n" + v.columns([]*order.Slice{serial[0].trace.Slices[0], serial[1].trace.Slices[0]})
 }
 
-// reportOrders fails the test once for each symptom, and logs the summary.
+// reportOrders logs the summary, and fails the test once for each symptom.
 func (v *interleaver) reportOrders() {
 	v.t.Helper()
+	capture.Notef(v.t, "%s", v.summaryOfOrders())
 	for i, group := range v.bySymptom() {
 		r := slices.MinFunc(group, func(a, b *run) int {
 			return cmp.Or(len(a.trace.Order.Preemptions)-len(b.trace.Order.Preemptions), len(a.trace.Waits())-len(b.trace.Waits()))
 		})
-		text := "explore: the two requests fail in this order:\n" + excerpt.Lines(r.failure.Error(), "  ")
+		text := result.Text{Headline: "the two requests fail in this order"}
 		if i < maxGroups {
-			text += "\n" + v.columns(r.trace.Slices) + r.outcomes() + v.hint(r)
+			text.Causes, text.Notes = append([]string{v.columns(r.trace.Slices)}, r.outcomes()...), v.hints(r)
 			v.drawOrder(r)
 		}
-		text += "\nreplay: " + v.replayCommand(orderKind, r.trace.Order)
-		capture.Errorf(v.t, "%v", finding.New(finding.Violation, "an order of two requests: "+r.symptom()).Text(text))
+		v.fail(r, "an order of two requests", text, v.replayCommand(orderKind, r.trace.Order))
 	}
-	capture.Notef(v.t, "%s", v.summaryOfOrders())
 }
 
 // columns shows the steps of each request under its name.
@@ -89,23 +88,22 @@ func (v *interleaver) cellOf(e *exchange.Exchange) string {
 }
 
 // outcomes returns a line for each of the two calls.
-func (r *run) outcomes() string {
-	var b strings.Builder
+func (r *run) outcomes() (lines []string) {
 	for i, c := range r.calls {
-		fmt.Fprintf(&b, "\n%-7s %s", requestNames[i]+":", c.outcome())
+		lines = append(lines, fmt.Sprintf("%-7s %s", requestNames[i]+":", c.outcome()))
 	}
-	return b.String()
+	return lines
 }
 
-// hint returns a line about what else may explain a failed order; "" if nothing does.
-func (v *interleaver) hint(r *run) string {
+// hints says what else may explain a failed order.
+func (v *interleaver) hints(r *run) []string {
 	switch held := r.trace.LongestHold(); {
 	case r.hasTimedOut():
-		return "\nnote:   a call has timed out: if the service needs longer to end a wait, pass explore.Lease"
+		return []string{"a call has timed out: if the service needs longer to end a wait, pass explore.Lease"}
 	case held > 2*v.profile.Patience():
-		return fmt.Sprintf("\nnote:   a request was held for %v, so a lock or a timeout may have run out", held.Round(time.Millisecond))
+		return []string{fmt.Sprintf("a request was held for %v, so a lock or a timeout may have run out", held.Round(time.Millisecond))}
 	}
-	return ""
+	return nil
 }
 
 // drawOrder records the diagram of a failed order.

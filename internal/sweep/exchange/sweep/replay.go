@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/unused"
 	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/order"
 )
@@ -37,6 +38,7 @@ func (s selection) isReplay() bool { return s.way != "" }
 func selectionOf(n int) (selection, error) {
 	value := os.Getenv(envExchange)
 	if value == "" || value == everything {
+		unused.Exchange.Use()
 		return selection{all: value == everything}, nil
 	}
 	kind, rest, _ := strings.Cut(value, ":")
@@ -49,6 +51,7 @@ func selectionOf(n int) (selection, error) {
 	case number != n:
 		return selection{}, nil
 	}
+	unused.Exchange.Use()
 	return chosen, nil
 }
 
@@ -63,5 +66,5 @@ func parseSelection(kind, keyText string) (_ selection, ok bool) {
 
 // replayCommand returns the command that selects only one run.
 func (s *sweep) replayCommand(kind string, key fmt.Stringer) string {
-	return fmt.Sprintf("%s=%s:%v:%d %s", envExchange, kind, key, s.number, scope.Identify(s.t).Command())
+	return scope.Identify(s.t).Command().With(envExchange, fmt.Sprintf("%s:%v:%d", kind, key, s.number)).String()
 }

@@ -16,9 +16,11 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/result"
 )
 
 // results are what a sweep has found so far.
@@ -48,12 +50,11 @@ const (
 // showProgress reports how far the sweep is, until stop is called.
 func (s *sweep) showProgress() (stop func()) {
 	s.progress.Store(new("recording the request"))
-	s.agenda.Store(new(""))
 	done := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		capture.Progress(s.t, progressEvery, done, func() string {
-			return *s.agenda.Swap(new("")) + "explore: " + s.t.Name() + ": " + *s.progress.Load()
+			return "explore: " + s.t.Name() + ": " + *s.progress.Load()
 		})
 	})
 	return func() {
@@ -62,14 +63,11 @@ func (s *sweep) showProgress() (stop func()) {
 	}
 }
 
-// announce lists what the sweep is going to do. Without -v that waits for the first progress, so a quick sweep stays silent.
+// announce lists what the sweep is going to do, with -v.
 func (s *sweep) announce(agenda string) {
 	s.t.Helper()
-	text := "explore: " + s.t.Name() + ": " + agenda
 	if testing.Verbose() {
-		capture.Notef(s.t, "%s", text)
-	} else {
-		s.agenda.Store(new(text + "\n"))
+		capture.Notef(s.t, "explore: %s: %s", s.t.Name(), agenda)
 	}
 }
 
@@ -98,28 +96,42 @@ func (s *sweep) bySymptom() (groups [][]*run) {
 	return groups
 }
 
-// report fails the test once for each symptom, and logs the summary.
+// report logs the summary, and fails the test once for each symptom.
 func (s *sweep) report(targets int) {
 	s.t.Helper()
-	for i, group := range s.bySymptom() {
-		example := group[0]
-		text := s.headline(example)
-		if i < maxGroups {
-			text += "\n" + s.table(group) + example.describe()
-			s.draw(example)
-		}
-		text += "\nreplay: " + s.replayCommand(string(example.way), s.script.Key(example.turn))
-		capture.Errorf(s.t, "%v", finding.New(finding.Violation, "a broken exchange: "+example.symptom()).Text(text))
-	}
 	capture.Notef(s.t, "%s", s.summary(targets))
+	for i, group := range s.bySymptom() {
+		r := group[0]
+		text := result.Text{Headline: fmt.Sprintf("exchange %d (%s) fails if %s", s.numberOf(r.turn), r.label(), r.way.Explain())}
+		if i < maxGroups {
+			text.Causes, text.Notes = append([]string{s.table(group)}, r.callLines()...), r.hints()
+			s.draw(r)
+		}
+		s.fail(r, "a broken exchange", text, s.replayCommand(string(r.way), s.script.Key(r.turn)))
+	}
+}
+
+// fail completes the result of a failed run, and fails the test with it. what begins the failure's signature.
+func (s *sweep) fail(r *run, what string, text result.Text, replay string) {
+	s.t.Helper()
+	text.Problem = r.failure.Error()
+	text.Next = []result.Item{{Label: result.Replay, Text: replay}}
+	capture.Errorf(s.t, "%v", finding.New(finding.Violation, what+": "+r.symptom()).Text("explore: "+text.String()))
+}
+
+// pass logs the result of a sweep that has tested enough, unless something has failed.
+func (s *sweep) pass(chosen selection, work, more string) {
+	s.t.Helper()
+	if s.failures != nil || s.t.Failed() {
+		return
+	}
+	if chosen.isReplay() || chosen.order != nil {
+		work, more = "the run that "+envExchange+" selects has passed", scope.Identify(s.t).Command().String()
+	}
+	capture.Notef(s.t, "explore: %v", result.Pass(work, more))
 }
 
 func (s *sweep) numberOf(t *exchange.Turn) int { return slices.Index(s.script.Turns, t) + 1 }
-
-func (s *sweep) headline(r *run) string {
-	return fmt.Sprintf("explore: exchange %d (%s) fails if %s:\n%s",
-		s.numberOf(r.turn), r.label(), r.way.Explain(), excerpt.Lines(r.failure.Error(), "  "))
-}
 
 // label returns that of the broken exchange, which may know a statement that was prepared too long before the recordings.
 func (r *run) label() string {
@@ -191,31 +203,35 @@ func waysOf(turn *exchange.Turn, prefix string, targets []target) string {
 	return prefix + strings.Join(ways, ", ")
 }
 
-// describe returns lines about the calls of a failed run, and about what else may explain it.
-func (r *run) describe() string {
-	var b strings.Builder
+// callLines returns a line for each of the first calls of a run, and for its last.
+func (r *run) callLines() (lines []string) {
 	for i, c := range r.calls {
 		if i < maxCalls-1 || c == r.last() {
-			fmt.Fprintf(&b, "\ncall %d to %s: %s", i+1, c.node.Name(), c.outcome())
+			lines = append(lines, fmt.Sprintf("call %d to %s: %s", i+1, c.node.Name(), c.outcome()))
 		}
 	}
+	return lines
+}
+
+// hints says what else may explain a failed run.
+func (r *run) hints() []string {
 	s := r.s
 	_, stuck := errors.AsType[*stuckError](r.failure)
 	switch {
 	case r.restarted && (stuck || r.lasting) && !s.canRestart():
-		b.WriteString("\nnote:   nothing starts the service again after a restart: run it with Serve, or pass explore.Started")
+		return []string{"nothing starts the service again after a restart: run it with Serve, or pass explore.Started"}
 	case errors.As(r.failure, new(*deadWorker)):
-		b.WriteString("\nnote:   if it only takes longer to reconnect, pass explore.Lease")
+		return []string{"if it only takes longer to reconnect, pass explore.Lease"}
 	case r.exited && r.way == exchange.Held && s.Lease == 0:
-		b.WriteString("\nnote:   if a node may exit when it is fenced, pass explore.Lease")
+		return []string{"if a node may exit when it is fenced, pass explore.Lease"}
 	case r.lasting:
-		b.WriteString("\nnote:   if the replay passes, the damage has built up over several faults, as when each leaks a connection")
+		return []string{"if the replay passes, the damage has built up over several faults, as when each leaks a connection"}
 	case stuck:
-		b.WriteString("\nnote:   if the service needs longer, pass explore.Lease; if it may refuse the retry, explore.AllowErrors")
+		return []string{"if the service needs longer, pass explore.Lease; if it may refuse the retry, explore.AllowErrors"}
 	case r.turn.Trails > 0:
-		b.WriteString("\nnote:   request had returned by then: if the service finishes its work later, wait for that")
+		return []string{"request had returned by then: if the service finishes its work later, wait for that"}
 	}
-	return b.String()
+	return nil
 }
 
 func (c *call) outcome() string {

@@ -62,7 +62,6 @@ type sweep struct {
 	neverRetried []*exchange.Turn // the service has taken their first refusal for final
 
 	progress atomic.Pointer[string]
-	agenda   atomic.Pointer[string] // what to show before the next progress
 	results
 }
 
@@ -100,7 +99,11 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 		err = cmp.Or(err, s.findUntapped()) // a retry may dial other addresses
 		s.report(len(targets))
 		account.Settle(t, s.owed()...)
-		return cmp.Or(err, s.lackOfEvidence())
+		if err := cmp.Or(err, s.lackOfEvidence()); err != nil {
+			return err
+		}
+		s.pass(chosen, fmt.Sprintf("%s broken in %s", plural.Of(len(s.script.Turns), "exchange"), plural.Of(len(s.hit), "run")), "race two requests with explore.Interleavings")
+		return nil
 	})
 }
 
