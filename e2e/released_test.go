@@ -118,11 +118,18 @@ func TestReleasedPlansWithStatements(t *testing.T) {
 	})
 }
 
-// The simulated plans of c6e1504b are written back byte for byte. Otherwise their checksums would
-// change, and they would count as edited. Package e2e/simulation replays them.
+// The simulated plans of c6e1504b and 799609a9 are written back byte for byte. Otherwise their
+// checksums would change, and they would count as edited. Package e2e/simulation replays them.
 func TestReleasedSimulatedPlans(t *testing.T) {
-	for _, name := range []string{"TestOrigin/d91c1999.json", "TestKnown/fecf7842.json"} {
-		text := readReleased(t, "c6e1504b/search/testdata/dist/"+name)
+	for _, name := range []string{
+		"c6e1504b/search/testdata/dist/TestOrigin/d91c1999.json",
+		"c6e1504b/search/testdata/dist/TestKnown/fecf7842.json",
+		"799609a9/search/testdata/dist/TestLateMessage/9ffd4d41.json",
+		"799609a9/search/testdata/dist/TestLateMessage/bfff57b8.json",
+		"799609a9/search/testdata/dist/TestYield/dc9bfe65.json",
+		"799609a9/search/testdata/dist/TestKnown/9aece158.json",
+	} {
+		text := readReleased(t, name)
 		plan, err := faultplan.Parse(name, []byte(text))
 		if err != nil {
 			t.Fatal(err)
@@ -282,7 +289,7 @@ func TestReleasedFiles(t *testing.T) {
 	same(strings.Replace(text, `"version": 1`, `"version": 3`, 1), json.RawMessage(plan.Format()))
 
 	plans, err := fs.Glob(os.DirFS(released("")), "*/search/testdata/dist/*/*.json")
-	if err != nil || len(plans) != 8 {
+	if err != nil || len(plans) != 12 {
 		t.Fatalf("plans %q, %v", plans, err)
 	}
 	for _, name := range plans {

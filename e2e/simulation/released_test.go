@@ -5,17 +5,25 @@ package simulation
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/distkit/dist/e2e"
 )
 
-var releasedSearches = e2e.Tests("testdata/released/c6e1504b/search")
+// The tests of earlier releases, by the version of their plans.
+var (
+	releasedV4 = e2e.Tests("testdata/released/c6e1504b/search")
+	releasedV5 = e2e.Tests("testdata/released/799609a9/search")
+)
 
-// newReleasedProject returns a project with copies of the plans of c6e1504b, because a replay may rewrite a plan to shrink it.
-func newReleasedProject(t *testing.T) project {
-	p := newProject(t, releasedSearches)
-	plans := os.DirFS(filepath.Join(releasedSearches.Dir(), "testdata"))
+const noShrink = "DIST_EXPLORE_SHRINK=0 "
+
+// newReleasedProject returns a project with copies of a release's plans, because a replay may rewrite a plan to shrink it.
+func newReleasedProject(t *testing.T, release *e2e.Binary) project {
+	p := newProject(t, release)
+	plans := os.DirFS(filepath.Join(release.Dir(), "testdata"))
 	if err := os.CopyFS(filepath.Join(p.dir, "testdata"), plans); err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +33,6 @@ func newReleasedProject(t *testing.T) project {
 // The simulated plans of c6e1504b keep their meaning. Their fingerprints may change between releases.
 func TestReleasedPlans(t *testing.T) {
 	t.Parallel()
-	const noShrink = "DIST_EXPLORE_SHRINK=0 "
 	passesOnceFixed := func(p project, plan string) {
 		p.t.Helper()
 		for _, env := range []string{"FIXED=1", "FIXED=1 DIST_STRICT=1"} {
@@ -34,13 +41,13 @@ func TestReleasedPlans(t *testing.T) {
 	}
 	t.Run("origin", func(t *testing.T) {
 		const plan = "TestOrigin/d91c1999"
-		p := newReleasedProject(t)
+		p := newReleasedProject(t, releasedV4)
 		p.run(plan, noShrink, 1, `the saved plan fails`, `the value is lost`, `simulated`)
 		passesOnceFixed(p, plan)
 	})
 	t.Run("known", func(t *testing.T) {
 		const plan = "TestKnown/fecf7842"
-		p := newReleasedProject(t)
+		p := newReleasedProject(t, releasedV4)
 		for _, env := range []string{"", "DIST_STRICT=1"} {
 			p.run(plan, env, 0, `--- SKIP: `+plan, `a restart trips over the lock file`)
 		}
@@ -48,4 +55,57 @@ func TestReleasedPlans(t *testing.T) {
 		// The mark does not cover another panic in the same function.
 		p.run(plan, noShrink+"OTHER=1", 1, `--- FAIL: `+plan, `the index is corrupt`)
 	})
+}
+
+// The plans of 799609a9 have version 5, which adds steps on messages, and variations.
+func TestReleasedPlansOfVersion5(t *testing.T) {
+	t.Parallel()
+	const fixed = "FIXED=1 DIST_STRICT=1"
+	t.Run("message", func(t *testing.T) {
+		const plan = "TestLateMessage/9ffd4d41"
+		p := newReleasedProject(t, releasedV5)
+		p.run(plan, noShrink, 1, `--- FAIL: `+plan, `an old version was installed`)
+		p.run(plan, fixed, 0, `--- PASS: `+plan, `hits: late-message [1-9]`)
+	})
+	t.Run("origin", func(t *testing.T) {
+		const plan = "TestLateMessage/bfff57b8"
+		newReleasedProject(t, releasedV5).run(plan, noShrink, 1, `--- FAIL: `+plan, `an old version was installed`)
+	})
+	t.Run("yields", func(t *testing.T) {
+		const plan = "TestYield/dc9bfe65"
+		p := newReleasedProject(t, releasedV5)
+		// A replay adapts the plan only if its own site does not bring the failure back.
+		p.run(plan, noShrink, 1, `--- FAIL: `+plan, `a deposit is lost`, `search_test.go:116`, `!adapted:`)
+		p.run(plan, fixed, 0, `--- PASS: `+plan)
+	})
+	t.Run("known", func(t *testing.T) {
+		const plan = "TestKnown/9aece158"
+		p := newReleasedProject(t, releasedV5)
+		p.run(plan, "DIST_STRICT=1", 0, `--- SKIP: `+plan, `a retry installs its version again`)
+		p.run(plan, fixed, 0, `--- PASS: `+plan, `hits: lost-message [1-9]`)
+		// The mark does not cover another check of the same test.
+		p.run(plan, noShrink+"OTHER=1", 1, `--- FAIL: `+plan, `the index is corrupt`)
+	})
+}
+
+// Each replay command that Interleavings printed in 799609a9 runs its own order, and no other. The
+// sweep is not simulated; it is here because it shares a binary with the searches.
+func TestReleasedOrders(t *testing.T) {
+	p := newProject(t, releasedV5)
+	printed, err := os.ReadFile(filepath.Join(releasedV5.Dir(), "../orders.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	replays := regexp.MustCompile(`(.+)\nreplay: (DIST_EXCHANGE=\S+) go test -v -run '(.+)'`).FindAllStringSubmatch(string(printed), -1)
+	if len(replays) != 4 {
+		t.Fatalf("orders.txt has %d replay commands, want 4", len(replays))
+	}
+	for _, replay := range replays {
+		failure, env, pattern := replay[1], replay[2], replay[3] // the failure names the order that the database saw
+		out := p.run(pattern, env, 1, regexp.QuoteMeta(failure))
+		if strings.Contains(strings.ReplaceAll(out, failure, ""), "the seat is sold twice") {
+			t.Errorf("%s has run other orders too:\n%s", env, out)
+		}
+	}
+	p.run(replays[0][3], replays[0][2]+" FIXED=1", 0, `--- PASS: TestOrders`)
 }
