@@ -2,6 +2,7 @@ package lease
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -23,5 +24,24 @@ func TestEnvironment(t *testing.T) {
 		if got := slices.Sorted(maps.Keys(r.Environment(env))); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
+	}
+}
+
+// The matcher would take any other wildcard literally, so that its pattern matches nothing.
+func TestIncidentalPatternsAreNamesOrPrefixes(t *testing.T) {
+	valid := regexp.MustCompile(`^\w+\*?$`)
+	for _, pattern := range incidentalPatterns() {
+		if !valid.MatchString(pattern) {
+			t.Errorf("%q is not a name, or a prefix followed by *: list each name", pattern)
+		}
+	}
+}
+
+func TestPromptsAreIncidental(t *testing.T) {
+	env := []string{"PS0=", "PS1=$ ", "PS4=+", "RPROMPT=%T", "VIRTUAL_ENV_PROMPT=tools", "PS5=on", "PSQLRC=rc", "PROMPT_FILE=a", "VIRTUAL_ENV=b"}
+	r := Request{Groups: []Group{{Program: new(config.Program)}}}
+	want := []string{"PROMPT_FILE", "PS5", "PSQLRC", "VIRTUAL_ENV"}
+	if got := slices.Sorted(maps.Keys(r.Environment(env))); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
