@@ -1,7 +1,8 @@
 //go:build linux
 
 // Package conformance tests what every backend of network faults has to do to TCP connections,
-// as seen from their two ends. The tests of each backend call [Run].
+// as seen from their two ends. The tests of each backend call [Run], and [CheckFields]
+// to show that it ignores no field of a condition.
 package conformance
 
 import (

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/network/conformance"
 )
 
@@ -19,6 +20,14 @@ func TestConformance(t *testing.T) {
 			Aborts: true,
 		})
 	})
+}
+
+// This looks at what the kernel is asked for, because many kernels lack netem.
+func TestEachFieldOfAConditionHasAnEffect(t *testing.T) {
+	conformance.CheckFields(t, func(_ *testing.T, c network.Condition) (any, error) {
+		shape := shapeOf(c)
+		return []any{netemOf(shape), shape.Seed}, needsProxy(c)
+	}, "Cut") // it is not netem's job
 }
 
 func openListening(t *testing.T, shaped bool) conformance.Network {

@@ -252,8 +252,20 @@ func (n *Network) canShape() error {
 	return err
 }
 
+// needsProxy returns a *network.Unsupported if only a proxy can apply a condition.
+func needsProxy(c network.Condition) error {
+	if c.Reorder == 0 && c.Duplicate == 0 {
+		return nil
+	}
+	return &network.Unsupported{Fault: "reordering or duplicating datagrams", Backend: Backend,
+		Why: `no proxy sees the traffic between nodes: set [network] faults = "links"`}
+}
+
 // unshapeable is the first of what is asked for that cannot be had here.
 func (n *Network) unshapeable(c network.Condition) error {
+	if err := needsProxy(c); err != nil {
+		return err
+	}
 	for _, f := range []struct {
 		fault string
 		asked bool

@@ -93,10 +93,7 @@ func (n *simulatedNetwork) Set(conditions map[network.Pair]network.Condition) er
 		if l.Cut && !c.Cut { // as with real nodes, the peers of one that has lost power behind a blocked link find out at the heal
 			healed = append(healed, n.hosts[l.target.From-fault.Client], n.hosts[l.target.To-fault.Client])
 		}
-		l.Condition = netstack.Condition{
-			Cut: c.Cut, Severed: l.Severed, Delay: c.Delay, Jitter: c.Jitter, Bandwidth: c.Bandwidth,
-			Loss: c.Loss, Reorder: c.Reorder, Duplicate: c.Duplicate, Lag: c.Lag,
-		}
+		l.Condition = netstack.Condition(c)
 	}
 	n.net.Update()
 	for _, h := range healed {

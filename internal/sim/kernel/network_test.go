@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"encoding/binary"
+	"fmt"
 	"net/netip"
 	"strings"
 	"testing"
@@ -11,6 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/network"
+	"github.com/distkit/dist/internal/network/conformance"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 )
 
@@ -40,9 +43,17 @@ func (p *pair) dial(n node) result {
 	return fd
 }
 
-// set sets the condition of the link from a to b.
+// set sets the condition of the link from a to b, which is then not severed.
 func (p *pair) set(c netstack.Condition) {
-	p.a.process.Host.Net.To(p.b.process.Host.Net).Condition = c
+	l := p.a.process.Host.Net.To(p.b.process.Host.Net)
+	l.Condition, l.Severed = c, false
+	p.Net.Update()
+}
+
+// sever severs the link from one node to another.
+func (p *pair) sever(from, to node) {
+	l := from.process.Host.Net.To(to.process.Host.Net)
+	l.Condition, l.Severed = netstack.Condition{Cut: true}, true
 	p.Net.Update()
 }
 
@@ -141,12 +152,32 @@ func TestLoss(t *testing.T) {
 	}
 }
 
+func TestEachFieldOfAConditionHasAnEffect(t *testing.T) {
+	conformance.CheckFields(t, func(_ *testing.T, c network.Condition) (any, error) {
+		p := newPair()
+		receiver, addr := p.b.bound(unix.AF_INET, unix.SOCK_DGRAM, "")
+		sender := p.a.socket(unix.AF_INET, unix.SOCK_DGRAM)
+		p.set(netstack.Condition(c))
+		for i := range byte(20) {
+			p.a.must(unix.SYS_SENDTO, sender, []byte{i}, 0, addr)
+		}
+		var arrivals []string
+		for got := p.b.receive(receiver); len(got) == 1; got = p.b.receive(receiver) {
+			arrivals = append(arrivals, fmt.Sprint(got[0], " at ", p.Queue.Now()))
+		}
+		return arrivals, nil
+	}, "Seed") // the trial's seed replaces it
+}
+
 func TestKeepAlivesAcrossASeveredLink(t *testing.T) {
 	for _, severedFirst := range []bool{false, true} {
 		p := newPair()
-		p.set(netstack.Condition{Cut: true, Severed: severedFirst})
+		p.set(netstack.Condition{Cut: true})
+		if severedFirst {
+			p.sever(p.a, p.b)
+		}
 		p.a.keepAlive(p.client)
-		p.set(netstack.Condition{Cut: true, Severed: true})
+		p.sever(p.a, p.b)
 		expect(t, "with keep-alives", p.a.receive(p.client), "ETIMEDOUT")
 		p.expectTime(t, 30*time.Second)
 		p.set(netstack.Condition{})

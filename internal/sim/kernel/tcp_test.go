@@ -16,16 +16,11 @@ import (
 
 // This file tests how dials and connections fail. Package e2e/simulation compares the shorter cases with Linux.
 
-var severedLink = netstack.Condition{Cut: true, Severed: true}
-
 // silences are the ways in which a gets no answer from b.
 var silences = map[string]func(*pair){
-	"severed": func(p *pair) { p.set(severedLink) },
-	"way back severed": func(p *pair) {
-		p.b.process.Host.Net.To(p.a.process.Host.Net).Condition = severedLink
-		p.Net.Update()
-	},
-	"no power": (*pair).powerOff,
+	"severed":          func(p *pair) { p.sever(p.a, p.b) },
+	"way back severed": func(p *pair) { p.sever(p.b, p.a) },
+	"no power":         (*pair).powerOff,
 }
 
 // powerOff turns b off.
@@ -110,7 +105,7 @@ func TestUserTimeoutSparesCutAndHealedLinks(t *testing.T) {
 	p.set(netstack.Condition{Cut: true})
 	p.a.write(p.client, "x")
 	expect(t, "across a cut", p.a.receive(p.client), "timeout")
-	p.set(severedLink)
+	p.sever(p.a, p.b)
 	p.Queue.Sleep(time.Second)
 	p.set(netstack.Condition{})
 	expect(t, "after the heal", p.a.receive(p.client), "timeout")

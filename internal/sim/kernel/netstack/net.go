@@ -65,12 +65,15 @@ func New(q *sched.Queue) *Net {
 func (n *Net) CarriesDatagrams() bool { return n.carriesDatagrams }
 
 // A Condition is the state of a link. The zero Condition has no faults.
+//
+// It has the fields of network.Condition, whose package a kernel should not depend on. Package guest converts one type to the
+// other, which does not compile if they differ.
 type Condition struct {
 	Cut           bool // TCP is held until the cut ends, and datagrams are lost
-	Severed       bool // with Cut: TCP's timers run, so dials and connections time out
 	Delay, Jitter time.Duration
 	Bandwidth     int64   // bytes a second for each connection; 0: unlimited
 	Loss          float64 // of datagrams, from 0 to 1
+	Seed          uint64  // unused: the trial's seed decides all chances
 
 	// These fractions of the datagrams are up to Lag late, or arrive again then.
 	Reorder, Duplicate float64
@@ -98,9 +101,10 @@ type Observer interface {
 	Hit(Effect, *Conn)
 }
 
-// A Link carries what one host sends to another. After a change of its Condition, call Net.Update.
+// A Link carries what one host sends to another. After a change of Condition or Severed, call Net.Update.
 type Link struct {
 	Condition
+	Severed  bool     // with Cut: TCP's timers run, so dials and connections time out
 	Observer Observer // may be nil
 	// Gate, unless it is nil, is told of each write at either end of the connections that were dialed over this link. The data then
 	// waits for Socket.Admit. Gate is called like an Observer.
