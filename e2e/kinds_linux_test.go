@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/distkit/dist/internal/testenv"
@@ -14,17 +15,29 @@ func TestKinds(t *testing.T) {
 	t.Parallel()
 	t.Run("links", func(t *testing.T) {
 		t.Parallel()
-		NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`, `!not covered.*keep-alives`)
+		out := NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`, `!not covered.*keep-alives`)
+		wantDialLimitOnce(t, out)
 	})
 	t.Run("namespaces", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		t.Parallel()
 		needNamespaces(t)
-		NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`, `not covered.*keep-alives`)
+		out := NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`, `not covered.*keep-alives`)
+		wantDialLimitOnce(t, out)
 	})
 	t.Run("pods", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		t.Parallel()
-		inPods(t, NewRun(t, kinds, "DIST_NETWORK_FAULTS=auto", "-test.v", "-place=pod")).Check(t, 0, `dist.backend kubernetes`, `!SKIP`, `not covered.*keep-alives`)
+		out := inPods(t, NewRun(t, kinds, "DIST_NETWORK_FAULTS=auto", "-test.v", "-place=pod")).Check(t, 0, `dist.backend kubernetes`, `!SKIP`, `not covered.*keep-alives`)
+		wantDialLimitOnce(t, out)
 	})
+}
+
+// wantDialLimitOnce checks the log of a test with several faults that miss dials.
+func wantDialLimitOnce(t *testing.T, out string) {
+	t.Helper()
+	log := Said(t, out, "TestDials")
+	if n := strings.Count(log, "dist: this fault does not slow or block a dial"); n != 1 {
+		t.Errorf("the log says %d times that dials are not slow, want once:\n%s", n, log)
+	}
 }

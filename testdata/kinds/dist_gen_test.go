@@ -19,6 +19,7 @@ func init() {
 		Package: "github.com/distkit/dist/testdata/kinds",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestDials", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 			{Name: "TestKinds", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true, Disks: true},
 			{Name: "TestSimulatedKinds", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true, Disks: true},
 			{Name: "TestHitsAreNotInherited", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
@@ -26,7 +27,7 @@ func init() {
 			{Name: "TestKeepAliveFails", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 			{Name: "TestKeepAliveGap", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 		},
-		Digest: "f5b21e420581122a",
+		Digest: "1210c02412a76030",
 	})
 }
 

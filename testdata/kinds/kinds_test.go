@@ -198,6 +198,9 @@ func TestSimulatedKinds(t *testing.T) {
 	t.Run("half-open", func(t *testing.T) {
 		explore.Run(t, func(t *explore.T) { leavesHalfOpen(newScene(t, dist.Require(t), "")).Close() })
 	})
+	t.Run("dials", func(t *testing.T) {
+		explore.Run(t, func(t *explore.T) { observeDials(newScene(t, dist.Require(t), "")) })
+	})
 	t.Run("keep-alive", func(t *testing.T) {
 		explore.Run(t, func(t *explore.T) { failsKeepAlive(newScene(t, dist.Require(t), "")) })
 	})

@@ -87,6 +87,9 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	var r fault.Result
 	r.AnswersKeepAlives = c.Op.Kind == fault.Sever && l.lease.relayed(net.Backend(), c.Targets)
 	r.DeliversFIN = l.lease.deliversFIN(net.Backend(), c.Entry)
+	if missesDials(net, c.Entry) {
+		r.Limits = []string{dialLimits}
+	}
 	meter := meterOf(net)
 	if meter != nil {
 		l.cleared.Do(meter.Clear)
@@ -214,6 +217,21 @@ func unwrap(net network.Faults) network.Faults {
 // byKernel reports whether the kernel injects the faults on any of these links, rather than a proxy.
 func byKernel(net network.Faults, targets []fault.Target) bool {
 	return net.Backend() == namespaces.Backend && slices.ContainsFunc(targets, func(t fault.Target) bool { return !t.OfClient() })
+}
+
+// dialLimits is logged for a fault that misses dials. Package links says why a proxy cannot hold them.
+const dialLimits = "this fault does not slow or block a dial, so no connect timeout fires: a proxy accepts the connection at once " +
+	`(dials do wait in a simulation, and between nodes with faults = "namespaces" in [network])`
+
+// missesDials reports whether an op should hold up a TCP handshake on some link, but a proxy completes the handshake there.
+func missesDials(net network.Faults, e fault.Entry) bool {
+	if _, simulated := unwrap(net).(proxied); simulated {
+		return false
+	}
+	return slices.ContainsFunc(e.Targets, func(t fault.Target) bool {
+		blocks := e.Kind.Effect&fault.Held != 0 && t.To != fault.Client // a client that loses only replies is meant to connect
+		return (blocks || e.Op.Kind == fault.Delay) && !byKernel(net, []fault.Target{t})
+	})
 }
 
 // relayed reports whether the proxy of any of these links cannot see the socket at one of its ends.

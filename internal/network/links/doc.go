@@ -78,6 +78,12 @@
 //     the proxy. The host that a node binds appears as that of its Addr. To or
 //     from a container, the host is the proxy's, too.
 //
+// A proxy cannot hold a handshake. It could drop SYNs at its listener, but only
+// for all senders at once, since it learns the sender from the accepted socket.
+// The kernel would also resend them after 1 s, 2 s, 4 s and so on, long after a
+// short delay or a Heal. Holding a traced node's connect call would stall its
+// thread, which a slow network does not. So package inject logs this limit.
+//
 // # Datagrams
 //
 // Cuts, delays and bandwidths hold for datagrams, too. A datagram that cannot

@@ -104,6 +104,8 @@ func (s *server) do(command, arg string) any {
 	case "show":
 		data, _ := os.ReadFile(filepath.Join(s.dir, arg))
 		return string(data)
+	case "probe":
+		return probe(arg)
 	case "time":
 		begin := time.Now()
 		command, arg, _ = strings.Cut(arg, " ")
@@ -113,6 +115,24 @@ func (s *server) do(command, arg string) any {
 		return time.Since(begin)
 	}
 	return s.talk(command, arg)
+}
+
+// probe answers whether a dial succeeds before its timeout. The argument is "TIMEOUT ADDRESS".
+func probe(arg string) any {
+	text, addr, _ := strings.Cut(arg, " ")
+	timeout, err := time.ParseDuration(text)
+	if err != nil {
+		return err
+	}
+	c, err := net.DialTimeout("tcp", addr, timeout)
+	if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() {
+		return false
+	}
+	if err != nil {
+		return err
+	}
+	c.Close()
+	return true
 }
 
 // talk does the commands that concern the one connection to a peer.
