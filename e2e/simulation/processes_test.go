@@ -83,6 +83,14 @@ func TestFallback(t *testing.T) {
 	p.run("TestNeverReal", withInit+" DIST_STRICT=1", 1, `allows no gaps`, `!started`)
 }
 
+func TestNoFallbackForAFailedBuild(t *testing.T) {
+	p := newProject(t, searches)
+	for _, test := range []string{"TestNeverReal", "TestEitherMode"} {
+		p.run(test, "GOCACHE=/dev/null/cache", 1, `build the simulation: .*GOCACHE are writable`, `!SKIP`, `!real processes`)
+	}
+	p.run("TestNeverReal", "DIST_PROGRAM_SERVER_PACKAGE=./misspelt", 1, `DIST-PROGRAM-BUILD`, `!SKIP`)
+}
+
 func TestKillLeavesNoProcess(t *testing.T) {
 	cmd := newProject(t, searches).command("TestMisbehave", "WAY=spin")
 	if err := cmd.Start(); err != nil {

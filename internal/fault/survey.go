@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // This file has the queries that package explore makes before it chooses an op.
@@ -25,10 +27,10 @@ func Unprepared(err error) error { return marked{err, ErrUnprepared} }
 // ErrUnavailable marks the error of an op that this machine cannot inject, for lack of FUSE or ptrace, for example.
 var ErrUnavailable = errors.New("the machine cannot inject the fault")
 
-// Unavailable marks an error as ErrUnavailable, and keeps its text. It returns nil and errors that are
-// ErrUnprepared as they are.
+// Unavailable marks an error as ErrUnavailable, and keeps its text. It returns nil, errors that are
+// ErrUnprepared, and the machine's trouble as they are.
 func Unavailable(err error) error {
-	if err == nil || errors.Is(err, ErrUnprepared) {
+	if err == nil || errors.Is(err, ErrUnprepared) || trouble.IsMarked(err) {
 		return err
 	}
 	return marked{err, ErrUnavailable}

@@ -3,7 +3,6 @@ package sim
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -17,7 +16,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/session/scope"
@@ -26,6 +24,7 @@ import (
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sim/toolchain"
 	"github.com/distkit/dist/internal/sys/prebuilt"
+	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/text/progress"
 )
@@ -68,7 +67,8 @@ type Unavailable struct{ Err error }
 
 func (u Unavailable) Error() string { return u.Err.Error() }
 
-// New builds the test binary for simulation. If it cannot, and ctx has not ended, the error is an Unavailable.
+// New builds the test binary for simulation. The error is an Unavailable only if the test can never be simulated here, and not
+// for the machine's trouble or a program that does not compile.
 func New(ctx context.Context, t Test) (*Simulator, error) {
 	if err := support.Platform(runtime.GOOS, runtime.GOARCH, runtime.Version()); err != nil {
 		return nil, Unavailable{err}
@@ -76,7 +76,7 @@ func New(ctx context.Context, t Test) (*Simulator, error) {
 	s := &Simulator{test: t}
 	if prebuilt.Filling() || prebuilt.InUse() { // pods cannot link a program in later, so they get all if that is possible
 		all := slices.DeleteFunc(slices.Collect(maps.Keys(t.Config.Programs)), func(name string) bool { return support.Program(t.Config.Programs[name]) != nil })
-		if _, err := s.link(ctx, append(all, t.Programs...)...); !errors.As(err, new(Unavailable)) {
+		if _, err := s.link(ctx, append(all, t.Programs...)...); err == nil || trouble.IsMarked(err) {
 			return s, err
 		}
 	}
@@ -132,15 +132,21 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 		what.Programs = append(what.Programs, p)
 	}
 	x, err := compile(ctx, &what)
-	switch failed, _ := errors.AsType[*engine.Error](err); {
+	if isCompileError(err) {
+		if broken := brokenProgram(ctx, what); broken != nil {
+			return nil, broken
+		}
+	}
+	switch {
 	case ctx.Err() != nil:
-		return nil, fmt.Errorf("build the simulation: %w: raise -timeout; the next build goes on from here", context.Cause(ctx))
-	case isCompileError(err): // if the code itself is broken, a real trial has the diagnosis
-		return nil, Unavailable{fmt.Errorf("the simulation does not build: %s", strings.Join(failed.Details[:min(len(failed.Details), 5)], "; "))}
+		return nil, fmt.Errorf("build the simulation (the next build goes on from here): %w", context.Cause(ctx))
 	case err != nil:
-		return nil, Unavailable{err}
+		return nil, classify(err)
 	}
 	sites, err := preempt.Sites(x.Path)
+	if err != nil {
+		return nil, classify(err)
+	}
 	b := &binary{path: x.Path, programs: programs, sites: make(map[string][]byte), defaultSites: what.MainModule}
 	hasSites := func(patterns []string) bool { return len(patterns) > 0 || (patterns == nil && what.MainModule) }
 	if hasSites(c.Instrument) {
@@ -151,12 +157,16 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 			b.sites[name] = sitesOf(name, sites)
 		}
 	}
-	return b, err
+	return b, nil
+}
+
+func buildOptions(what program.Simulation) program.Options {
+	return program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(testing.CoverMode()), Root: scope.TempRoot}
 }
 
 // compile builds a simulation. It clears MainModule if that is in the way: the user has not asked for those sites.
 func compile(ctx context.Context, what *program.Simulation) (*program.Executable, error) {
-	options := program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(testing.CoverMode()), Root: scope.TempRoot}
+	options := buildOptions(*what)
 	if err := checkOwnSources(ctx, what.Package, options); err != nil {
 		return nil, err
 	}
@@ -166,11 +176,6 @@ func compile(ctx context.Context, what *program.Simulation) (*program.Executable
 		return program.BuildSimulation(ctx, *what, options)
 	}
 	return x, err
-}
-
-func isCompileError(err error) bool {
-	failed, ok := errors.AsType[*engine.Error](err)
-	return ok && failed.Details != nil
 }
 
 // setsInstrument reports whether the configuration says what to instrument in the test's nodes, even if that is nothing. Its programs

@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/testflag"
+	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/lazy"
@@ -76,7 +77,7 @@ func (s *Simulator) execute(ctx context.Context, j job.Job) (r job.Report, err e
 	b, err := s.link(ctx)
 	for err == nil {
 		if r, err = b.execute(ctx, j); r.Needs == "" {
-			return r, cmp.Or(err, s.saveCoverage(b, r.Coverage))
+			return r, cmp.Or(err, trouble.Mark(s.saveCoverage(b, r.Coverage)))
 		}
 		if slices.Contains(b.programs, r.Needs) {
 			return r, fmt.Errorf("program %s has another configuration in the simulation: keep DIST_CONFIG the same for the whole test", r.Needs)
@@ -156,7 +157,7 @@ func explainExit(err error, stderr string) error {
 	if strings.HasPrefix(stderr, "SIGSYS") {
 		return errors.New("unsupported: assembly code made a system call that would have left the simulation" + callers(stderr))
 	}
-	return fmt.Errorf("the process of a simulated trial failed: %w\n%s", err, stacks)
+	return trouble.Mark(fmt.Errorf("the process of a simulated trial failed: %w\n%s", err, stacks))
 }
 
 // maxFrames is how many frames a diagnosis shows.

@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/shellword"
 )
 
@@ -46,7 +47,7 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	r, report, err := s.result(ctx, j)
 	if err != nil {
 		r = s.withoutVerdict(ctx, spec, err)
-		if !r.Aborted {
+		if !r.Aborted && !trouble.IsMarked(err) {
 			r.Unsupported = err.Error()
 		}
 		return r
@@ -101,7 +102,7 @@ func (s *Simulator) withoutVerdict(ctx context.Context, spec trial.Spec, err err
 			text += fmt.Sprintf("\nTo repeat the trial, copy %s to the test's directory in testdata/dist.", filepath.Join(dir, name))
 		}
 	}
-	if !s.test.Only {
+	if !s.test.Only && !trouble.IsMarked(err) {
 		text += "\nDIST_SIMULATE=off runs the test on real processes."
 	}
 	return trial.Result{Plan: plan, Failures: []trial.Failure{trial.NewFailure(finding.New(finding.Unusable, "not simulated"), text)}}

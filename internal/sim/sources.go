@@ -36,7 +36,7 @@ func checkOwnSources(ctx context.Context, pkg string, o program.Options) error {
 		return fmt.Errorf("compare the test binary with its sources: %w", err)
 	}
 	if own != current {
-		return errors.New("the test binary was built from other sources than those here, or with flags that it has not recorded, " +
+		return program.NotSimulable("the test binary was built from other sources than those here, or with flags that it has not recorded, " +
 			"so the simulation would run other code: build it again, or use go test without -c")
 	}
 	matching.Store(rebuilt.Key, true)

@@ -25,6 +25,8 @@ func checkDisks(c *check) *check {
 		if u.Remedy != "" {
 			c.Details = append(c.Details, u.Remedy)
 		}
+	} else {
+		c.Details = append(c.Details, err.Error())
 	}
 	for _, s := range diagnostics.NamespaceSwitches() {
 		c.Details = append(c.Details, s.Name+" is "+s.Value+" ("+s.Remedy+")")

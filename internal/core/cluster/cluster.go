@@ -12,6 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/core/calls"
 	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/runner"
@@ -23,6 +24,7 @@ import (
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/allowance"
+	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/wire"
 )
 
@@ -127,12 +129,15 @@ func (c *Cluster) layOut() {
 }
 
 // populate gives each node its runner and its supervisor, and returns the reserved processes that it does not need. It returns
-// an error for invalid templates of a program, before any node starts.
+// an error for invalid templates of a program, or the machine's trouble, before any node starts.
 func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, err error) {
 	var supervisors []*supervisor.Supervisor
 	peers := c.peers()
 	for i, g := range c.groups {
 		for _, n := range g.nodes {
+			if err == nil && trouble.IsMarked(n.noDisk) { // the cluster would lack disks for as long as it is reused
+				err = failure.Prepare("give "+n.Name+" a disk", "", n.noDisk)
+			}
 			log, place := "", len(supervisors)
 			if g.Program != nil {
 				log = filepath.Join(c.spec.Dir, n.Name+".log")

@@ -11,9 +11,11 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	proxies "github.com/distkit/dist/internal/network/links"
 	"github.com/distkit/dist/internal/network/namespaces"
+	"github.com/distkit/dist/internal/sys/trouble"
 )
 
-// Probe returns an error if the cluster lacks something that an op needs. It injects nothing.
+// Probe returns an error if the cluster lacks something that an op needs. It injects nothing. If the machine's trouble keeps it from
+// finding out, the error is a *trouble.Error.
 func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 	if l.Shared {
 		return errors.New("the cluster is shared, and the fault would affect the other tests that use it: remove shared from the test")
@@ -27,10 +29,10 @@ func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 		_, err := l.onDisk(lease.Op{Kind: lease.CheckDisk, Node: node})
 		return fault.Unavailable(err)
 	case e.Kind.Needs&fault.NeedClock != 0:
-		return fault.Unavailable(l.probeClock(ctx, e))
+		return fault.Unavailable(trouble.Mark(l.probeClock(ctx, e)))
 	case e.Kind.Needs&fault.NeedSites != 0:
 		_, err := l.Do(ctx, preemptOp(lease.CheckPreempt, e))
-		return err
+		return trouble.Mark(err)
 	case e.Kind.Needs&fault.NeedFailpoints != 0:
 		// Only the process knows the names of its failpoints. Switching off a failpoint that is already off changes nothing.
 		if s, err := l.Look(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {
@@ -57,7 +59,7 @@ func (l Lease) probeNetwork(e fault.Entry) error {
 		return err
 	}
 	if byKernel(net, e.Targets) {
-		return fault.Unavailable(namespaces.TryShaping())
+		return fault.Unavailable(trouble.Mark(namespaces.TryShaping()))
 	}
 	if proxy, ok := unwrap(net).(receiver); ok {
 		return proxies.CheckLoss(conditions(fault.Ledger{e}), func() bool { return proxy.Receives(nil) })

@@ -72,9 +72,11 @@ func (p *Placement) Disk(node int, dir string) (*volume.Volume, error) {
 		return nil, lease.ErrNoDisks
 	case p.simulated != nil:
 		return p.simulated[node].Disk(dir), nil
-	case volume.Try() != nil:
-		return nil, volume.Try()
-	case p.containers.has(node):
+	}
+	if err := volume.Try(); err != nil {
+		return nil, err
+	}
+	if p.containers.has(node) {
 		return nil, lease.ErrNoDisks
 	}
 	return volume.New(dir), nil

@@ -16,7 +16,10 @@ const opFusermount = "mount with " + fusermount.Name
 
 // Fallback returns why disks are mounted with fusermount3 and not in a mount namespace, as an
 // *Unsupported. It returns nil if they are not.
-func Fallback() error { return wayHere().fallback }
+func Fallback() error {
+	w, _ := wayHere()
+	return w.fallback
+}
 
 // Dir returns the path by which the node's processes reach the disk, and all other processes reach the plain directory. It is the
 // argument of [New], unless there is a [Fallback].

@@ -132,7 +132,8 @@ func (v *Volume) Prepare(cmd *exec.Cmd) (*Started, error) {
 	if Fallback() == nil {
 		l.Mount = v.at
 	}
-	s, err := prepare(cmd, l, wayHere().namespaces)
+	w, _ := wayHere() // Try has reported any error
+	s, err := prepare(cmd, l, w.namespaces)
 	if err != nil {
 		return nil, err
 	}

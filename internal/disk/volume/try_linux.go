@@ -1,11 +1,12 @@
 package volume
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
-	"sync"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -15,36 +16,47 @@ import (
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/passfd"
+	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // A way says how a process can mount a file system on this machine.
 type way struct {
 	namespaces launcher.Namespaces
 	fallback   error // why fusermount3 mounts instead
-	err        error // why there is no way to mount; nil if there is one
 }
 
-// wayHere is determined once: what a machine allows does not change.
-var wayHere = sync.OnceValue(func() way {
+// wayHere is determined once: what a machine allows does not change. The error says why there is no way to mount.
+var wayHere = trouble.Once(findWay)
+
+func findWay() (way, error) {
 	var first *Unsupported
 	for _, namespaces := range launcher.Candidates(unix.CLONE_NEWNS, unix.CAP_SYS_ADMIN) {
-		err := tryMount(launch{Mount: os.TempDir()}, namespaces)
-		if err == nil {
-			return way{namespaces: namespaces}
-		}
-		if first == nil {
+		switch err := tryMount(launch{Mount: os.TempDir()}, namespaces); {
+		case err == nil:
+			return way{namespaces: namespaces}, nil
+		case trouble.Is(err.Err):
+			return way{}, undecided(err)
+		case first == nil:
 			first = err
 		}
 	}
 	if os.Geteuid() == 0 { // fusermount3 would have no more privileges than root
-		return way{err: first}
+		return way{}, first
 	}
-	second := tryMount(launch{}, launcher.Namespaces{})
-	if second == nil {
-		return way{fallback: first}
+	switch second := tryMount(launch{}, launcher.Namespaces{}); {
+	case second == nil:
+		return way{fallback: first}, nil
+	case trouble.Is(second.Err):
+		return way{}, undecided(second)
+	default:
+		return way{}, neither(first, second)
 	}
-	return way{err: neither(first, second)}
-})
+}
+
+// undecided returns the error of a try that the machine's trouble has spoiled. It is not an *Unsupported.
+func undecided(u *Unsupported) error {
+	return trouble.Mark(fmt.Errorf("find out whether nodes can have disks of their own: %s: %w", u.Op, u.Err))
+}
 
 // neither explains why a namespace and fusermount3 have both failed. Either remedy is enough.
 func neither(namespace, helper *Unsupported) *Unsupported {
@@ -59,7 +71,7 @@ func neither(namespace, helper *Unsupported) *Unsupported {
 	return u
 }
 
-// Try returns an *Unsupported if nodes cannot have their own disks, and otherwise nil.
+// Try returns an *Unsupported if nodes cannot have their own disks. Any other error is the machine's trouble.
 func Try() error {
 	if serve == nil {
 		return unlinked()
@@ -68,7 +80,10 @@ func Try() error {
 }
 
 // TryMount is like Try, for a binary that has no nodes.
-func TryMount() error { return wayHere().err }
+func TryMount() error {
+	_, err := wayHere()
+	return err
+}
 
 func tryMount(l launch, namespaces launcher.Namespaces) *Unsupported {
 	cmd := &exec.Cmd{Args: []string{os.Args[0], "(dist: try to mount)"}, Dir: "/", SysProcAttr: &syscall.SysProcAttr{Setpgid: true}}
@@ -84,6 +99,9 @@ func tryMount(l launch, namespaces launcher.Namespaces) *Unsupported {
 	s.theirs.Close()
 	var f Failed
 	if _, err := passfd.Receive(s.ours, &f); err != nil {
+		if errors.Is(err, io.EOF) { // the process has exited, and its status says why
+			err = cmp.Or(cmd.Wait(), err)
+		}
 		return failed("try to mount", err)
 	}
 	if err := f.error(); err != nil {

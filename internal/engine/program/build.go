@@ -443,6 +443,9 @@ func (b *build) buildError(said []string, err error) error {
 			Err: forkexec.Explain(err, 3),
 		}}
 	}
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && !exit.Exited() && len(said) > 0 { // its output so far is not the cause
+		said = append([]string{"go: " + exit.Error()}, said...)
+	}
 	// The program itself may be correct, and a build by hand may work.
 	if file, full := noSpace(said); full {
 		return &engine.Error{Failure: diagnostics.Failure{

@@ -48,15 +48,20 @@ func IsRunByGoTest() bool {
 	return dir != ""
 }
 
-// BuildSimulation is like [Build]. It also fails for code or flags that need real processes.
+// NotSimulable is the error for code or flags that need real processes.
+type NotSimulable string
+
+func (e NotSimulable) Error() string { return string(e) }
+
+// BuildSimulation is like [Build]. Its error may also be a [NotSimulable].
 func BuildSimulation(ctx context.Context, s Simulation, o Options) (*Executable, error) {
 	for _, flag := range []string{"-race", "-msan", "-asan", "-linkshared"} {
 		if o.Flags.Has(flag) {
-			return nil, errors.New(flag + " cannot be simulated: run the test without it")
+			return nil, NotSimulable(flag + " cannot be simulated: run the test without it")
 		}
 	}
 	if strings.HasPrefix(s.Package, "command-line-arguments") {
-		return nil, errors.New("go test was given files, which cannot be built again: give it a package")
+		return nil, NotSimulable("go test was given files, which cannot be built again: give it a package")
 	}
 	b := &build{p: &config.Program{Name: path.Base(s.Package) + ".simulated.test", Package: s.Package}, o: &o}
 	b.variant = &variant{key: s.key(), prepare: s.prepare}
@@ -219,7 +224,7 @@ func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, in
 	}
 	for i, pkg := range s.packages {
 		if len(pkg.CgoFiles) > 0 && !optionalCgo().MatchString(pkg.path()) {
-			return nil, false, fmt.Errorf("package %s uses cgo, which cannot be simulated: if it also works without, set CGO_ENABLED=0", pkg.path())
+			return nil, false, NotSimulable("package " + pkg.path() + " uses cgo, which cannot be simulated: if it also works without, set CGO_ENABLED=0")
 		}
 		if own == nil && !pkg.DepOnly && (!b.isTestBinary() || pkg.ImportPath == p.Package) {
 			own = &s.packages[i]
@@ -271,10 +276,10 @@ func (l *linking) addProgram(ctx context.Context, p *config.Program, tests *list
 		return "", err
 	}
 	if len(main.SFiles) > 0 {
-		return "", fmt.Errorf("the main package of program %s has assembly files, which cannot be linked in: move them to another package", p.Name)
+		return "", NotSimulable("the main package of program " + p.Name + " has assembly files, which cannot be linked in: move them to another package")
 	}
 	if own := goflags.Recorded("DefaultGODEBUG"); main.DefaultGODEBUG != own { // go list leaves out that of tests
-		return "", fmt.Errorf("program %s has GODEBUG=%q and the tests have %q, but one binary has one default: give both the same //go:debug lines", p.Name, main.DefaultGODEBUG, own)
+		return "", NotSimulable(fmt.Sprintf("program %s has GODEBUG=%q and the tests have %q, but one binary has one default: give both the same //go:debug lines", p.Name, main.DefaultGODEBUG, own))
 	}
 	dir, importPath, err := l.place(LinkName(p), main, tests)
 	if err != nil {

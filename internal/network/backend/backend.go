@@ -20,12 +20,12 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"sync"
 
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/network/links"
 	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/nettrace"
+	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // Nodes are those of one cluster.
@@ -96,14 +96,19 @@ func Apart(backend string) bool {
 	return backend == namespaces.Backend || backend != links.Backend && noLinks()
 }
 
-// noLinks is found out once: what a machine allows it goes on to allow.
-var noLinks = sync.OnceValue(func() bool {
+// noLinks reports whether this machine does not support links.
+func noLinks() bool {
+	_, err := tryLinks()
+	return errors.As(err, new(*network.Unsupported))
+}
+
+// tryLinks is found out once: what a machine allows it goes on to allow.
+var tryLinks = trouble.Once(func() (struct{}, error) {
 	l, err := links.New(func() []int { return nil })
 	if err == nil {
 		l.Close()
 	}
-	why := (*network.Unsupported)(nil)
-	return errors.As(err, &why)
+	return struct{}{}, err
 })
 
 // Host is the network that a node is to be started in; nil: that of this process.

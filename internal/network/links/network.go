@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/sys/sockets"
+	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // Backend is the name by which [network] faults chooses this one.
@@ -65,7 +66,7 @@ type Network struct {
 // index, at the time it is called; their descendants belong to the
 // nodes, too. The error is a *network.Unsupported where nobody can
 // say which process a connection comes from; where this could not be found out
-// for want of descriptors it is the system's.
+// because the machine is in trouble it is the system's.
 func New(pids func() []int) (*Network, error) {
 	f, err := newFinder()
 	if err == nil {
@@ -73,7 +74,7 @@ func New(pids func() []int) (*Network, error) {
 			f.close()
 		}
 	}
-	if scarce(err) {
+	if trouble.Is(err) {
 		return nil, err
 	}
 	if err != nil {

@@ -25,6 +25,7 @@ import (
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/passfd"
+	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // A Network is the networks of the nodes of one cluster. It implements
@@ -95,7 +96,7 @@ func Between(nodes int, ports []string, addr func(node int, port string) string,
 	}
 	if err := n.start(); err != nil {
 		n.Close()
-		if passing(err) {
+		if trouble.Is(err) {
 			return nil, err
 		}
 		return nil, unsupported(err.Error())
@@ -123,12 +124,6 @@ func Between(nodes int, ports []string, addr func(node int, port string) string,
 		}
 	}
 	return n, nil
-}
-
-// passing reports whether err says that there is no more of something now. It
-// may be there when the network is tried again.
-func passing(err error) bool {
-	return slices.ContainsFunc([]error{unix.EMFILE, unix.ENFILE, unix.EAGAIN, unix.ENOMEM, unix.ENOBUFS}, func(e error) bool { return errors.Is(err, e) })
 }
 
 func unsupported(why string) error {
@@ -172,6 +167,9 @@ func (n *Network) start() error {
 				return nil
 			}
 			n.stop()
+		}
+		if trouble.Is(err) { // the next way's refusal would hide it
+			break
 		}
 	}
 	return fmt.Errorf("no networks could be made for them: %w", err)
@@ -218,7 +216,7 @@ func (n *Network) ask(r request, descriptors ...int) (a reply, got []int, err er
 			err = fmt.Errorf("%w: %s", err, said)
 		}
 		if errors.Is(err, io.EOF) || errors.Is(err, unix.EPIPE) || errors.Is(err, unix.ECONNRESET) {
-			err = fmt.Errorf("the process that has the nodes' networks has ended: %w", err)
+			err = fmt.Errorf("the process that has the nodes' networks has ended (%s): %w", n.server.Status(), err)
 		}
 		return a, nil, fmt.Errorf("%s: %w", r.Op, err)
 	}

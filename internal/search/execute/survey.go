@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // This file finds out what steps can do on a cluster. It injects nothing.
@@ -81,11 +82,13 @@ func (x *Executor) Admit(s faultplan.Step) error {
 	return nil
 }
 
-// probe returns the nodes on which a step's fault works, sorted by name, or an error if there is none.
+// probe returns the nodes on which a step's fault works, sorted by name, or an error if there is none, or if the machine is in trouble.
 func (x *Executor) probe(s faultplan.Step) (able []string, err error) {
 	for _, node := range x.Targets {
 		if refused := x.check(s, node); refused == nil {
 			able = append(able, node)
+		} else if trouble.IsMarked(refused) {
+			return nil, refused
 		} else if err == nil {
 			err = refused
 		}

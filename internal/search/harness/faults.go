@@ -21,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/search/execute"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/nodeset"
 )
 
@@ -103,6 +104,9 @@ func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 	x.AwaitClients()
 	space, refused := x.Survey(o.Kinds)
 	for _, kind := range o.Kinds {
+		if trouble.IsMarked(refused[kind]) { // no reason to leave out any kind
+			t.Refuse("explore: Faults: %v", refused[kind])
+		}
 		if t.isOptional(kind, o) {
 			delete(refused, kind)
 			t.scope.Tally.Owe(owed.Hit.Item(kind, true, ""))
@@ -186,7 +190,7 @@ func (t *Trial) replay(x *execute.Executor, o FaultOptions) {
 		steps = append(steps, s)
 		t.faults.noteChanges(changes)
 		switch err := x.Admit(s); {
-		case errors.Is(err, fault.ErrUnprepared):
+		case errors.Is(err, fault.ErrUnprepared), trouble.IsMarked(err):
 			t.Refuse("explore: Faults: %v", err)
 		case errors.Is(err, preempt.ErrNotInstrumented) && plan.IsSimulated():
 			t.misfit(trial.Misfit{Step: i + 1, NoSites: true}, "step %d preempts a goroutine, but outside a simulation %s", i+1, reasonOf(err))

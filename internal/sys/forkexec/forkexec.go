@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
+
+	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // Start is cmd.Start. Its error is what Explain makes of it.
@@ -31,7 +33,7 @@ func Start(cmd *exec.Cmd) error {
 	}
 	err := cmd.Start()
 	if !errors.Is(err, syscall.EBADF) {
-		return err
+		return trouble.OfNamespace(err)
 	}
 	var files []*os.File
 	for _, std := range []any{cmd.Stdin, cmd.Stdout, cmd.Stderr} {

@@ -117,6 +117,9 @@ func (s *Server) Call(request, reply any, descriptors ...int) (received []int, e
 // has killed the server.
 func (s *Server) Stderr() string { return strings.TrimSpace(s.stderr.String()) }
 
+// Status returns how the server has exited. Use it only after Call or Close has killed the server.
+func (s *Server) Status() string { return s.cmd.ProcessState.String() }
+
 // PID returns the server's process id.
 func (s *Server) PID() int { return s.cmd.Process.Pid }
 

@@ -5,18 +5,24 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"sync"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/sys/launcher"
+	"github.com/distkit/dist/internal/sys/trouble"
 )
 
-// Available returns an error if processes cannot be traced on this machine.
-func Available() error { return available() }
+// Available returns an error if processes cannot be traced on this machine. If the machine's trouble leaves that open, it
+// returns nil, so that a launch tries, and reports its failure.
+func Available() error {
+	if _, err := probe(); !trouble.Is(err) {
+		return err
+	}
+	return nil
+}
 
-var available = sync.OnceValue(func() (err error) {
+var probe = trouble.Once(func() (_ struct{}, err error) {
 	launcher.OnDisposableThread(func() {
 		var fd int
 		if fd, err = install(true); err != nil {
@@ -27,7 +33,7 @@ var available = sync.OnceValue(func() (err error) {
 			err = errors.New("tracing needs Linux 5.5")
 		}
 	})
-	return err
+	return struct{}{}, err
 })
 
 // start implements Launch. If it fails, it has not called the function start.

@@ -1,0 +1,50 @@
+package sim
+
+import (
+	"errors"
+	"io/fs"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+func TestClassify(t *testing.T) {
+	said := func(output string) error {
+		lines := strings.Split(output, "\n")
+		return &engine.Error{Failure: diagnostics.Failure{Code: diagnostics.ProgramBuild, Op: "build", Err: errors.New(lines[0]), Details: lines}}
+	}
+	for _, err := range []error{
+		program.NotSimulable("-race cannot be simulated"),
+		said("# db\ndb.go:3:2: undefined: sqlite3.Open"),
+		said("the go command is not in PATH"),
+		said("go: go.mod file not found in current directory or any parent directory"),
+		&engine.Error{Failure: diagnostics.Failure{Phase: diagnostics.PhaseExec, Err: fs.ErrNotExist}},
+	} {
+		if got := classify(err); !errors.As(got, new(Unavailable)) {
+			t.Errorf("%v: got %v, want an Unavailable", err, got)
+		}
+	}
+	for err, remedy := range map[error]string{
+		said("# a.test\nlink: mapping output file failed: no space left on device"):                           "disk space",
+		said("1\n2\n3\n4\n5\nwrite $WORK/b001/_pkg_.a: disk quota exceeded"):                                  "disk space",
+		said("a.test: /go/pkg/tool/link: signal: killed"):                                                     "memory",
+		said("a: /go/pkg/tool/compile: signal: terminated"):                                                   "again",
+		said("fatal error: runtime: out of memory"):                                                           "memory",
+		said("open a.go: too many open files"):                                                                "ulimit -n",
+		said("go: fork/exec compile: resource temporarily unavailable"):                                       "ulimit -u",
+		said("open /cache/go-build/00/00-a: permission denied"):                                               "GOCACHE",
+		said(`a.go:3:2: example.com/b@v1.0.0: Get "https://example.com": EOF`):                                "network",
+		errors.New("an unforeseen error"):                                                                     "again",
+		&engine.Error{Failure: diagnostics.Failure{Code: diagnostics.ProgramBuild, Err: new(exec.ExitError)}}: "again",
+	} {
+		got, ok := errors.AsType[*trouble.Error](classify(err))
+		if !ok || !strings.Contains(got.Remedy, remedy) || isCompileError(err) {
+			t.Errorf("%v: got %v, want trouble with %q in its remedy", err, classify(err), remedy)
+		}
+	}
+}
