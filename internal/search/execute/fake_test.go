@@ -34,6 +34,7 @@ type world struct {
 	virtual   bool
 	requests  []string // see proxy
 	halted    func() bool
+	refusals  map[string]error // of probes, by node
 
 	mu       sync.Mutex
 	nodes    map[string]*fakeNode
@@ -62,7 +63,7 @@ func inWorld(t *testing.T, test func(*world)) {
 		c := fault.Cluster{
 			Executors: map[fault.Layer]fault.Executor{fault.Process: w, fault.Network: w, fault.Disk: w, fault.Clock: w},
 			Allow:     func(string) error { return nil },
-			Probe:     func(context.Context, fault.Entry) error { return nil },
+			Probe:     func(_ context.Context, e fault.Entry) error { return w.refusals[names[e.Targets[0].From]] },
 			Exit:      func(node int) fault.Exit { return w.node(names[node]).exit },
 			AwaitExit: func(ctx context.Context, _ int) error {
 				<-ctx.Done()

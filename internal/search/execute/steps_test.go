@@ -12,6 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 func TestLifeCycles(t *testing.T) {
@@ -97,6 +98,15 @@ func TestStepsFollowRoles(t *testing.T) {
 		r := w.replay(`{"kind":"kill","nodes":["leader"]}`)
 		w.want("the step", r.Results[0].Missed, "skipped: no target")
 		w.want("the vacancy", w.x.Vacancy(), "no node ever had the role leader: no quorum")
+	})
+}
+
+func TestTroubleDoesNotLeaveOutANode(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.refusals = map[string]error{"a1": errors.New("a lack"), "a2": trouble.Mark(errors.New("too many open files"))}
+		w.prepare("")
+		_, refused := w.x.Survey([]string{fault.Kill})
+		w.want("trouble", trouble.IsMarked(refused[fault.Kill]), "true")
 	})
 }
 
