@@ -46,6 +46,9 @@ func encodeOrigin(spec trial.Spec, drawn faultplan.Plan) string {
 // decodeOrigin returns the spec that has drawn a plan. It reports false if there is none, or if the plan has changed since.
 func decodeOrigin(p faultplan.Plan) (spec trial.Spec, ok bool) {
 	text, ok := strings.CutPrefix(p.Origin, checksum(p))
+	if !ok { // an earlier release has not masked it
+		text, ok = strings.CutPrefix(p.Origin, unmaskedChecksum(p))
+	}
 	if !ok {
 		return spec, false
 	}
@@ -54,7 +57,10 @@ func decodeOrigin(p faultplan.Plan) (spec trial.Spec, ok bool) {
 	return spec, err == nil
 }
 
-func checksum(p faultplan.Plan) string {
+// checksum is the same for a plan and for its file, in which secrets are masked.
+func checksum(p faultplan.Plan) string { return unmaskedChecksum(p.Masked()) }
+
+func unmaskedChecksum(p faultplan.Plan) string {
 	p.Origin = ""
 	p.Fingerprint = ""
 	return fmt.Sprintf("%d.%08x", originRelease, crc32.ChecksumIEEE([]byte(p.Key())))

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/internal/text/shellword"
 )
 
@@ -121,6 +122,7 @@ func (s *Simulator) result(ctx context.Context, j job.Job) (r trial.Result, repo
 
 // unpack returns the result in a report, and stores its artifacts.
 func (s *Simulator) unpack(report job.Report) (r trial.Result, err error) {
+	secret.Add(report.Secrets...)
 	if report.Ordinary != nil {
 		return s.unpackOrdinary(report)
 	}

@@ -37,6 +37,7 @@ func TestFirstDifference(t *testing.T) {
 func TestOrigin(t *testing.T) {
 	spec := trial.Spec{Plan: faultplan.Plan{Seed: 7}, FileMisses: map[string]int{"wal": 2}, Proven: []string{"compact"}}
 	drawn := faultplan.Plan{Seed: 7, Steps: []faultplan.Step{{Kind: fault.Kill, Nodes: []faultplan.Target{"node-1"}}}}
+	drawn.Choices = []faultplan.Choice{{Value: "db://app:pw@db"}} // which the file masks
 	drawn.Origin = encodeOrigin(spec, drawn)
 	saved, err := faultplan.Parse("plan.json", faultplan.File{Plan: drawn}.Format())
 	if err != nil {

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 func TestCommandLine(t *testing.T) {
@@ -46,7 +48,7 @@ func TestCommandLine(t *testing.T) {
 }
 
 func FuzzCommandLine(f *testing.F) {
-	for _, name := range secretNames {
+	for _, name := range secret.Names {
 		f.Add("x\x00", "--"+name+"=")
 	}
 	f.Add("://@\x00-token\x00\x00", "Authorization: Bearer ")
@@ -58,7 +60,7 @@ func FuzzCommandLine(f *testing.F) {
 		if !utf8.ValidString(got) || len(got) > 130 || strings.ContainsFunc(got, unicode.IsControl) && !strings.ContainsFunc(before+name, isC1) {
 			t.Errorf("CommandLine(%q) = %q", args, got)
 		}
-		if n := strings.TrimRight(name, ": =\""); !strings.ContainsAny(name[len(n):], ":=") || !named(lower(n)) {
+		if n := strings.TrimRight(name, ": =\""); !strings.ContainsAny(name[len(n):], ":=") || !named(strings.ToLower(n)) {
 			return
 		}
 		args[len(args)-1] += secret
@@ -72,7 +74,7 @@ func isC1(r rune) bool { return r >= 0x80 && unicode.IsControl(r) }
 
 // named reports whether a name ends in one of a secret.
 func named(n string) bool {
-	for _, s := range secretNames {
+	for _, s := range secret.Names {
 		if strings.HasSuffix(n, s) {
 			return true
 		}

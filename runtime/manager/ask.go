@@ -3,6 +3,7 @@ package manager
 import (
 	"context"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/simulated"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -38,6 +40,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 		Local: lease.Local{Test: r.Test, Package: r.Package, Faults: r.Faults, Disks: r.Disks, Announce: r.Announce, Terms: private.Get(r).Terms},
 	}
 	a.Sinks = new(r.sinks)
+	learnSecrets(r)
 	if isAway(r.Config) {
 		a.Pods = new(r.Config.Kubernetes)
 	}
@@ -63,6 +66,20 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 		}
 	}
 	return a
+}
+
+// learnSecrets has the secrets in the environments of a test and its nodes masked from now on.
+func learnSecrets(r Request) {
+	secret.Learn(os.Environ()...) // again, because the test may have called Setenv
+	secret.Learn(r.Requirement.Env...)
+	for _, g := range r.Requirement.Groups {
+		secret.Learn(g.Env...)
+	}
+	for _, p := range r.Config.Programs { // a node may be restarted as any of them
+		for name, value := range p.Env {
+			secret.Learn(name + "=" + value)
+		}
+	}
 }
 
 // isAway reports whether nodes are not on this machine.

@@ -60,6 +60,7 @@ func init() {
 			{Name: "TestPolling", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestRaces", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestRacesFixed", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestSecrets", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "client", Nodes: 1}, {Name: "service", Nodes: 1, Program: "server"}}}},
 			{Name: "TestTCP", Requirement: requirement.Requirement{Nodes: 4, Ports: []string{"tcp"}, Simulate: true}, Faults: true},
 			{Name: "TestPeerWithoutPower", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}, Simulate: true}, Disks: true},
 			{Name: "TestVary", Requirement: requirement.Requirement{Nodes: 4, Simulate: true}},
@@ -67,7 +68,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "2af62e5e800cda5e",
+		Digest: "31d0dac8fdc29332",
 	})
 	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
@@ -94,6 +95,7 @@ func init() {
 	dist.RegisterFunc(publishVersions)                                                         // undefined? run: go generate
 	dist.RegisterFuncArg(put)                                                                  // undefined? run: go generate
 	dist.RegisterFunc(reciteScripts)                                                           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.refuseLogin", refuseLogin)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.repeat", repeat)                 // undefined? run: go generate
 	dist.RegisterFuncArg(runFaulty)                                                            // undefined? run: go generate
 	dist.RegisterFuncArg(runRace)                                                              // undefined? run: go generate

@@ -5,12 +5,14 @@ package historyfile
 import (
 	"bytes"
 	"compress/gzip"
+	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/session/recording"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // maxPlain is the number of operations above which a file is compressed.
@@ -21,10 +23,10 @@ func Encode(l *oplog.Log, anomalies []oplog.Anomaly, verdict string) recording.H
 	h := recording.History{Ext: ".jsonl", Verdict: verdict}
 	var b bytes.Buffer // writes to a Buffer cannot fail
 	if len(l.Ops) <= maxPlain {
-		oplog.WriteTo(&b, l, anomalies)
+		oplog.WriteTo(&b, withoutSecrets(l), anomalies)
 	} else {
 		z, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed)
-		oplog.WriteTo(z, l, anomalies)
+		oplog.WriteTo(z, withoutSecrets(l), anomalies)
 		z.Close()
 		h.Ext += ".gz"
 	}
@@ -39,6 +41,21 @@ func Encode(l *oplog.Log, anomalies []oplog.Anomaly, verdict string) recording.H
 		h.Anomaly = &events.Event{Kind: events.Anomaly, At: from, Dur: to - from, What: a.Name, Text: a.Summary, Outcome: events.Failed}
 	}
 	return h
+}
+
+// withoutSecrets returns a history whose errors are masked. Its keys and values stay, so that it can be checked again.
+func withoutSecrets(l *oplog.Log) *oplog.Log {
+	masked := l
+	for i := range l.Ops {
+		if text := secret.Mask(l.Ops[i].Error); text != l.Ops[i].Error {
+			if masked == l {
+				masked = new(*l)
+				masked.Ops = slices.Clone(l.Ops)
+			}
+			masked.Ops[i].Error = text
+		}
+	}
+	return masked
 }
 
 // Faults returns the faults that have been active since a history began, with times relative to its

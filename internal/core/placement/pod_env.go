@@ -9,7 +9,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/engine"
-	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // alwaysPassed are the variables that are sent to pods regardless of pass_env: dist's own, and the Go runtime's.
@@ -51,16 +51,10 @@ func passed(env, patterns []string) []string {
 	return kept
 }
 
-// secretNames returns the sorted names of the variables that look like secrets: either diagnoses would mask the value, or the
-// name contains a telltale word that is too short to search for in arbitrary text.
+// secretNames returns the sorted names of the variables that look like secrets.
 func secretNames(env []string) (names []string) {
-	isSecretWord := func(word string) bool { return slices.Contains([]string{"AUTH", "KEY", "PASS", "PAT"}, word) }
 	for _, v := range env {
-		name, value, _ := strings.Cut(v, "=")
-		if value == "" || name == "OLDPWD" || name == "SSH_AUTH_SOCK" { // paths that most shells have
-			continue
-		}
-		if string(diagnostics.Hide([]byte(name), []byte(value))) != value || slices.ContainsFunc(strings.Split(strings.ToUpper(name), "_"), isSecretWord) {
+		if name, value, _ := strings.Cut(v, "="); secret.IsVariable(name, value) {
 			names = append(names, name)
 		}
 	}

@@ -7,6 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // Bounds of what is copied.
@@ -18,7 +21,7 @@ const (
 // maxName is the length of a copied name in bytes. It leaves room for a number within the usual 255.
 const maxName = 240
 
-// CopyLog adds a node's log to the run and returns the copy's name. Of one that
+// CopyLog adds a node's log to the run, with its secrets masked, and returns the copy's name. Of one that
 // is too large the middle is left out, and told of.
 func (s *Store) CopyLog(name, log string) (string, error) {
 	f, err := os.Open(log)
@@ -34,18 +37,17 @@ func (s *Store) CopyLog(name, log string) (string, error) {
 	if size == 0 {
 		return "", nil
 	}
+	var kept io.Reader = io.LimitReader(f, MaxLog)
+	if size > MaxLog {
+		omitted := strings.NewReader(fmt.Sprintf("\n… %d bytes omitted …\n", size-MaxLog))
+		kept = io.MultiReader(io.NewSectionReader(f, 0, MaxLog/2), omitted, io.NewSectionReader(f, size-MaxLog/2, MaxLog/2))
+	}
+	var text strings.Builder
+	if _, err := io.Copy(&text, kept); err != nil {
+		return "", fmt.Errorf("keep %s: %w", name, err)
+	}
 	return s.write(name, func(to io.Writer) error {
-		if size <= MaxLog {
-			_, err := io.Copy(to, io.LimitReader(f, MaxLog))
-			return err
-		}
-		if _, err := io.Copy(to, io.NewSectionReader(f, 0, MaxLog/2)); err != nil {
-			return err
-		}
-		if _, err := fmt.Fprintf(to, "\n… %d bytes omitted …\n", size-MaxLog); err != nil {
-			return err
-		}
-		_, err := io.Copy(to, io.NewSectionReader(f, size-MaxLog/2, MaxLog/2))
+		_, err := io.WriteString(to, secret.Mask(text.String()))
 		return err
 	})
 }

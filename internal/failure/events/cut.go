@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // Limits on a line of the file. Longer strings and lists are cut.
@@ -18,6 +20,15 @@ const (
 	maxOp    = 16 << 10 // bytes; likewise
 	cutMark  = "…"
 )
+
+// mask hides the secrets in the event's texts. It comes before cut, which could leave a secret unrecognizable.
+func (e *Event) mask() {
+	for _, s := range [...]*string{&e.What, &e.Text, &e.Error, &e.Reason, &e.In, &e.Out} {
+		if *s != "" {
+			*s = secret.Mask(*s)
+		}
+	}
+}
 
 // cut returns the event as it is written to its line, with oversized fields cut.
 func (e Event) cut() Event {

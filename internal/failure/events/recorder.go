@@ -108,6 +108,7 @@ func (r *Recorder) add(e Event) {
 		e.At = max(time.Since(r.start), r.latest, 1)
 	}
 	r.latest = max(r.latest, e.At)
+	e.mask()
 	r.event = e.cut()
 	switch line := r.line.event(&r.event); {
 	case r.file != nil:

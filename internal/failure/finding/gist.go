@@ -6,6 +6,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/text/lazy"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 var (
@@ -19,8 +20,21 @@ var (
 const gistWords = 48
 
 // Gist returns the words of a message's first line that are the same each time. It drops numbers, dates, paths, quoted words,
-// and text in brackets. If the line ends in a colon, the next line is included.
+// and text in brackets. If the line ends in a colon, the next line is included. A word of a secret becomes secretWord.
 func Gist(message string) string {
+	words := stableWords(message)
+	if masked := secret.MaskAll(message); masked != message {
+		public := stableWords(masked)
+		for i, word := range words {
+			if !slices.Contains(public, word) {
+				words[i] = secretWord
+			}
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+func stableWords(message string) []string {
 	line, rest, _ := strings.Cut(strings.TrimSpace(message), "\n")
 	if strings.HasSuffix(strings.TrimSpace(line), ":") {
 		next, _, _ := strings.Cut(strings.TrimSpace(rest), "\n")
@@ -33,7 +47,7 @@ func Gist(message string) string {
 		return text
 	})
 	words := strings.Fields(crashlog.Gist(date().ReplaceAllString(line, "0")))
-	return strings.Join(words[:min(len(words), gistWords)], " ")
+	return words[:min(len(words), gistWords)]
 }
 
 // fileNames returns the last element of each path in a message.

@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/text/lazy"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // An Identity distinguishes one failure from others. It is the same on any node, with any seed, in any build, and after
@@ -32,15 +33,15 @@ type Identity struct {
 
 // Covers reports whether id, which may come from a saved plan, matches a failure.
 func (id Identity) Covers(failure Identity) bool {
-	if id.Signature == "" || id.Signature != failure.Signature {
+	if id.Signature == "" || !sameGist(id.Signature, failure.Signature) {
 		return id.Signature != "" && id.Signature == failure.Released
 	}
 	for i := range min(len(id.Code), len(failure.Code)) {
-		if a, b := id.Code[i], failure.Code[i]; a != b && a != "" && b != "" {
+		if a, b := id.Code[i], failure.Code[i]; !secret.Same(a, b) && a != "" && b != "" {
 			return false
 		}
 	}
-	return id.Detail == "" || id.Detail == failure.Detail
+	return id.Detail == "" || sameGist(id.Detail, failure.Detail) || failure.Detail == "" && isOnlySecrets(id.Detail)
 }
 
 // HasCode reports whether any statement is known.

@@ -98,6 +98,7 @@ func (c Corpus) read(path string) *Entry {
 
 // Add saves a plan in a new file.
 func (c Corpus) Add(file faultplan.File) (*Entry, error) {
+	file = file.Masked()
 	file.Checksum = file.Sum()
 	name := faultplan.File{Plan: file.Plan, Identity: file.Identity}.Sum()
 	e := &Entry{File: file, Path: c.unused(filepath.Join(c.Dir, name), ".json"), written: file.Checksum}
@@ -143,6 +144,7 @@ func (c Corpus) Update(e *Entry, file faultplan.File) (backup string, err error)
 	} else {
 		file.Checksum = file.Sum()
 	}
+	file = file.Masked()
 	if err := file.Write(c.abs(e.Path)); err != nil {
 		return backup, err
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/message"
 )
 
 // anyFraction is the fraction of all sites that a step arms when its own sites no longer exist. If it armed all sites, the first
@@ -15,6 +16,7 @@ const anyFraction = 0.25
 // moves a lock to the caller, so the caller replaces a function that has no sites left. If no site is left at all, the step
 // preempts at any site.
 func (x *Executor) Adapt(s faultplan.Step) (_ faultplan.Step, changes []string) {
+	s.Args.Message = message.WithoutSecrets(s.Args.Message) // an earlier release may have saved one
 	if len(s.Sites) == 0 {
 		return s, nil
 	}

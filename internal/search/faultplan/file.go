@@ -64,12 +64,14 @@ type File struct {
 	ChoiceLines, StepLines []int
 }
 
-// Format returns the contents of the file.
-func (f File) Format() []byte {
+// Format returns the contents of the file, with its secrets masked.
+func (f File) Format() []byte { return f.Masked().format() }
+
+func (f File) format() []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "{\n  \"version\": %d,\n", f.version())
 	for _, field := range slices.Concat(
-		textField("known", f.Known), textField("failure", f.Failure), IdentityFields(f.Identity), textField("checksum", f.Checksum), textField("repeats", f.Repeats),
+		textField("known", f.Known), textField("failure", f.Failure), identityFields(f.Identity), textField("checksum", f.Checksum), textField("repeats", f.Repeats),
 		textField("origin", f.Origin), textField("fingerprint", f.Fingerprint),
 	) {
 		fmt.Fprintf(&b, "  %s\n", field)
@@ -98,7 +100,9 @@ func (f File) Format() []byte {
 }
 
 // IdentityFields returns the lines of a file that hold an identity.
-func IdentityFields(id finding.Identity) []string {
+func IdentityFields(id finding.Identity) []string { return identityFields(id.Masked()) }
+
+func identityFields(id finding.Identity) []string {
 	lines := textField("signature", id.Signature)
 	if id.HasCode() {
 		lines = append(lines, `"code": `+oneLine(id.Code)+",")
@@ -380,7 +384,7 @@ func elements[E any](p *parser, noun string, validate func(E) error) (all []E, l
 // Sum returns a hash of all fields that dist writes. If it differs from Checksum, a user has edited the file.
 func (f File) Sum() string {
 	f.Known, f.Checksum = "", ""
-	sum := sha256.Sum256(f.Format())
+	sum := sha256.Sum256(f.format())
 	return hex.EncodeToString(sum[:4])
 }
 
@@ -392,4 +396,4 @@ func (f File) IsRare() bool {
 }
 
 // Key returns a string that is equal for equal plans.
-func (p Plan) Key() string { return string(File{Plan: p}.Format()) }
+func (p Plan) Key() string { return string(File{Plan: p}.format()) }

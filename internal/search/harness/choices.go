@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // An Offer is one call of explore.Choose.
@@ -80,10 +81,16 @@ func (c *choices) isValue(arg any) bool {
 
 // indexOf returns the index of a saved value among the offered values, or -1.
 func (o Offer) indexOf(saved faultplan.Choice) int {
-	if i := saved.Index; i < len(o.Names) && (o.Names[i] == saved.Value || o.Texts[i] == saved.Value) {
-		return i // several values may have this text
+	isEqual := func(a, b string) bool { return a == b }
+	for _, same := range []func(a, b string) bool{isEqual, secret.Same} {
+		if i := saved.Index; i < len(o.Names) && (same(o.Names[i], saved.Value) || same(o.Texts[i], saved.Value)) {
+			return i // several values may have this text
+		}
+		if i := slices.IndexFunc(o.Names, func(name string) bool { return same(name, saved.Value) }); i >= 0 {
+			return i
+		}
 	}
-	return slices.Index(o.Names, saved.Value)
+	return -1
 }
 
 // among returns the index of the choice that was saved for this call, or -1. A call whose line has been edited takes the first
@@ -91,8 +98,8 @@ func (o Offer) indexOf(saved faultplan.Choice) int {
 func (o Offer) among(saved []savedChoice) int {
 	before := func(code string) string { s, _, _ := strings.Cut(code, "Choose"); return s }
 	for _, matches := range []func(code string) bool{
-		func(code string) bool { return code == o.Code },
-		func(code string) bool { return code == "" || !slices.Contains(o.Source, code) },
+		func(code string) bool { return secret.Same(code, o.Code) },
+		func(code string) bool { return code == "" || !o.hasLine(code) },
 		func(code string) bool { return before(code) == before(o.Code) }, // another test of the file has the old line
 	} {
 		if i := slices.IndexFunc(saved, func(c savedChoice) bool { return matches(c.Code) && o.indexOf(c.Choice) >= 0 }); i >= 0 {
@@ -100,6 +107,11 @@ func (o Offer) among(saved []savedChoice) int {
 		}
 	}
 	return -1
+}
+
+// hasLine reports whether the file of the call has the line of a saved choice.
+func (o Offer) hasLine(code string) bool {
+	return slices.ContainsFunc(o.Source, func(line string) bool { return secret.Same(line, code) })
 }
 
 // report adds the choices to a result.

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // Names among a trial's artifacts.
@@ -91,11 +92,11 @@ func (t *Trial) closeArtifacts(r trial.Result) string {
 		return ""
 	}
 	// As with all artifacts, an error here must not change the verdict.
-	os.WriteFile(filepath.Join(dir, logArtifact), []byte(r.Log), 0o600)
+	os.WriteFile(filepath.Join(dir, logArtifact), []byte(secret.Mask(r.Log)), 0o600)
 	os.WriteFile(filepath.Join(dir, replay.PlanFile), faultplan.File{Plan: r.Plan}.Format(), 0o600)
 	t.saveMessages(dir)
 	if text := r.Race(); text != "" {
-		os.WriteFile(filepath.Join(dir, replay.ParkedFile), []byte(text), 0o600)
+		os.WriteFile(filepath.Join(dir, replay.ParkedFile), []byte(secret.Mask(text)), 0o600)
 	}
 	return dir
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/distkit/dist/internal/protocol"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // This file labels requests. A sweep's label describes one request, whereas this one has to fit all of a kind, and is committed with
@@ -64,6 +65,14 @@ func withoutValues(object string) string {
 	return p.list.ReplaceAllString(object, hidden)
 }
 
+// WithoutSecrets hides the secrets in a label or a point as it would hide a number, so the result is the same for any value.
+func WithoutSecrets(label string) string {
+	if masked := secret.Mask(label); masked != label {
+		return strings.ReplaceAll(masked, secret.Placeholder, hidden)
+	}
+	return label
+}
+
 // A cache saves the regular expressions of a label, which cost more than all else about a message.
 type cache struct {
 	mu     sync.Mutex
@@ -88,6 +97,7 @@ func (c *cache) get(command protocol.Command) string {
 		}
 		label = protocol.CommandLabel(command, withoutValues)
 		label = strings.Join(strings.Fields(strings.ReplaceAll(label, "|", " ")), " ") // see point.Or
+		label = WithoutSecrets(label)
 		c.labels[command] = label
 	}
 	return label

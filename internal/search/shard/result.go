@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // FileName is the name of a result's file, which has its own directory among the artifacts.
@@ -30,7 +31,7 @@ const ProblemName = "search-problem.txt"
 
 // SetProblem replaces the contents of the ProblemName file in dir.
 func SetProblem(dir, text string) error {
-	return os.WriteFile(filepath.Join(dir, ProblemName), []byte(text), 0o600)
+	return os.WriteFile(filepath.Join(dir, ProblemName), []byte(secret.Mask(text)), 0o600)
 }
 
 // Version is the version of the format that this release writes, and the newest that it reads.
@@ -107,7 +108,7 @@ func writeJSON(file string, v any) error {
 	if err != nil {
 		return err
 	}
-	return nodefiles.Write(file, data, 0o600, -1, -1)
+	return nodefiles.Write(file, secret.MaskFields(data, "reason", "why"), 0o600, -1, -1)
 }
 
 // readJSON decodes a file into v. version points to a field of v.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -61,6 +62,6 @@ func describeMachine(c *config.Config, store *artifacts.Store) {
 		f.Settings = append(f.Settings, factsSetting{s.Key, s.Value, s.Source})
 	}
 	if b, err := json.MarshalIndent(f, "", "  "); err == nil {
-		store.Write("facts.json", append(b, '\n'))
+		store.Write("facts.json", append(secret.MaskFields(b, "value"), '\n'))
 	}
 }

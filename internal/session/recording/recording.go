@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sys/testflag"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -187,7 +188,7 @@ func (r *Recording) Failing(h *tenant.Tenant, output []events.Event) (running []
 	defer cancel()
 	dumps := h.Dump(ctx, 0)
 	if slices.ContainsFunc(dumps, func(d dump.Dump) bool { return d.Stacks != "" }) {
-		r.store.Write(h.Test()+".stacks.txt", hang.StacksFile(h.Lease, dumps))
+		r.store.Write(h.Test()+".stacks.txt", []byte(secret.Mask(string(hang.StacksFile(h.Lease, dumps)))))
 	}
 	var places []string
 	nodes := make(map[string][]string) // by position: all nodes may be at the same position

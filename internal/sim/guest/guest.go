@@ -21,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/machine"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 func init() {
@@ -85,6 +86,7 @@ func readSpec() (spec trial.Spec) {
 
 // pack returns the report of a result, with its artifacts.
 func pack(result trial.Result) (r job.Report, err error) {
+	r.Secrets = secret.Known()
 	if r.Result, err = json.Marshal(result); err != nil || result.Artifacts == "" || machine.Job.Discard {
 		return r, err
 	}

@@ -47,6 +47,7 @@ type Report struct {
 	Stack    string // of the goroutine that has met the Problem
 
 	Files    map[string][]byte // the artifacts, by their paths below the Result's directory
+	Secrets  []string          // see secret.Known; only the trial has seen those of dist.Env
 	Facts    facts.Simulation
 	Trace    []sched.Effect
 	Coverage *Coverage // nil without -cover

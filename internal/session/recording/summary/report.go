@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
@@ -312,7 +313,7 @@ func (r *Writer) write() {
 	if err != nil || r.name == "" {
 		return
 	}
-	if os.WriteFile(r.name, b, 0o600) == nil {
+	if os.WriteFile(r.name, secret.MaskFields(b, "text", "reason", "tried"), 0o600) == nil {
 		os.Rename(r.name, r.name+".json")
 	}
 }

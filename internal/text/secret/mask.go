@@ -1,0 +1,192 @@
+package secret
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// Mask replaces the secrets in a text: passwords in URLs and DSNs, values whose names look secret, and the [Known] values. It
+// does not allocate if there are none.
+func Mask(text string) string { return replace(text, findKnown(text, find(text, false))) }
+
+// MaskAll is like [Mask], but replaces every value in a query string. It is for files that are committed.
+func MaskAll(text string) string { return replace(text, findKnown(text, find(text, true))) }
+
+// Same reports whether two texts are equal, or one of them may be the other with secrets masked. That does not depend on what
+// this process knows about secrets.
+func Same(a, b string) bool { return a == b || covers(a, b) || covers(b, a) }
+
+// covers reports whether text matches masked, in which a Placeholder stands for anything.
+func covers(masked, text string) bool {
+	if !strings.Contains(masked, Placeholder) {
+		return false
+	}
+	parts := strings.Split(masked, Placeholder)
+	text, ok := strings.CutPrefix(text, parts[0])
+	for _, part := range parts[1 : len(parts)-1] {
+		if ok {
+			_, text, ok = strings.Cut(text, part)
+		}
+	}
+	return ok && strings.HasSuffix(text, parts[len(parts)-1])
+}
+
+// A span is the place of a secret in a text.
+type span struct{ from, to int }
+
+// replace puts one Placeholder in the place of each run of overlapping spans.
+func replace(text string, spans []span) string {
+	if spans == nil {
+		return text
+	}
+	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.from, b.from) })
+	var b strings.Builder
+	done := 0
+	for i, s := range spans {
+		if i == 0 || s.from > done {
+			b.WriteString(text[done:s.from])
+			b.WriteString(Placeholder)
+		}
+		done = max(done, s.to)
+	}
+	b.WriteString(text[done:])
+	return b.String()
+}
+
+const (
+	// cutMark ends a text that dist has shortened.
+	cutMark = "…"
+	// delimiters end a URL or a DSN in a text.
+	delimiters = " \t\r\n\"'`<>\\"
+	// maxWord bounds how far a name or a userinfo is followed, which keeps the time linear.
+	maxWord = 512
+)
+
+// find returns the secrets that their place gives away.
+func find(text string, allQueries bool) (spans []span) {
+	add := func(s span) {
+		if s.from < s.to {
+			spans = append(spans, s)
+		}
+	}
+	for at := range indexes(text, "://") {
+		add(urlPassword(text, at+len("://")))
+	}
+	for at := range indexes(text, "@") {
+		add(mysqlPassword(text, at))
+	}
+	done := 0
+	for at := range indexes(text, "=") {
+		if at >= done {
+			s := namedValue(text, at, allQueries)
+			add(s)
+			done = s.to
+		}
+	}
+	return spans
+}
+
+// indexes yields the position of each occurrence of part.
+func indexes(text, part string) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for at := 0; ; at += len(part) {
+			i := strings.Index(text[at:], part)
+			if at += i; i < 0 || !yield(at) {
+				return
+			}
+		}
+	}
+}
+
+// until returns a text up to the first of some characters.
+func until(text, chars string) string {
+	if i := strings.IndexAny(text, chars); i >= 0 {
+		return text[:i]
+	}
+	return text
+}
+
+func head(text string) string { return text[:min(len(text), maxWord)] }
+
+// urlPassword returns the password of the URL whose authority begins at from, or a user name that looks like a token.
+func urlPassword(text string, from int) span {
+	rest := until(head(text[from:]), delimiters)
+	authority := until(rest, "/?#")
+	colon, end := strings.IndexByte(authority, ':'), strings.LastIndexByte(authority, '@')
+	switch {
+	case end >= 0 && colon >= 0 && colon < end:
+		return span{from + colon + 1, from + end}
+	case end >= 0 && isLong(authority[:end]):
+		return span{from, from + end}
+	case end >= 0, colon < 0, authority[0] == '[':
+		return span{}
+	}
+	// The password has a slash that is not escaped, or has been cut off. Or else this is a port.
+	if port := until(authority[colon+1:], ",;)"+cutMark); all(port, unicode.IsDigit) {
+		return span{}
+	}
+	if end = strings.IndexByte(rest, '@'); end < 0 {
+		end = strings.Index(authority, cutMark)
+	}
+	return span{from + colon + 1, from + end}
+}
+
+// mysqlPassword returns the password of a DSN such as user:password@tcp(host)/db, given the position of its @.
+func mysqlPassword(text string, at int) span {
+	if !slices.ContainsFunc([]string{"tcp(", "tcp4(", "tcp6(", "unix(", "(", "/"}, func(s string) bool { return strings.HasPrefix(text[at+1:], s) }) {
+		return span{}
+	}
+	from := max(at-maxWord, 0)
+	from += strings.LastIndexAny(text[from:at], delimiters) + 1
+	colon := strings.IndexByte(text[from:at], ':')
+	if colon < 0 || strings.Contains(text[from:at], "://") {
+		return span{}
+	}
+	return span{from + colon + 1, at}
+}
+
+// namedValue returns the value of NAME=VALUE if it is to be masked, given the position of the equals sign.
+func namedValue(text string, at int, allQueries bool) span {
+	begin := at
+	for begin > 0 && at-begin < maxWord && (inName(text[begin-1]) || strings.IndexByte("ABCDEFGHIJKLMNOPQRSTUVWXYZ%[]", text[begin-1]) >= 0) {
+		begin--
+	}
+	name, before, from := text[begin:at], text[:begin], at+1
+	if name == "" || strings.HasSuffix(before, "/") || strings.HasPrefix(text[from:], "=") { // a subtest, or a comparison
+		return span{}
+	}
+	if name, isEscaped := strings.CutPrefix(name, "u0026"); isEscaped || strings.HasSuffix(before, "?") || strings.HasSuffix(before, "&") { // JSON has \u0026
+		isCertain := allQueries || IsName(name)
+		if !isCertain && !hasWord(name, hints...) && !hasWord(name, "sig", "signature") {
+			return span{}
+		}
+		if value := trimmed(until(text[from:], delimiters+"&#")); isCertain || isLong(value) {
+			return span{from, from + len(value)}
+		}
+		return span{}
+	}
+	if !IsName(name) {
+		return span{}
+	}
+	value := trimmed(until(text[from:], delimiters+"&;"))
+	for _, quote := range []string{`'`, `"`, `\"`} {
+		if rest, ok := strings.CutPrefix(text[from:], quote); ok && !strings.HasSuffix(before, quote) {
+			if inner, _, isClosed := strings.Cut(until(head(rest), "\n"), quote); isClosed {
+				from, value = from+len(quote), inner
+			}
+		}
+	}
+	if hasPart(name, passwordNames) || isDistinctive(value) {
+		return span{from, from + len(value)}
+	}
+	return span{}
+}
+
+// trimmed removes the punctuation of the sentence around a value.
+func trimmed(value string) string { return strings.TrimRight(value, ".,:;)]}") }
+
+// isLong reports whether a value looks like a secret even under a name, such as key, that often stands for plain data.
+func isLong(value string) bool { return len(value) >= 16 && isDistinctive(value) }

@@ -1,0 +1,108 @@
+package secret
+
+import (
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+)
+
+// This file keeps the values of the variables that look like secrets.
+
+var (
+	learning sync.Mutex
+	known    atomic.Pointer[[]string] // replaced as a whole, so that Mask takes no lock
+	learnOwn = sync.OnceFunc(func() { Learn(os.Environ()...) })
+)
+
+// maxKnown bounds the cost of Mask if each trial has new secrets. The first half of the list stays, and the second is a queue.
+const maxKnown = 512
+
+// Learn has Mask hide the secrets among some variables, given as NAME=VALUE. It knows those of this process's environment anyway,
+// as of its first call.
+func Learn(env ...string) {
+	for _, v := range env {
+		name, value, _ := strings.Cut(v, "=")
+		if isVariableName(name) && !isLocation(name) {
+			for line := range strings.Lines(value) { // logs are masked line by line
+				learnValue(strings.TrimSpace(line))
+			}
+		}
+		for _, s := range find(value, false) {
+			inner := value[s.from:s.to]
+			learnValue(inner)
+			if plain, err := url.PathUnescape(inner); err == nil && plain != inner {
+				learnValue(plain)
+			}
+		}
+	}
+}
+
+// isLocation reports whether a variable, such as TOKEN_FILE, only says where a secret is.
+func isLocation(name string) bool {
+	return hasWord(name[strings.LastIndexByte(name, '_')+1:], "file", "path", "dir", "addr", "host", "url", "endpoint", "name")
+}
+
+// learnValue adds a value, also as a URL and %q spell it.
+func learnValue(value string) {
+	if isDistinctive(value) {
+		quoted := strconv.Quote(value)
+		Add(value, url.QueryEscape(value), quoted[1:len(quoted)-1])
+	}
+}
+
+// Add has Mask hide the values that [Known] has returned in another process.
+func Add(values ...string) {
+	learning.Lock()
+	defer learning.Unlock()
+	for _, v := range values {
+		list := current()
+		if v == "" || slices.Contains(list, v) {
+			continue
+		}
+		if len(list) == maxKnown {
+			list = slices.Concat(list[:maxKnown/2], list[maxKnown/2+1:])
+		}
+		known.Store(new(append(slices.Clip(list), v)))
+	}
+}
+
+// Known returns the values that Mask hides wherever they appear. Do not modify the result.
+func Known() []string {
+	learnOwn()
+	return current()
+}
+
+func current() []string {
+	if list := known.Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
+// findKnown adds the known values in a text to spans, and the beginnings of those that have been cut off.
+func findKnown(text string, spans []span) []span {
+	values := Known()
+	if len(values) == 0 || len(text) < minValue {
+		return spans
+	}
+	for _, v := range values {
+		for at := range indexes(text, v) {
+			spans = append(spans, span{at, at + len(v)})
+		}
+	}
+	for end := range indexes(text, cutMark) {
+		for _, v := range values {
+			for n := min(len(v)-1, end); n >= minValue; n-- {
+				if text[end-n:end] == v[:n] {
+					spans = append(spans, span{end - n, end})
+					break
+				}
+			}
+		}
+	}
+	return spans
+}
