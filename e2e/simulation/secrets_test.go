@@ -29,7 +29,7 @@ func TestSecretsStayOutOfFiles(t *testing.T) {
 				}
 				return nil
 			})
-			wantText(t, strings.Join(masked, " "), `events.jsonl`, `merged.log`, `trial.log`, `plan.json`, `client-1.log`, `[0-9a-f]{8}.json`)
+			wantText(t, []byte(strings.Join(masked, " ")), `events.jsonl`, `merged.log`, `trial.log`, `plan.json`, `client-1.log`, `[0-9a-f]{8}.json`)
 
 			plan := p.plans()[0]
 			text, _ := os.ReadFile(plan)

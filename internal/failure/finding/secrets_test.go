@@ -18,8 +18,8 @@ func TestIdentityHidesSecrets(t *testing.T) {
 		return id
 	}
 	for format, released := range map[string]string{
-		"the key %s was refused":     "the key " + letters + " was refused",
-		"open app:%s@tcp(db)/app":    "open app " + letters + "@tcp db",
+		"the key %s was refused":      "the key " + letters + " was refused",
+		"open app:%s@tcp(db)/app":     "open app " + letters + "@tcp db",
 		"GET http://a/b?n=1&m=%s: no": "GET http " + letters + " no",
 	} {
 		saved := identify(format, letters).Masked()
