@@ -20,7 +20,7 @@ import (
 // the same microseconds, and so would lose a rare failure. The origin of a plan is the Spec that has drawn it. It means something
 // only to the same binary, so an origin that cannot be read, or is of another release, is ignored.
 
-// originRelease begins an origin. It is raised after each release.
+// originRelease begins an origin. It is raised with the first change after a release that makes a Spec draw other steps.
 const originRelease = 2
 
 // maxOrigin limits a Spec as JSON, in bytes.

@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/result"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/internal/text/shellword"
 )
 
@@ -41,10 +42,11 @@ func (p *Printer) Record(r campaign.Result) {
 		command += f.Saved.Path + "\n"
 	}
 	short, details := p.Result(r)
+	output := short + "\n\n" + details + "\n\n" + p.coverage(r) + "\n"
 	for _, dir := range []string{f.Trial.Artifacts, f.First} {
 		if dir != "" {
-			os.WriteFile(filepath.Join(dir, replay.CommandFile), []byte(command), 0o600)
-			os.WriteFile(filepath.Join(dir, replay.OutputFile), []byte(short+"\n\n"+details+"\n\n"+p.coverage(r)+"\n"), 0o600)
+			os.WriteFile(filepath.Join(dir, replay.CommandFile), []byte(secret.Mask(command)), 0o600)
+			os.WriteFile(filepath.Join(dir, replay.OutputFile), []byte(secret.Mask(output)), 0o600)
 		}
 	}
 }

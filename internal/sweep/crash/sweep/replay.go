@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/session/unused"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/internal/wire"
 )
 
@@ -54,7 +55,7 @@ func (s *sweep) keep(f failure, explanation string) (kept string, err error) {
 	return kept, cmp.Or(err,
 		f.tree().Write(stateIn(kept)),
 		os.WriteFile(aboutIn(kept), about, 0o600),
-		os.WriteFile(filepath.Join(kept, "failure.txt"), []byte(text), 0o600))
+		os.WriteFile(filepath.Join(kept, "failure.txt"), []byte(secret.Mask(text)), 0o600))
 }
 
 // replay verifies the state that envCrash names, if that state came from this sweep.
