@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/distkit/dist/internal/sys/envvar"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -159,7 +160,7 @@ func checkEnvName(text string) (problem, remedy string) {
 	switch {
 	case text == "" || strings.ContainsFunc(text, func(r rune) bool { return r == '=' || !unicode.IsGraphic(r) }):
 		return "is not the name of a variable", "write one such as LOG_LEVEL"
-	case reserved(text):
+	case envvar.IsReserved(text):
 		return "is the name of a variable of dist's own", "choose another name"
 	}
 	return "", ""

@@ -27,6 +27,8 @@ type Config struct {
 
 	// Strict makes a gap, something that a test could not exercise, fail that test.
 	Strict bool `toml:"strict" json:",omitempty"`
+	// StrictAll is set, together with Strict, by strict = "all". Advisory gaps then fail their tests too.
+	StrictAll bool `toml:"-" json:",omitempty"`
 	// AcceptGaps names the gaps that fail nothing and are only logged, each as KIND[:SUBJECT][@TEST].
 	AcceptGaps []string `toml:"accept_gaps" json:",omitempty"`
 

@@ -166,6 +166,17 @@ type Setting struct {
 	Env    string `json:"env"`    // the variable that overrides it
 }
 
+// Doc returns the meaning of the key and its valid values, in Markdown. It is ""
+// for the keys of programs and of attached clusters.
+func (s Setting) Doc() string {
+	for _, f := range Default().fields() {
+		if f.key == s.Key {
+			return f.doc + " Its value is " + f.to.allowed() + "."
+		}
+	}
+	return ""
+}
+
 // Settings returns every key with its value: the fixed sections in the order
 // of the reference, then the keys that are set of programs and of attached
 // clusters, by name.

@@ -6,19 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/sys/envvar"
 	"github.com/distkit/dist/internal/text/spelling"
 )
-
-// reserved tells whether a DIST_ variable is the runtime's own and no
-// configuration.
-func reserved(name string) bool {
-	switch name {
-	case "DIST_CONFIG", "DIST_NODE", "DIST_REAPER", "DIST_RUN_ID", "DIST_DEPTH", "DIST_REPORT", "DIST_COVERDIR", "DIST_OWNER", "DIST_DEBUG", "DIST_SEED", "DIST_CRASH", "DIST_EXCHANGE",
-		"DIST_EXPLORE", "DIST_EXPLORE_FAILURES", "DIST_EXPLORE_PARALLEL", "DIST_EXPLORE_SHRINK", "DIST_SIMULATE":
-		return true
-	}
-	return strings.HasPrefix(name, "DIST_ENGINE_")
-}
 
 // lookup looks up the variable of each field, and all of them whatever the
 // file says: Go's test cache knows only of those that are looked up.
@@ -95,7 +85,7 @@ func (l *loader) environ() {
 	}
 	odd := slices.DeleteFunc(os.Environ(), func(kv string) bool {
 		name, value, _ := strings.Cut(kv, "=")
-		return !strings.HasPrefix(name, "DIST_") || applied[name] || reserved(name) || value == ""
+		return !strings.HasPrefix(name, "DIST_") || applied[name] || envvar.IsReserved(name) || value == ""
 	})
 	if len(odd) == 0 { // as mostly, and the first nodes wait for the configuration
 		return
@@ -168,6 +158,8 @@ func (l *loader) environ() {
 			}
 			if len(near) > 0 {
 				c.Warnings = append(c.Warnings, name+" overrides no key; did you mean "+strings.Join(near, " or ")+"?")
+			} else if meant := envvar.Meant(name); meant != "" {
+				c.Warnings = append(c.Warnings, name+" has no effect; did you mean "+meant+"?")
 			}
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/internal/sys/envvar"
 )
 
 // another returns a text for the variable of a field that is good and not the
@@ -30,6 +32,7 @@ func another(t *testing.T, f field) string {
 		return *to.p // an enumeration of one
 	}
 	for key, text := range map[string]string{
+		"strict":                    "all",
 		"accept_gaps":               "fault",
 		"network.range":             "127.77.0.0/16",
 		"network.host_ports":        "[5432, 6379]",
@@ -142,7 +145,7 @@ func TestVariablesAreDistinct(t *testing.T) {
 	seen := map[string]string{}
 	for _, f := range Default().fields() {
 		env := envName(f.key)
-		if seen[env] != "" || reserved(env) {
+		if seen[env] != "" || envvar.IsReserved(env) {
 			t.Errorf("%s is the variable of %s, and taken", env, f.key)
 		}
 		seen[env] = f.key

@@ -24,8 +24,8 @@ func (c *Config) fields() []field {
 	nodes := func(p *int) value { return intValue{p, 1, requirement.MaxNodes} }
 	timeout := func(p *time.Duration) value { return durationValue{p, time.Millisecond, 24 * time.Hour} }
 	return []field{
-		{"strict", boolValue{&c.Strict},
-			"Whether a [gap](verdicts.md#gaps) fails its test."},
+		{"strict", strictValue{&c.Strict, &c.StrictAll},
+			"Whether a [gap](verdicts.md#gaps) fails its test. `true` exempts advisory gaps, which include all that later releases add; `\"all\"` exempts none."},
 		{"accept_gaps", listValue{&c.AcceptGaps, "a list of names of gaps", true, checkText},
 			"The gaps that fail nothing, and are only logged."},
 

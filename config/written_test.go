@@ -73,6 +73,7 @@ func TestPackageWithSlash(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	for _, test := range []struct{ file, env, want string }{
 		{"", "DIST_MODE=off", "DIST_MODE overrides no key; did you mean DIST_CLUSTER_MODE?"},
+		{"", "DIST_SIMULATION=all", "DIST_SIMULATION has no effect; did you mean DIST_SIMULATE?"},
 		{"", "DIST_MAX_NODES=3", "DIST_MAX_NODES overrides no key; did you mean DIST_CLUSTER_MAX_NODES or DIST_CI_MAX_NODES?"},
 		{"", "DIST_DIR=/usr/share", ""}, // others have one
 		{"[program.x]\ncommand = ['x']\nargs = ['-dir data -v']", "", `program.x gets "-dir data -v" as one argument; if several are meant, write each as a string of its own`},

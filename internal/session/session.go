@@ -54,7 +54,7 @@ type Session struct {
 	config    *config.Config // as last read
 	configDir string         // where the search for distributed.toml begins
 	configErr error
-	warned    bool     // a test has received the configuration's warnings
+	warned    bool     // the configuration's warnings have been shown
 	presets   []string // those that tests have asked for
 	configFor uint64   // fingerprint of the environment it was read with; 0: not read inside m.Run yet
 }
@@ -120,6 +120,7 @@ func (s *Session) prepare(short bool) {
 	// This is only to warm up. Require reads the configuration again, at a time when Go's test cache records the read, and
 	// reports any errors in it.
 	if c, err := config.Load(s.configDir, config.Expect(s.plans.ConfigFile())); err == nil {
+		s.warn(c)
 		if os.Getenv(EnvDebug) != "" {
 			c = patient(c)
 		}

@@ -10,9 +10,16 @@ type Kind struct {
 	Required bool
 	// SearchOnly says that only a search under DIST_EXPLORE owes the items, because a few trials may miss them by chance.
 	SearchOnly bool
-	// Advisory says that the gap is printed, but fails nothing under any policy. Set it for each new kind, which could otherwise
-	// fail a strict test that has not changed.
+	// Advisory says that the gap fails a test only under DIST_STRICT=all. Set it for each new kind, which could otherwise fail an
+	// unchanged test under DIST_STRICT=1.
 	Advisory bool
+}
+
+// Option is owed by the functions that take options. [OptionItem] makes its items.
+var Option = &Kind{
+	Name: "option", Advisory: true,
+	Missed: "An option has no effect, such as `Without` for a fault that is not a default, or `Except` with a text that no label contains.",
+	Remedy: "correct the option, or remove it",
 }
 
 // What searches owe.
@@ -39,7 +46,7 @@ var (
 	}
 	Schedule = &Kind{
 		Name: "schedule", Advisory: true,
-		Missed: "A simulated plan passes, but [it needed a rare schedule](simulation.md#replays), which any edit can shift. This gap fails no test, not even under `DIST_STRICT`.",
+		Missed: "A simulated plan passes, but [it needed a rare schedule](simulation.md#replays), which any edit can shift.",
 		Remedy: "search again with DIST_EXPLORE=5m to see whether the bug is gone",
 	}
 	Simulation = &Kind{
@@ -64,8 +71,13 @@ var (
 	}
 	Faultless = &Kind{
 		Name: "faultless", SearchOnly: true, Advisory: true,
-		Missed: "A search runs a workload, and injects no fault. This gap fails no test.",
+		Missed: "A search runs a workload, and injects no fault.",
 		Remedy: "call t.Faults between the start of the workload and its Check",
+	}
+	Undrawn = &Kind{
+		Name: "undrawn", SearchOnly: true, Advisory: true,
+		Missed: "A search ends before it has injected one of the default kinds of fault, targeted a `Role`, or outlasted the `Lease`. Faults of links, messages and disks count only if the nodes use those.",
+		Remedy: "search longer",
 	}
 	Disk = &Kind{
 		Name: "disk", SearchOnly: true,
@@ -182,17 +194,17 @@ var (
 	}
 	Limit = &Kind{
 		Name: "limit", Advisory: true,
-		Missed: "A [limit of size or count](exchanges.md#limits-of-size-and-count) cuts a sweep short. This gap fails no test.",
+		Missed: "A [limit of size or count](exchanges.md#limits-of-size-and-count) cuts a sweep short.",
 		Remedy: "sweep a request with fewer or smaller messages",
 	}
 	Retries = &Kind{
 		Name: "retries", Advisory: true,
-		Missed: "A service is still retrying when the way `repeated-error` stops injecting errors, so giving up is not tested. This gap fails no test.",
+		Missed: "A service is still retrying when the way `repeated-error` stops injecting errors, so giving up is not tested.",
 		Remedy: "pass explore.Lease with the time that its retries take, or accept this gap if they never end",
 	}
 	Way = &Kind{
 		Name: "way", Advisory: true,
-		Missed: "As for `refusal`, but only after the way `repeated-error` or `deadlock`. This gap fails no test.",
+		Missed: "As for `refusal`, but only after the way `repeated-error` or `deadlock`.",
 		Remedy: Refusal.Remedy,
 	}
 	Order = &Kind{
@@ -232,7 +244,7 @@ var (
 	}
 	Ack = &Kind{
 		Name: "ack", Advisory: true,
-		Missed: "A storage sweep's `fill` acknowledges several writes, all after its last file operation. A store that syncs only in `Close` would pass. This gap fails no test.",
+		Missed: "A storage sweep's `fill` acknowledges several writes, all after its last file operation. A store that syncs only in `Close` would pass.",
 		Remedy: "call explore.Ack as soon as each write returns, and write more after the first",
 	}
 	DiskError = &Kind{
@@ -250,7 +262,7 @@ var (
 // Table has all kinds, in the order of docs/reference/verdicts.md, whose table is generated from it.
 var Table = []*Kind{
 	Begun, Action, Method,
-	Search, Plan, Schedule, Simulation, Outage, Fault, Hit, Faultless, Disk, Link, Assertion, Cause,
+	Option, Search, Plan, Schedule, Simulation, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
 	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Retries, Way, Order, Sender, Stray,
 	Tear, Subsector, Recovery, Verify, Ack, DiskError, Restart,

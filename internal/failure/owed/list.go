@@ -34,6 +34,18 @@ func (k *Kind) Item(subject string, met bool, why string) Item {
 // Unmet returns an item of the kind that has not been met.
 func (k *Kind) Unmet(subject, why string) Item { return k.Item(subject, false, why) }
 
+// OptionItem returns an item for an option, or for one of its arguments, that is met if it has an effect. Its subject has no
+// quotes, which accept_gaps would have to escape: Without(stop).
+func OptionItem(option, argument string, hasEffect bool, because string) Item {
+	if argument != "" {
+		option += "(" + argument + ")"
+	}
+	return Option.Item(option, hasEffect, "no effect, because "+because)
+}
+
+// UndrawnItem returns an item of the kind Undrawn. All have the same reason, so that they share one line.
+func UndrawnItem(subject string, met bool) Item { return Undrawn.Item(subject, met, "never tried") }
+
 // Name returns the name by which a user accepts the item as a gap: "fault:power-off".
 func (i Item) Name() string {
 	if i.Subject == "" {

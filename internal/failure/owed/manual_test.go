@@ -13,8 +13,11 @@ func TestManual(t *testing.T) {
 	table := "| Kind | Not met if | Result |\n|---|---|---|\n"
 	for _, k := range Table {
 		result := "gap"
-		if k.Required {
+		switch {
+		case k.Required:
 			result = "not checked"
+		case k.Advisory:
+			result = "advisory gap"
 		}
 		if k.SearchOnly {
 			result += `\*`

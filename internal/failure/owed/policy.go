@@ -11,12 +11,15 @@ import (
 
 // A Policy says what the user makes of gaps. Under the zero Policy all are printed, and none fails.
 type Policy struct {
-	Strict bool
+	Strict bool     // gaps fail, except advisory ones
+	All    bool     // advisory gaps fail too
 	Accept []string // each is KIND or KIND:SUBJECT, optionally followed by @TEST
 }
 
 // PolicyOf returns the policy that a configuration sets.
-func PolicyOf(c *config.Config) Policy { return Policy{Strict: c.Strict, Accept: c.AcceptGaps} }
+func PolicyOf(c *config.Config) Policy {
+	return Policy{Strict: c.Strict, All: c.StrictAll, Accept: c.AcceptGaps}
+}
 
 // StrictFailure explains why a gap has failed a test or a command.
 const StrictFailure = "DIST_STRICT, or strict in distributed.toml, allows no gaps: close each one, or add its name from the brackets to accept_gaps"
@@ -26,7 +29,7 @@ type Account struct {
 	Unchecked []string // "not checked: …"; they fail the test
 	Gaps      []string // "not covered: …"; they fail it if GapsFail is set
 	Accepted  []string // "accepted gap: …"
-	GapsFail  bool     // the policy is strict, and some of the Gaps are not advisory
+	GapsFail  bool     // the policy does not allow some of the Gaps
 }
 
 // Settle accounts for the items of a test. test may be "" where the context names it.
@@ -49,13 +52,26 @@ func (p Policy) Settle(test string, l List) Account {
 		Unchecked: unchecked.lines("not checked: " + test),
 		Gaps:      gaps.lines("not covered: " + test),
 		Accepted:  accepted.lines("accepted gap: " + test),
-		GapsFail:  p.Strict && slices.ContainsFunc(gaps, func(i Item) bool { return !kindOf(i).Advisory }),
+		GapsFail:  slices.ContainsFunc(gaps, p.forbids),
 	}
-	if i := slices.IndexFunc(p.Accept, isMistyped); i >= 0 && gaps != nil {
-		a.Gaps[0] += inert.Line(fmt.Sprintf(` (%.80q in accept_gaps or DIST_ACCEPT_GAPS names no gap; write a list such as ["idle", "fault:cut"])`, p.Accept[i]))
+	if mistakes := p.Mistakes(); mistakes != nil && gaps != nil {
+		a.Gaps[0] += " (" + mistakes[0] + ")"
 	}
 	return a
 }
+
+// Mistakes returns a line for each entry of Accept that can accept nothing.
+func (p Policy) Mistakes() (lines []string) {
+	for _, entry := range p.Accept {
+		if isMistyped(entry) {
+			lines = append(lines, inert.Line(fmt.Sprintf(`%.80q in accept_gaps or DIST_ACCEPT_GAPS names no gap; write a list such as ["idle", "fault:cut"]`, entry)))
+		}
+	}
+	return lines
+}
+
+// forbids reports whether a gap that is not accepted fails its test.
+func (p Policy) forbids(gap Item) bool { return p.All || p.Strict && !kindOf(gap).Advisory }
 
 // isMistyped reports whether an entry of Accept has no kind of gap, or is several entries joined by commas.
 func isMistyped(entry string) bool {

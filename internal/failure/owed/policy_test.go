@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/config"
 )
 
 func TestUnionIgnoresOrder(t *testing.T) {
@@ -29,6 +31,25 @@ func TestAccept(t *testing.T) {
 		a := Policy{Accept: []string{entry}}.Settle("TestA/b", List{Fault.Unmet("cut", "why")})
 		if (a.Accepted != nil) != want || (a.Gaps == nil) != want {
 			t.Errorf("with %q: %+v", entry, a)
+		}
+	}
+}
+
+func TestStrictness(t *testing.T) {
+	for _, test := range []struct {
+		setting            string
+		ordinary, advisory bool // whether such a gap fails
+	}{{"0", false, false}, {"1", true, false}, {"all", true, true}} {
+		t.Setenv("DIST_STRICT", test.setting)
+		t.Setenv("DIST_ACCEPT_GAPS", "limit")
+		c, err := config.Load(t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for kind, want := range map[*Kind]bool{Tear: test.ordinary, Ack: test.advisory, Limit: false} {
+			if got := PolicyOf(c).Settle("TestA", List{kind.Unmet("", "why")}).GapsFail; got != want {
+				t.Errorf("DIST_STRICT=%s: the gap %s fails: %v, want %v", test.setting, kind.Name, got, want)
+			}
 		}
 	}
 }
