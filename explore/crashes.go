@@ -10,6 +10,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/campaign/gotest"
 	"github.com/distkit/dist/internal/disk/record"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/sweep/crash/sweep"
 )
@@ -86,7 +87,9 @@ func DiskErrors(t testing.TB, n *dist.Node, fill func(context.Context, struct{})
 		if err := cmp.Or(err, o.err); err != nil {
 			return err
 		}
-		return sweep.DiskErrors(ctx, t, sweep.Store{Node: n, Fill: fill, Verify: verify}, ways)
+		return sweep.DiskErrors(ctx, t, sweep.Store{Node: n, Fill: fill, Verify: verify}, ways, func(applies func(record.Way) bool) owed.List {
+			return owedWays(o, applies, "no file operation can fail in that way")
+		})
 	})
 }
 

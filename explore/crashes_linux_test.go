@@ -120,6 +120,7 @@ func lines() int {
 const envChild = "EXPLORE_TEST_CHILD" // a directory in which verifiers leave their process ids
 
 var misbehaving = []store{
+	writesOnce("one byte", 1),
 	writesOnce("a short write", 10),
 	writesOnce("a long write", 600),
 	{name: "symptoms", fill: appends(10), verify: func(ctx context.Context, _ []string) error {

@@ -50,6 +50,7 @@ func init() {
 			{Name: "TestLaterSweepKnowsCommands", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "files", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 1}}}, Faults: true},
 			{Name: "TestServerThatIsNoNodeIsAGap", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestUntornWritesAreAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestDiskErrorWithoutTargetIsAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestInterleavings", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestInterleavingsRefusesBadArguments", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}, Faults: true},
 			{Name: "TestAgainstLive", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},

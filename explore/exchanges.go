@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/campaign/gotest"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/sweep/exchange"
@@ -90,7 +91,8 @@ func Before(f func(ctx context.Context, n *dist.Node, id string) error) Option {
 }
 
 // Except makes [Exchanges] or [Interleavings] leave out each exchange whose label contains one of the texts, such as
-// "POST /metrics". They are logged as accepted gaps. The output of go test -v has the labels.
+// "POST /metrics". They are logged as accepted gaps, and a text that no label contains is reported as not covered. The output
+// of go test -v has the labels.
 func Except(labels ...string) Option {
 	return func(o *options) {
 		if o.except = append(o.except, labels...); slices.Contains(labels, "") {
@@ -112,5 +114,8 @@ func configure(s *sweep.Scenario, o options) error {
 		return leaseError(o.lease)
 	}
 	s.Ways, s.Started, s.Lease, s.AllowErrors, s.Before, s.Except = ways, o.started, o.lease, o.allowErrors, o.before, o.except
+	s.OwedWays = func(applies func(exchange.Way) bool) owed.List {
+		return owedWays(o, applies, "that way applies to none of the exchanges")
+	}
 	return o.err
 }

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/execute"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/harness"
+	"github.com/distkit/dist/internal/session/account"
 )
 
 // Started calls f after each restart of a node, to start the node's server again. Programs and functions
@@ -62,7 +64,10 @@ func Also(kinds ...string) Option {
 
 // Without leaves out kinds of fault that the system does not promise to survive, or whose failures are known. Unlike [Only], it
 // keeps the other defaults, those of later releases too. Leaving out "kill" or "power-off" also leaves out the same crash at a file
-// operation. Like Only, it takes ways for [Exchanges], and errors for [DiskErrors].
+// operation. Leaving out "partition" or "isolate" leaves out every default that blocks links: cuts, severed links, and the loss or
+// delay of a message's retries. Like Only, it takes ways for [Exchanges], and errors for [DiskErrors].
+//
+// A name that leaves nothing out is reported as not covered.
 func Without(kinds ...string) Option {
 	return func(o *options) { o.without = append(o.without, kinds...) }
 }
@@ -111,6 +116,7 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	if err := o.check(); err != nil {
 		t.trial.Refuse("explore: Faults: %v", err)
 	}
+	account.Settle(t, o.owedKinds()...)
 	t.trial.Faults(t, c, harness.FaultOptions{Functions: o.functions(c), Lease: o.lease, Kinds: o.kinds(), Named: slices.Concat(o.only, o.also)})
 }
 
@@ -141,7 +147,7 @@ func (o *options) check() error {
 func (o *options) kinds() []string {
 	kinds := slices.Concat(o.only, o.also)
 	for _, k := range fault.Kinds {
-		isLeftOut := slices.Contains(o.without, k.Name) || slices.Contains(o.without, k.Life.Unarmed)
+		isLeftOut := slices.ContainsFunc(o.without, func(name string) bool { return leavesOut(name, &k) })
 		if o.only == nil && k.Drawn == fault.ByDefault && !isLeftOut {
 			kinds = append(kinds, k.Name)
 		}
@@ -153,6 +159,28 @@ func (o *options) kinds() []string {
 	})
 }
 
+// leavesOut reports whether Without(name) applies to a kind.
+func leavesOut(name string, k *fault.Kind) bool {
+	return name == k.Name || name == k.Life.Unarmed || meansPartitions(name) && k.BlocksLinks()
+}
+
+// meansPartitions reports whether a name stands for any separation of nodes. A search brings that about with other kinds.
+func meansPartitions(name string) bool { return name == fault.Partition || name == fault.Isolate }
+
+// owedKinds returns an item for each name given to Without, which is met if the name leaves something out.
+func (o *options) owedKinds() (items owed.List) {
+	for _, name := range o.without {
+		isDefault := slices.ContainsFunc(fault.Kinds, func(k fault.Kind) bool { return k.Drawn == fault.ByDefault && leavesOut(name, &k) })
+		sparesRetries := meansPartitions(name) && slices.ContainsFunc(o.kinds(), fault.OnMessages)
+		if o.only != nil {
+			items = append(items, owed.OptionItem("Without", name, sparesRetries, replacedByOnly))
+		} else {
+			items = append(items, owed.OptionItem("Without", name, isDefault, "a search injects that fault only on request"))
+		}
+	}
+	return items
+}
+
 // functions adapts the test's callbacks to the executor, which identifies c's nodes by name.
 func (o *options) functions(c *dist.Cluster) execute.Functions {
 	nodes := make(map[string]*dist.Node)
@@ -162,6 +190,9 @@ func (o *options) functions(c *dist.Cluster) execute.Functions {
 	f := execute.Functions{Actions: make(map[string]execute.NodeFunc)}
 	if o.started != nil {
 		f.Started = func(ctx context.Context, node string) error { return o.started(ctx, nodes[node]) }
+	}
+	if slices.ContainsFunc(o.without, meansPartitions) {
+		f.Restrict = faultplan.Step.SparingRetries
 	}
 	for name, act := range o.actions {
 		f.Actions[name] = func(ctx context.Context, node string) error { return act(ctx, nodes[node].Try()) }

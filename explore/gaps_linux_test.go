@@ -73,6 +73,14 @@ func TestServerThatIsNoNodeIsAGap(t *testing.T) {
 	s := newShop(t, dist.Require(t), "idempotent")
 	s.sweep(explore.Only("eof")).want()
 
+	useless := []explore.Option{explore.Only("eof", "deadlock"), explore.Except("/metrics")}
+	s.sweep(useless...).want()
+	s.wantLog("[option:Only(deadlock)]")
+	s.wantLog("[option:Except(/metrics)]")
+	t.Setenv("DIST_STRICT", "all")
+	s.sweep(useless...).want("allows no gaps")
+	t.Setenv("DIST_STRICT", "1")
+
 	order := s.request
 	s.request = func(ctx context.Context, n *dist.Node, id string) error {
 		if _, err := postFor(ctx, "http://"+n.Addr("http")+"/idempotent/"+id, stub.URL); err != nil {
@@ -94,6 +102,14 @@ func TestUntornWritesAreAGap(t *testing.T) {
 		r.want("allows no gaps")
 		r.wantLog("no write was torn")
 	})
+}
+
+//dist:nodes=1
+func TestDiskErrorWithoutTargetIsAGap(t *testing.T) {
+	testenv.NeedExtended(t)
+	r := &result{TB: t}
+	explore.DiskErrors(r, nodeWith(t, "one byte"), fill, verify, explore.Only("eio", "short-write"))
+	r.wantLog("no file operation can fail in that way; " + owed.Option.Remedy + " [option:Only(short-write)]")
 }
 
 // writesOnce returns a store that makes one write of some bytes, and survives anything.

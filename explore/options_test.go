@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/owed"
 )
 
 // An option that a function would ignore is refused: the test would check less than it says.
@@ -38,6 +39,51 @@ func TestForeignOptions(t *testing.T) {
 			} else if want := "the option " + test.name + " is for " + test.functions[0]; !strings.HasPrefix(fmt.Sprint(err), want) {
 				t.Errorf("%s with %s: got %v, want %q", function, test.name, err, want)
 			}
+		}
+	}
+}
+
+func TestWithoutPartitions(t *testing.T) {
+	defaults := new(options).kinds()
+	for _, name := range []string{"partition", "isolate"} {
+		o := collect(forFaults, []Option{Without(name)})
+		want := slices.DeleteFunc(slices.Clone(defaults), func(kind string) bool { return kind == "cut" || kind == "sever" })
+		if got := o.kinds(); !slices.Equal(got, want) {
+			t.Errorf("Without(%q) leaves %v, want %v", name, got, want)
+		}
+		if o := collect(forFaults, []Option{Without(name), Also("cut")}); o.check() != nil || !slices.Contains(o.kinds(), "cut") {
+			t.Errorf("Without(%q) overrides Also: %v, %v", name, o.kinds(), o.check())
+		}
+	}
+}
+
+func TestNamesWithoutEffect(t *testing.T) {
+	names := func(l owed.List) (text string) {
+		for _, item := range l.Unmet() {
+			text += item.Subject + " "
+		}
+		return strings.TrimSpace(text)
+	}
+	for want, opts := range map[string][]Option{
+		"":                            {Without("kill", "kill-at", "disk-reorder", "preempt", "partition", "isolate")},
+		"Without(loss) Without(stop)": {Without("stop", "loss", "cut")},
+		"Without(cut)":                {Only("lost-message"), Without("cut", "partition")},
+		"Without(partition)":          {Only("cut"), Without("partition")},
+	} {
+		o := collect(forFaults, opts)
+		if got := names(o.owedKinds()); got != want {
+			t.Errorf("Faults: got %q, want %q", got, want)
+		}
+	}
+	applies := func(way string) bool { return way != "deadlock" }
+	for want, opts := range map[string][]Option{
+		"":                  {Only("eof", "kill"), Without("kill")},
+		"Only(deadlock)":    {Only("eof", "deadlock")},
+		"Without(deadlock)": {Without("eof", "deadlock")},
+		"Without(kill)":     {Only("eof"), Without("kill")},
+	} {
+		if got := names(owedWays(collect(forExchanges, opts), applies, "why")); got != want {
+			t.Errorf("a sweep: got %q, want %q", got, want)
 		}
 	}
 }

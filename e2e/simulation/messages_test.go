@@ -49,6 +49,14 @@ func TestRenamedMessageIsAGap(t *testing.T) {
 	p.run("TestLateInstall/given", "DIST_STRICT=1", 1, `not covered: .*step 2.*nearest message was "POST /heartbeat from ctl to store"`)
 }
 
+func TestSearchWithoutMessageFaultsIsAGap(t *testing.T) {
+	p := newProject(t, searches)
+	const oneTrial, gap = "FIXED=1 DIST_SEED=1 DIST_EXPLORE=1ns DIST_EXPLORE_PARALLEL=1 ", `not covered: [^\n]*late-message, lost-message[^\n]*: never tried`
+	p.run("TestLateInstall", oneTrial+`DIST_STRICT=1 DIST_ACCEPT_GAPS=["disk","hit"]`, 0, gap)
+	p.run("TestLateInstall", oneTrial+`DIST_STRICT=all DIST_ACCEPT_GAPS=["disk","hit"]`, 1, gap, `allows no gaps`)
+	p.run("TestLateInstall", oneTrial+"DIST_SIMULATE=off", 0, gap)
+}
+
 func TestOnlyLeavesMessagesAlone(t *testing.T) {
 	newProject(t, searches).run("TestLateInstall", fmt.Sprint("ONLY=reset DIST_SEED=", faultplan.ForMessages(1)), 0, `hits:.*reset`, `!-message`)
 }

@@ -42,6 +42,8 @@ func TestOrdinaryTestsThatPass(t *testing.T) {
 	p.run("TestSubtests/mistyped|TestAnHour", "", 0, `!\ntesting: warning`)
 	p.run("TestWay", "WAY=search", 0, `--- PASS: TestWay/search`, `5 trials`)
 	p.run("TestWay", "WAY=gap", 0, `not covered: TestWay: .*\[idle\]`)
+	p.run("TestWay", "WAY=advisory-gap DIST_STRICT=1", 0, `not covered: TestWay: .*\[option:Lasting\]`)
+	p.run("TestWay", "WAY=advisory-gap DIST_STRICT=all", 1, `\[option:Lasting\]`, `allows no gaps`, `DIST_STRICT=all DIST_SEED`)
 }
 
 func TestCountTriesNewSeeds(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 // A Kind is a row of the table [Kinds].
 type Kind struct {
 	Name    string
+	Doc     string   // its effect, in Markdown, for docs/faults.md and distkit help
 	Methods []string // the methods of package dist that create such an op: "Link.Cut"
 	Nemesis []string // the functions of package nemesis that create such an op
 	Layer   Layer
@@ -43,6 +44,30 @@ const (
 	OnRequest       // only if an option of the test asks for it
 	ByDefault       // any replicated store should survive it
 )
+
+// UseInSearch says for the manual when a search uses the kind: "default", "on request" or "always"; "" if never.
+func (k *Kind) UseInSearch() string {
+	if k.Name == Action { // Only does not exclude actions
+		return "always"
+	}
+	return [...]string{ByDefault: "default", OnRequest: "on request"}[k.Drawn]
+}
+
+// Requirements lists the kind's Places and Needs for the manual: "local, disk".
+func (k *Kind) Requirements() string {
+	var place string
+	switch k.Places {
+	case Anywhere:
+	case InProcess:
+		place = "local"
+	default:
+		place = "no " + (Anywhere &^ k.Places).String()
+	}
+	return strings.Trim(place+", "+k.Needs.String(), ", ")
+}
+
+// BlocksLinks reports whether nothing passes a link while the kind is active on it.
+func (k *Kind) BlocksLinks() bool { return k.Effect&Held != 0 }
 
 // A Layer is the part of a cluster that an op acts on. Each layer has an [Executor].
 type Layer int

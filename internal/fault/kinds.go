@@ -112,24 +112,28 @@ var selectors = map[string]string{"Cluster.Link": "Link", "Cluster.Links": "Link
 var Kinds = []Kind{
 	{
 		Name: Kill, Methods: []string{"Node.Kill"}, Nemesis: []string{"Kill", "Crash"},
+		Doc:   "SIGKILL. What was written survives, synced or not.",
 		Layer: Process, Places: Anywhere, Hits: "processes signalled",
 		Drawn: ByDefault, Life: Life{Fate: Down},
 		ends: all, say: verb("kill", "killed"),
 	},
 	{
 		Name: Stop, Methods: []string{"Node.Stop"}, Nemesis: []string{"Stop"},
+		Doc:   "A graceful stop.",
 		Layer: Process, Places: Anywhere, Hits: "nodes stopped",
 		Drawn: OnRequest, Life: Life{Fate: Down},
 		ends: all, say: verb("stop", "stopped"),
 	},
 	{
 		Name: Restart, Methods: []string{"Node.Restart"}, Nemesis: []string{"Restart"},
+		Doc:   "A new process, with the same addresses and directory.",
 		Layer: Process, Places: Anywhere, Hits: "nodes started",
 		Life: Life{Fate: Restarted},
 		ends: all, say: verb("restart", "restarted"),
 	},
 	{
 		Name: RestartAs, Methods: []string{"Node.RestartAs"}, Nemesis: []string{"RestartAs"},
+		Doc:   "A restart as another program, for an upgrade.",
 		Layer: Process, Places: Anywhere, Hits: "nodes started",
 		Life: Life{Fate: Restarted},
 		ends: all,
@@ -139,17 +143,20 @@ var Kinds = []Kind{
 	},
 	{
 		Name: Pause, Methods: []string{"Node.Pause"}, Nemesis: []string{"Pause"},
+		Doc:   "SIGSTOP. Connections stay open, and nothing answers.",
 		Layer: Process, Needs: NeedRunning, Places: Anywhere, Hits: "processes signalled", Band: BandPause,
 		Drawn: ByDefault, Life: Life{Repair: Resume},
 		ends: only(Pause), say: verb("pause", "paused"),
 	},
 	{
 		Name: Resume, Methods: []string{"Node.Resume"},
+		Doc:   "SIGCONT.",
 		Layer: Process, Needs: NeedRunning, Places: Anywhere,
 		say: verb("resume", "resumed"),
 	},
 	{
 		Name: Failpoint, Methods: []string{"Node.Failpoint"}, Nemesis: []string{"Failpoint"},
+		Doc:   "A panic, delay or error [at a marked line](reference/failpoints.md).",
 		Layer: Process, Needs: NeedFailpoints | NeedRunning, Places: InProcess | InPod, Hits: "evaluations", Band: BandSlow,
 		Drawn: OnRequest, Life: Life{Armed: true, Fate: Tainted},
 		ends: func(op, active Op) bool {
@@ -172,12 +179,14 @@ var Kinds = []Kind{
 	},
 	{
 		Name: PowerOff, Methods: []string{"Node.PowerOff"}, Nemesis: []string{"PowerOff"},
+		Doc:   "A kill that also loses unsynced writes.",
 		Layer: Process, Needs: NeedDisk, Places: InProcess, Hits: "bytes lost",
 		Drawn: ByDefault, Life: Life{Fate: Down, LosesPower: true},
 		ends: all, random: func(Args) bool { return true }, say: verb("power off", "powered off"),
 	},
 	{
 		Name:  Preempt,
+		Doc:   "Parks a goroutine, to [provoke a race](searching.md#finding-races).",
 		Layer: Process, Needs: NeedSites, Places: InProcess, Hits: "goroutines parked", Band: BandSlow,
 		Drawn: ByDefault, Life: Life{Repair: Release},
 		check: func(a Args) error {
@@ -193,23 +202,27 @@ var Kinds = []Kind{
 	},
 	{
 		Name: Release, Layer: Process, Places: InProcess,
+		Doc: "Lets it go on.",
 		say: verb("release the goroutines of", "released"),
 	},
 
 	{
 		Name: FlipBits, Methods: []string{"Disk.FlipBits"}, Nemesis: []string{"FlipBits"},
+		Doc:   "Corrupts a file.",
 		Layer: Process, Needs: NeedDown, Places: InProcess, Hits: "bits flipped",
 		Drawn: OnRequest, Life: Life{Fate: Down, Harm: Damaged, Reversible: true},
 		check: checkFlipBits, random: func(Args) bool { return true }, say: flipWords,
 	},
 	{
 		Name: Truncate, Methods: []string{"Disk.Truncate"}, Nemesis: []string{"Truncate"},
+		Doc:   "Removes the end of a file.",
 		Layer: Process, Needs: NeedDown, Places: InProcess, Hits: "bytes removed",
 		Drawn: OnRequest, Life: Life{Fate: Down, Harm: Damaged},
 		check: checkTruncate, random: func(Args) bool { return true }, say: truncateWords,
 	},
 	{
 		Name: Replace, Methods: []string{"Node.Replace"}, Nemesis: []string{"Replace"},
+		Doc:   "A restart with an empty disk.",
 		Layer: Process, Places: Anywhere, Hits: "nodes started",
 		Drawn: OnRequest, Life: Life{Fate: Restarted, Harm: Replaced},
 		ends: all, say: verb("replace", "replaced"),
@@ -217,6 +230,7 @@ var Kinds = []Kind{
 
 	{
 		Name: DiskFull, Methods: []string{"Disk.Full"}, Nemesis: []string{"DiskFull"},
+		Doc:   "ENOSPC.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations failed", Band: BandDisk,
 		Drawn: OnRequest, Life: Life{Fate: MayExit},
 		check: func(a Args) error {
@@ -229,6 +243,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name: DiskFail, Methods: []string{"Disk.Fail"}, Nemesis: []string{"DiskFail", "DiskFailSyncs"},
+		Doc:   "Writes, syncs or reads return an error.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations failed", Band: BandDisk,
 		Drawn: OnRequest, Life: Life{Fate: Tainted},
 		check: func(a Args) error {
@@ -244,6 +259,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name: DiskSlow, Methods: []string{"Disk.Slow"}, Nemesis: []string{"DiskSlow"},
+		Doc:   "Delays file operations.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations delayed", Band: BandDisk,
 		Drawn: ByDefault,
 		check: func(a Args) error {
@@ -256,30 +272,35 @@ var Kinds = []Kind{
 	},
 	{
 		Name: DiskReorder, Methods: []string{"Disk.Reorder"}, Nemesis: []string{"Reorder"},
+		Doc:   "Power failures keep some unsynced writes.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "power failures with unsynced changes", Band: BandDisk,
 		Drawn: ByDefault,
 		check: checkReorder, say: verb("reorder the writes of", "disk set to reorder writes"),
 	},
 	{
 		Name: KillAt, Methods: []string{"Trigger.Kill"}, Nemesis: []string{"KillAt"},
+		Doc:   "A kill just before a chosen file operation.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "crashes", Band: BandDisk,
 		Drawn: ByDefault, Life: Life{Armed: true, Unarmed: Kill, Fate: Down},
 		check: checkTrigger, say: triggerWords("kill", "killed"),
 	},
 	{
 		Name: PowerOffAt, Methods: []string{"Trigger.PowerOff"}, Nemesis: []string{"PowerOffAt"},
+		Doc:   "A power failure at that point.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "crashes", Band: BandDisk,
 		Drawn: ByDefault, Life: Life{Armed: true, Unarmed: PowerOff, Fate: Down, LosesPower: true},
 		check: checkTrigger, random: func(Args) bool { return true }, say: triggerWords("power off", "powered off"),
 	},
 	{
 		Name: DiskHeal, Methods: []string{"Disk.Heal"},
+		Doc:   "Ends disk faults.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess,
 		ends: all, say: verb("heal the disk of", "disk healed"),
 	},
 
 	{
 		Name: ClockStep, Methods: []string{"Clock.Step"}, Nemesis: []string{"ClockStep"},
+		Doc:   "The wall clock jumps.",
 		Layer: Clock, Needs: NeedClock, Places: InProcess, Hits: "processes on the changed clock", Band: BandClock,
 		Drawn: OnRequest,
 		say: func(op Op) words {
@@ -288,6 +309,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name: ClockRate, Methods: []string{"Clock.Rate"}, Nemesis: []string{"ClockRate"},
+		Doc:   "Clocks run fast or slow.",
 		Layer: Clock, Needs: NeedClock, Places: InProcess, Hits: "processes on the changed clock", Band: BandClock,
 		Drawn: OnRequest,
 		ends:  only(ClockRate), check: func(a Args) error { return CheckClockRate(a.Factor) },
@@ -297,12 +319,14 @@ var Kinds = []Kind{
 	},
 	{
 		Name: ClockHeal, Methods: []string{"Clock.Heal"},
+		Doc:   "Ends clock faults.",
 		Layer: Clock, Needs: NeedClock, Places: InProcess,
 		ends: all, say: verb("heal the clock of", "clock healed"),
 	},
 
 	{
 		Name: Partition, Methods: []string{"Cluster.Partition"}, Nemesis: []string{"Halves", "Isolate"},
+		Doc:   "Cuts all links between sets of nodes.",
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
 		Drawn: OnRequest,
 		cover: betweenSides, ends: only(Partition, Isolate, Cut, Sever),
@@ -312,24 +336,28 @@ var Kinds = []Kind{
 	},
 	{
 		Name: Isolate, Methods: []string{"Cluster.Isolate"},
+		Doc:   "Cuts all links of one node.",
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
 		Drawn: OnRequest,
 		cover: aroundNode, say: verb("isolate", "isolated"),
 	},
 	{
 		Name: Cut, Methods: []string{"Link.Cut"}, Nemesis: []string{"Bridge", "Ring", "CutInbound", "CutOutbound", "CutClient"},
+		Doc:   "Holds traffic until the link heals.",
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held", Band: BandCut, Effect: Held,
 		Drawn: ByDefault,
 		cover: links, say: verb("cut", "cut"),
 	},
 	{
 		Name: Sever, Methods: []string{"Link.Sever"}, Nemesis: []string{"Sever", "SeverHalves", "LostReplies"},
+		Doc:   "Drops traffic. Healing resets the connections.",
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections and datagrams held or reset", Band: BandCut, Effect: Held | Broken,
 		Drawn: ByDefault,
 		cover: links, say: verb("sever", "severed"),
 	},
 	{
 		Name: Delay, Methods: []string{"Link.Delay"}, Nemesis: []string{"Slow", "SlowClient"},
+		Doc:   "Adds latency.",
 		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "connections and datagrams delayed", Band: BandSlow, Effect: Slowed,
 		Drawn: ByDefault,
 		cover: links, ends: only(Delay),
@@ -351,6 +379,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name: Bandwidth, Methods: []string{"Link.Bandwidth"},
+		Doc:   "Limits throughput.",
 		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "connections and datagrams delayed", Band: BandSlow, Effect: Slowed,
 		Drawn: OnRequest,
 		cover: links, ends: only(Bandwidth),
@@ -368,6 +397,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name: Loss, Methods: []string{"Link.Loss"}, Nemesis: []string{"Lossy"},
+		Doc:   "Drops a share of the datagrams.",
 		Layer: Network, Needs: NeedNetwork | NeedShaping, Places: Anywhere, Hits: "datagrams dropped", Band: BandSlow, Effect: Dropped,
 		Drawn: OnRequest,
 		cover: links, ends: only(Loss),
@@ -381,6 +411,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name:  ReorderDatagrams,
+		Doc:   "Lets datagrams overtake each other.",
 		Layer: Network, Needs: NeedNetwork | NeedShaping | NeedProxy, Places: InProcess | InContainer, Hits: "datagrams delayed", Band: BandSlow, Effect: Reordered,
 		Drawn: OnRequest,
 		cover: links, ends: only(ReorderDatagrams),
@@ -388,6 +419,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name:  DuplicateDatagrams,
+		Doc:   "Delivers datagrams again, later.",
 		Layer: Network, Needs: NeedNetwork | NeedShaping | NeedProxy, Places: InProcess | InContainer, Hits: "datagrams duplicated", Band: BandSlow, Effect: Duplicated,
 		Drawn: OnRequest,
 		cover: links, ends: only(DuplicateDatagrams),
@@ -395,24 +427,28 @@ var Kinds = []Kind{
 	},
 	{
 		Name:  LateMessage,
+		Doc:   "Delays [one message](reference/messages.md), and what follows it on its connection.",
 		Layer: Network, Needs: NeedNetwork | NeedProxy, Places: InProcess | InContainer, Hits: "messages delayed", Band: BandSlow,
 		Drawn: ByDefault,
 		cover: links, check: checkLateMessage, say: messageWords,
 	},
 	{
 		Name:  LostMessage,
+		Doc:   "Loses one message with its connection.",
 		Layer: Network, Needs: NeedNetwork | NeedProxy, Places: InProcess | InContainer, Hits: "messages lost", Band: BandSlow,
 		Drawn: ByDefault,
 		cover: links, check: checkMessage, say: messageWords,
 	},
 	{
 		Name: Reset, Methods: []string{"Link.Reset"},
+		Doc:   "Resets open connections.",
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere, Hits: "connections reset",
 		Drawn: ByDefault,
 		cover: links, say: verb("reset", "reset"),
 	},
 	{
 		Name: Heal, Methods: []string{"Cluster.Heal", "Link.Heal"},
+		Doc:   "Ends network faults.",
 		Layer: Network, Needs: NeedNetwork, Places: Anywhere,
 		cover: linksOrGroup, ends: all,
 		say: func(op Op) words {
@@ -425,6 +461,7 @@ var Kinds = []Kind{
 
 	{
 		Name:  Action,
+		Doc:   "Calls [a function of the test](searching.md#actions).",
 		Layer: Process, Needs: NeedRunning, Places: Anywhere, Hits: "calls that succeeded",
 		Drawn: OnRequest,
 		check: func(Args) error {

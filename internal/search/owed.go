@@ -2,8 +2,11 @@ package search
 
 import (
 	"slices"
+	"time"
 
 	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 )
@@ -23,6 +26,19 @@ func owedBy(r trial.Result) owed.List {
 	}
 	for _, action := range r.Space.Actions {
 		items = append(items, owed.Hit.Unmet(action, "never called")) // Items adds the hits
+	}
+	return append(items, drawnBy(r)...)
+}
+
+// drawnBy returns the items for the roles and the lease of a trial, which are met if its steps have used them.
+func drawnBy(r trial.Result) (items owed.List) {
+	for _, role := range r.Space.Roles {
+		used := slices.ContainsFunc(r.Plan.Steps, func(s faultplan.Step) bool { return s.Uses(role) })
+		items = append(items, owed.UndrawnItem("role "+role, used))
+	}
+	if r.Space.HasExpiry() {
+		outlasts := func(s faultplan.Step) bool { return time.Duration(s.For) > r.Space.Lease }
+		items = append(items, owed.UndrawnItem("lease expiry", r.Outage > r.Space.Lease || slices.ContainsFunc(r.Plan.Steps, outlasts)))
 	}
 	return items
 }
@@ -60,7 +76,25 @@ func (t *Totals) Items() owed.List {
 	for text := range t.LeftOut {
 		items = append(items, owed.Fault.Unmet(text, "left out of some or all trials"))
 	}
-	return t.Owed.With(items...)
+	items = t.Owed.With(items...)
+	return items.With(t.drawnKinds(items)...)
+}
+
+// drawnKinds meets the Undrawn items of the kinds that a search has tried, and of those that have a gap of their own among items.
+func (t *Totals) drawnKinds(items owed.List) (met owed.List) {
+	for kind, hits := range t.Hits {
+		// Faults of messages owe no hits, since the nodes may send none that dist can catch. But here they do send some.
+		missedMessages := fault.OnMessages(kind) && hits == 0 && len(t.Points[kind]) > 0
+		if !missedMessages {
+			met = append(met, owed.UndrawnItem(kind, true))
+		}
+	}
+	for _, item := range items.Unmet() {
+		if item.Kind == owed.Hit.Name {
+			met = append(met, owed.UndrawnItem(item.Subject, true))
+		}
+	}
+	return met
 }
 
 // Due returns the Items that the series owes. A replay, a single trial, and a search that a failure has ended owe fewer.

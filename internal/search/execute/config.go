@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
@@ -34,11 +35,13 @@ type Config struct {
 	Test    Test
 }
 
-// Functions holds the functions that the test has passed to Faults.
+// Functions holds the functions that the test has passed to Faults, or that stand for its options.
 type Functions struct {
 	Started NodeFunc // may be nil
 	Actions map[string]NodeFunc
 	Roles   []Role
+	// Restrict turns a drawn step into one that the test allows. It may be nil.
+	Restrict func(faultplan.Step) faultplan.Step
 }
 
 // A NodeFunc does something to the named node.

@@ -83,6 +83,11 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 // each action that has not succeeded in this trial and is not listed in proven.
 func (x *Executor) Explore(space faultplan.Space, steps []faultplan.Step, proven []string) {
 	x.able, x.drawn, x.Replies = space.Kinds, true, space.Replies
+	if x.Restrict != nil {
+		for i := range steps {
+			steps[i] = x.Restrict(steps[i])
+		}
+	}
 	defer x.begin()()
 	defer x.watch(steps)()
 	defer x.beginPoints(space.Failpoints)()
@@ -108,6 +113,7 @@ func (x *Executor) Replay(steps []faultplan.Step) {
 // begin prepares for the first step. Call end after the last step.
 func (x *Executor) begin() (end func()) {
 	began, unlimit := time.Now(), x.Clients.Limit()
+	talk := x.observeTalk()
 	var watcher sync.WaitGroup
 	watcher.Go(x.watchCrashes)
 	for _, name := range x.cluster.Roles { // find the holder now: a step may first ask at a time when there is none
@@ -115,14 +121,15 @@ func (x *Executor) begin() (end func()) {
 	}
 	return func() {
 		unlimit()
-		x.noteUntested(began)
+		x.noteUntested(began, talk())
 		x.stop()
 		watcher.Wait()
 	}
 }
 
-// noteUntested records the gaps in coverage since began: unused links, and disk faults with no writes to break.
-func (x *Executor) noteUntested(began time.Time) {
+// noteUntested records the gaps in coverage since began: unused links, disk faults with no writes to break, and what has yet to
+// be drawn.
+func (x *Executor) noteUntested(began time.Time, talked bool) {
 	if x.ctx.Err() != nil {
 		return
 	}
@@ -130,8 +137,14 @@ func (x *Executor) noteUntested(began time.Time) {
 	needsDisk := func(k fault.Kind) bool { return k.Needs&fault.NeedDisk != 0 && x.able[k.Name] != nil }
 	// Having files is not enough: a server may read its configuration there, and keep its data elsewhere.
 	wrote := func(node string) bool { return x.Lenient.Inventory(x.lasting, node).Modified.After(began) }
+	usage := usage{links: talked}
 	if slices.ContainsFunc(fault.Kinds, needsDisk) {
-		x.journal.owe(owed.Disk.Item("", slices.ContainsFunc(x.Targets, wrote), "no node wrote to its own directory during the faults, so none could lose unsynced data"))
+		usage.disks = slices.ContainsFunc(x.Targets, wrote)
+		x.journal.owe(owed.Disk.Item("", usage.disks, "no node wrote to its own directory during the faults, so none could lose unsynced data"))
+	}
+	if x.drawn {
+		x.oweKinds(usage)
+		x.oweStarted()
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 
 // proxy has a1 send each of the world's requests to a3, one a second.
 func (w *world) proxy() (fault.Proxy, error) {
-	return fault.Proxy{Watch: func(watch fault.Watch) (func(), error) {
+	return fault.Proxy{Meter: new(fault.Meter), Identify: nothing, Watch: func(watch fault.Watch) (func(), error) {
 		for i, path := range w.requests {
 			time.AfterFunc(time.Duration(i+1)*time.Second-time.Millisecond, func() {
 				if hold := watch.Open(fault.Target{From: 0, To: 2}, nil)(fault.Requests, []byte("GET "+path+" HTTP/1.1\r\n\r\n")); hold != nil {

@@ -118,6 +118,19 @@ func (d *drawer) messageStep() Step {
 	return s
 }
 
+// SparingRetries returns a step that hits only one message. Hitting its retries too blocks a link for as long as they last, if the
+// nodes have nothing else to say. Steps of other kinds stay as they are.
+func (s Step) SparingRetries() Step {
+	if !s.IsOnMessages() || s.Args.Window == 0 {
+		return s
+	}
+	s.Args.Window, s.Args.Fraction = 0, 0
+	if s.Aim == point.Retrying {
+		s.Aim = point.Working
+	}
+	return s
+}
+
 func (d *drawer) longestLateness() time.Duration {
 	if d.Virtual {
 		return fault.MaxLateness

@@ -98,6 +98,14 @@ func (c Cluster) Fits(s Step) error {
 	return nil
 }
 
+// Uses reports whether a step's targets or events refer to a role.
+func (s Step) Uses(role string) bool {
+	return s.On.New == role || s.Until.New == role || slices.ContainsFunc(slices.Concat(s.Nodes, s.Peers), func(t Target) bool {
+		r, _ := t.parse()
+		return r.name == role
+	})
+}
+
 // Resolve returns the nodes that some targets stand for, in the cluster's order. The targets must have passed Fits. holder
 // returns "" if a role has no holder, and such a target stands for no node. Sender and Receiver count as roles.
 func (c Cluster) Resolve(targets []Target, holder func(role string, former bool) string) []string {

@@ -19,10 +19,14 @@ import (
 )
 
 // DiskErrors does what explore.DiskErrors describes, until ctx ends. It fails t for the failures of verify, and returns any other
-// error.
-func DiskErrors(ctx context.Context, t testing.TB, store Store, ways []record.Way) error {
+// error. owedWays returns the items for the ways that the test has named, given which ways apply to some operation.
+func DiskErrors(ctx context.Context, t testing.TB, store Store, ways []record.Way, owedWays func(applies func(record.Way) bool) owed.List) error {
 	t.Helper()
-	return run(ctx, t, store, func(s *sweep, ctx context.Context) error { return s.diskErrors(ctx, ways) })
+	return run(ctx, t, store, func(s *sweep, ctx context.Context) error {
+		s.owedWays = owedWays
+		s.oweWays(s.filled)
+		return s.diskErrors(ctx, ways)
+	})
 }
 
 // Each error takes a whole run of fill, so their number must not grow with its length.
@@ -92,6 +96,11 @@ func (s *sweep) diskErrors(ctx context.Context, ways []record.Way) error {
 	return err
 }
 
+// oweWays notes which of the ways that the test has named apply to an operation of fill, or of a recovery.
+func (s *sweep) oweWays(t *take) {
+	s.owed = append(s.owed, s.owedWays(func(way record.Way) bool { return t.Targets([]record.Way{way}) != nil })...)
+}
+
 func (s *sweep) noteReactions(runs, kinds int, counts [reactions]int) {
 	s.notes = append(s.notes, fmt.Sprintf("errors: %s for %s; fill went on to an Ack in %d, made no further Ack in %d, hung in %d, and missed the error in %d",
 		plural.Of(runs, "run"), plural.Of(kinds, "kind"), counts[wentOn], counts[stopped]+counts[gaveUp], counts[hung], counts[missed]))
@@ -156,6 +165,7 @@ func (s *sweep) failRecoveries(ctx context.Context, ways []record.Way) error {
 	}
 	var targets []target
 	for _, t := range takes {
+		s.oweWays(t)
 		c := &control{take: t}
 		for _, at := range t.Targets(ways) {
 			targets = append(targets, target{at, t, c})

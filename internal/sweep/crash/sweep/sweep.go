@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/disk/crash"
+	"github.com/distkit/dist/internal/disk/record"
 	"github.com/distkit/dist/internal/engine/antithesis"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/owed"
@@ -32,6 +33,7 @@ type sweep struct {
 	seed         uint64
 	all          bool // nothing is left out
 	began        time.Time
+	owedWays     func(applies func(record.Way) bool) owed.List // see DiskErrors
 
 	node     verifier.Node
 	filled   *take // on the node, without an error

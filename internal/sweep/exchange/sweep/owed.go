@@ -56,6 +56,33 @@ func (s *sweep) owed() owed.List {
 	if e := s.script.Beyond; e != nil && !s.leavesOut(e) {
 		list = append(list, owed.Limit.Unmet("irregular", fmt.Sprintf("too many exchanges differ from run to run, so some were left out, such as %q", e.Label())))
 	}
+	return append(list, s.owedOptions()...)
+}
+
+// owedOptions returns an item for each option of Exchanges that may have had no effect.
+func (s *sweep) owedOptions() owed.List {
+	var exchanges []*exchange.Exchange
+	for _, t := range s.script.Turns {
+		exchanges = append(exchanges, t.Exchange)
+	}
+	if s.script.Beyond != nil {
+		exchanges = append(exchanges, s.script.Beyond)
+	}
+	list := s.owedExceptions(exchanges)
+	if s.OwedWays != nil {
+		list = append(list, s.OwedWays(func(way exchange.Way) bool {
+			return slices.ContainsFunc(s.script.Turns, func(t *exchange.Turn) bool { return t.Allows(way) && !s.leavesOut(t.Exchange) })
+		})...)
+	}
+	return list
+}
+
+// owedExceptions returns an item for each text of Except, which is met if it leaves out one of the exchanges.
+func (s *sweep) owedExceptions(exchanges []*exchange.Exchange) (list owed.List) {
+	for _, text := range s.Except {
+		matches := slices.ContainsFunc(exchanges, func(e *exchange.Exchange) bool { return e.LabelContains(text) })
+		list = append(list, owed.OptionItem("Except", text, matches, "no label of an exchange contains that text"))
+	}
 	return list
 }
 
@@ -104,6 +131,7 @@ func (v *interleaver) owedOrders() owed.List {
 	list := append(v.owedTraffic(blurred),
 		owed.Sender.Item("", len(v.members) > 1, "both requests go to one node, so fewer orders can be forced, and a lock in its memory passes"),
 		owed.Order.Item("limit", v.beyond == 0, fmt.Sprintf("%d more orders are beyond the limit of %d", v.beyond, maxOrders)))
+	list = append(list, v.owedExceptions(slices.Concat(p.Exchanges, p.Strays))...)
 	for i, name := range requestNames {
 		list = append(list, owed.ID.Item(name, p.MayHaveID(i), "no exchange of this request has the id, so the two requests may not compete for anything"))
 	}

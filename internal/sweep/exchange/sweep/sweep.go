@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/session/scope"
@@ -38,6 +39,9 @@ type Scenario struct {
 	Except      []string // parts of labels
 	Lease       time.Duration
 	AllowErrors bool
+
+	// OwedWays returns the items for the ways that the test has named, given which ways apply to some exchange. It may be nil.
+	OwedWays func(applies func(exchange.Way) bool) owed.List
 }
 
 // A sweep is one call of Exchanges or Interleavings.
