@@ -41,7 +41,7 @@ Plain ` + "`go test`" + ` needs none of these commands. dist is not published ye
 To put ` + "`distkit`" + ` on your PATH, run ` + "`go install ./cmd/distkit`" + ` in the checkout. ` + "`cmd/dist`" + ` builds the same command under the name dist, but ` + "`go tool dist`" + ` runs Go's own tool of that name.
 
 Flags can appear anywhere on the command line. The exit status is 0 on success, 1 if tests or checks failed, 2 for errors in usage or environment.
-All distkit commands below except ` + "`search`, `merge`, `preset` and `completion` take `-json`" + `, and then print JSON on standard output. Field names are stable, fields may be added, and empty fields are omitted.
+All distkit commands below except ` + "`search`, `merge`, `preset`, `completion` and `help` take `-json`" + `, and then print JSON on standard output. Field names are stable, fields may be added, and empty fields are omitted.
 
 `
 
@@ -82,9 +82,6 @@ func docs(t *testing.T) []byte {
 	var b bytes.Buffer
 	b.WriteString(preamble)
 	for _, c := range commands {
-		if c.name == "help" {
-			continue
-		}
 		fmt.Fprintf(&b, "## distkit %s\n\n```\n%s```\n\n", c.name, c.long)
 		if text := formats[c.name]; text != "" {
 			fmt.Fprintf(&b, "%s\n\n", text)

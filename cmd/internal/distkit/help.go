@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -15,10 +16,11 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-const helpHelp = `usage: go tool distkit help [command | directives | word | code]
+const helpHelp = `usage: go tool distkit help [topic]
 
-Explains a command, directives or one of their words, the code of a diagnosis, or
-a finding of distvet. Without an argument, lists the commands.
+Explains a command, a word of a directive, an environment variable, a kind of fault
+or of gap, the code of a diagnosis, or a finding of distvet. The topics directives,
+env, faults and gaps are overviews. Without an argument, lists the commands.
 
 Examples:
 
@@ -26,6 +28,9 @@ Examples:
   go tool distkit help test
   go tool distkit help directives
   go tool distkit help nodes
+  go tool distkit help DIST_EXPLORE
+  go tool distkit help power-off
+  go tool distkit help tear
   go tool distkit help DIST-NODE-INIT-PANIC
   go tool distkit help beforeparallel
 
@@ -55,12 +60,20 @@ func helpOn(topic string) string {
 	if c := lookup(topic); c != nil {
 		return c.long
 	}
-	if topic == directivesTopic || topic == "directive" {
-		return directivesHelp()
+	if topic == "directive" {
+		topic = "directives"
+	}
+	for _, o := range overviews {
+		if o.name == topic {
+			return o.text()
+		}
 	}
 	name, _, _ := requirement.Cut(strings.TrimPrefix(topic, "//dist:")) // as copied from a test
 	if w, ok := requirement.Lookup(name); ok {
 		return wordHelp(w)
+	}
+	if text := variableHelp(name); text != "" {
+		return text
 	}
 	if text := diagnostics.Explain(diagnostics.Code(strings.ToUpper(topic))); text != "" {
 		return plain(text)
@@ -68,10 +81,24 @@ func helpOn(topic string) string {
 	if f, ok := analyzer.Lookup(strings.ToLower(topic)); ok {
 		return plain(f.Entry())
 	}
-	return ""
+	kind, _, _ := strings.Cut(strings.Trim(topic, "[]"), ":") // as copied from a gap's line
+	asFault, asGap := faultHelp(topic), gapHelp(kind)
+	if asFault != "" && asGap != "" {
+		asFault += "\n"
+	}
+	return asFault + asGap
 }
 
-const directivesTopic = "directives"
+// overviews are the topics that list other topics.
+var overviews = []struct {
+	name, short string
+	text        func() string
+}{
+	{"directives", "what //dist: comments can say", directivesHelp},
+	{"env", "environment variables, such as DIST_EXPLORE", envHelp},
+	{"faults", "the kinds of fault", faultsHelp},
+	{"gaps", `what "not covered" means`, gapsHelp},
+}
 
 func directivesHelp() string {
 	var b strings.Builder
@@ -114,7 +141,10 @@ func wordHelp(w requirement.Word) string {
 }
 
 func helpTopics() []string {
-	topics := append(commandNames(), directivesTopic)
+	topics := commandNames()
+	for _, o := range overviews {
+		topics = append(topics, o.name)
+	}
 	for _, w := range requirement.Words {
 		topics = append(topics, w.Name)
 	}
@@ -124,6 +154,11 @@ func helpTopics() []string {
 	for _, f := range analyzer.Findings {
 		topics = append(topics, string(f.Code))
 	}
+	for _, name := range entryNames() {
+		if !slices.Contains(topics, name) {
+			topics = append(topics, name)
+		}
+	}
 	return topics
 }
 
@@ -131,6 +166,7 @@ var (
 	heading  = regexp.MustCompile(`^#+ `)
 	bold     = regexp.MustCompile(`^\*\*(.+?)\*\*`)
 	codeSpan = regexp.MustCompile("`[^`]+`")
+	link     = regexp.MustCompile(`\[([^\[\]]+)\]\([^()]+\)`)
 	bullet   = regexp.MustCompile(`^ *(- )?`)
 )
 
@@ -149,12 +185,17 @@ func plain(markdown string) string {
 			b.WriteString("    " + line)
 		default:
 			line = bold.ReplaceAllString(heading.ReplaceAllString(line, ""), "$1")
-			line = codeSpan.ReplaceAllStringFunc(line, unmark)
+			line = plainSpans(line)
 			lead := bullet.FindString(line)
 			b.WriteString(wrap(lead, line[len(lead):]))
 		}
 	}
 	return b.String()
+}
+
+// plainSpans removes the markup of links and code spans.
+func plainSpans(line string) string {
+	return codeSpan.ReplaceAllStringFunc(link.ReplaceAllString(line, "$1"), unmark)
 }
 
 // unmark removes the backquotes of a code span. It quotes a phrase or a punctuation mark, which
@@ -191,26 +232,34 @@ func wrap(lead, paragraph string) string {
 	return b.String() + "\n"
 }
 
-func listCommands(w io.Writer) {
-	io.WriteString(w, asCalled("Distkit runs tests against clusters of real processes.\n\nusage: go tool distkit <command> [arguments]\n\n"))
-	for _, c := range commands {
-		fmt.Fprintf(w, "  %-12s%s\n", c.name, c.short)
-	}
-	io.WriteString(w, asCalled(`
-Run go tool distkit help <command> for details, and go tool distkit help directives for
-what //dist: comments can say. Help also explains the codes of diagnoses and findings.
+// commonCommands is how many of the commands most users need. They come first.
+const commonCommands = 4
 
+func listCommands(w io.Writer) {
+	var b strings.Builder
+	list := func(commands []*command) {
+		for _, c := range commands {
+			fmt.Fprintf(&b, "  %-12s%s\n", c.name, c.short)
+		}
+	}
+	b.WriteString("Distkit runs tests against clusters of real processes.\n\nusage: go tool distkit <command> [arguments]\n\n")
+	list(commands[:commonCommands])
+	b.WriteString("\nMore commands:\n\n")
+	list(commands[commonCommands:])
+	b.WriteString("\nRun go tool distkit help <topic> for a command, the code of a diagnosis or finding, or:\n\n")
+	for _, o := range overviews {
+		fmt.Fprintf(&b, "  %-12s%s\n", o.name, o.short)
+	}
+	b.WriteString(`
 Examples:
 
   go tool distkit test ./...                       all tests; nothing has to be generated first
-  go tool distkit test -only -v ./...              the tests that need clusters, with each decision
   go tool distkit test -run TestLeader -count=10   go test flags are passed through
-  go tool distkit test -mode=off ./...             all other tests; those that need clusters are skipped, and counted
-  go tool distkit plan ./...                       which tests need clusters, and what dist would do here
-  go tool distkit up etcd -nodes 3                 a cluster for all tests that need one, until it is taken down
-  go tool distkit doctor                           check whether this machine can run clusters
+  go tool distkit search -for=5m ./...             look for bugs with the tests that call explore.Run
+  go tool distkit report -open                     the timeline of the latest failure
 
 Exit status: 0 on success, 1 if tests or checks failed, 2 for errors in usage or
 environment.
-`))
+`)
+	io.WriteString(w, asCalled(b.String()))
 }

@@ -57,6 +57,39 @@ func TestHelpTopics(t *testing.T) {
 	}
 }
 
+func TestHelpFromTables(t *testing.T) {
+	for topic, want := range map[string][]string{
+		"env":               {"DIST_EXPLORE=DURATION", "DIST_STRICT", "cluster.max_nodes = 16"},
+		"DIST_EXPLORE":      {"Search for this long"},
+		"DIST_STRICT=all":   {`true, false or "all"`, "default is false"},
+		"faults":            {"\n  power-off ", "\n  clock-step "},
+		"power-off":         {"loses unsynced writes", "Node.PowerOff"},
+		"gaps":              {"\n  tear ", "\n  undrawn "},
+		"tear":              {"tears no write", "Remedy: write and sync", "DIST_STRICT=1"},
+		"undrawn":           {"advisory"},
+		"loss":              {"The fault loss", "The gap loss"},
+		"[fault:power-off]": {"The gap fault"},
+		"search:":           {"The gap search"},
+		"search":            {"usage: "},
+	} {
+		text := helpOn(topic)
+		for _, part := range want {
+			if !strings.Contains(text, part) {
+				t.Errorf("help %s lacks %q:\n%s", topic, part, text)
+			}
+		}
+	}
+}
+
+func TestCommonCommandsComeFirst(t *testing.T) {
+	var b strings.Builder
+	listCommands(&b)
+	want := regexp.MustCompile(`\n\n  test .*\n  search .*\n  report .*\n  doctor .*\n\nMore commands:\n(?s:.*)\n  env .*\n  faults .*\n  gaps `)
+	if !want.MatchString(b.String()) {
+		t.Errorf("got:\n%s", &b)
+	}
+}
+
 func TestPlain(t *testing.T) {
 	long := strings.Repeat("word ", 17)
 	got := plain("## CODE\n\n**Title.** Run `go vet` with `-x`, not `=`.\n\n```go\n# **p  = `a`\n```\n\n- List:\n  - " + long + "end\n")

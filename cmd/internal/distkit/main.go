@@ -105,6 +105,8 @@ func init() {
 	commands = []*command{
 		{"test", "run go test and manage the tests' clusters", testHelp, nil, true, setupTest},
 		{"search", "run the searches of some packages for a given time", searchHelp, nil, false, setupSearch},
+		{"report", "render a run as an HTML timeline", reportHelp, reportedPackages, false, setupReport},
+		{"doctor", "check whether this machine can run clusters", doctorHelp, nothing, false, setupDoctor},
 		{"merge", "add up the results of searches on several machines", mergeHelp, nil, false, setupMerge},
 		{"plan", "show which tests need clusters, and what dist would do", planHelp, nil, false, setupPlan},
 		{"preset", "print the configuration of a built-in server", presetHelp, preset.Names, false, setupPreset},
@@ -113,13 +115,11 @@ func init() {
 		{"ps", "list running clusters", psHelp, nothing, false, setupPs},
 		{"logs", "print the logs of a cluster's nodes", logsHelp, clusterWords, false, setupLogs},
 		{"dump", "print the goroutine stacks of running nodes, or profile them", dumpHelp, dumpWords, false, setupDump},
-		{"report", "render a run as an HTML timeline", reportHelp, reportedPackages, false, setupReport},
 		{"check", "check a saved history or a Jepsen history", checkHelp, nil, false, setupCheck},
-		{"doctor", "check whether this machine can run clusters", doctorHelp, nothing, false, setupDoctor},
 		{"clean", "remove what killed runs left behind", cleanHelp, nothing, false, setupClean},
 		{"completion", "print a shell completion script", completionHelp, shells, false, setupCompletion},
 		{"version", "print the version", versionHelp, nothing, false, setupVersion},
-		{"help", "explain a command, directives, a diagnosis or a distvet finding", helpHelp, helpTopics, false, setupHelp},
+		{"help", "explain a command or another topic", helpHelp, helpTopics, false, setupHelp},
 	}
 }
 

@@ -1,0 +1,157 @@
+package distkit
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sys/envvar"
+)
+
+// This file has the help on variables, faults and gaps. It is generated from the tables that define them.
+
+// column returns an entry of a list: a name, and Markdown that begins at a column.
+func column(name string, at int, markdown string) string {
+	return wrap(fmt.Sprintf("  %-*s ", at-3, name), plainSpans(markdown))
+}
+
+func envHelp() string {
+	var b strings.Builder
+	b.WriteString("These variables control a run of go test or distkit:\n\n")
+	for _, v := range envvar.Table {
+		summary, _, _ := strings.Cut(v.Doc, ". ")
+		b.WriteString(column(v.Name+"="+v.Value, 33, summary))
+	}
+	b.WriteString("\nEach of these overrides a key of distributed.toml, shown here with its default:\n\n")
+	for _, s := range config.Default().Settings() {
+		fmt.Fprintf(&b, "  %-37s%s = %s\n", s.Env, s.Key, s.Value)
+	}
+	b.WriteString(`
+Likewise, DIST_PROGRAM_ETCD_COMMAND overrides command in [program.etcd]. An empty variable
+counts as unset. Run go tool distkit help <variable> for details, and go tool distkit plan
+-config for the values in effect.
+`)
+	return b.String()
+}
+
+// variableHelp returns "" for a variable that users do not set.
+func variableHelp(name string) string {
+	const others = "\nRun go tool distkit help env for the other variables.\n"
+	for _, v := range envvar.Table {
+		if v.Name == name {
+			return v.Name + "=" + v.Value + "\n\n" + plain(v.Doc) + others
+		}
+	}
+	for _, s := range config.Default().Settings() {
+		if s.Env == name {
+			key := fmt.Sprintf("It overrides the key %s of distributed.toml, whose default is %s.", s.Key, s.Value)
+			return name + "\n\n" + plain(s.Doc()+" "+key) + others
+		}
+	}
+	return ""
+}
+
+func faultsHelp() string {
+	var b strings.Builder
+	list := func(heading string, drawn fault.Drawn) {
+		b.WriteString(heading + "\n\n")
+		for _, k := range fault.Kinds {
+			if k.Drawn == drawn && k.Name != fault.Action {
+				b.WriteString(column(k.Name, 23, k.Doc))
+			}
+		}
+		b.WriteString("\n")
+	}
+	list("In a search, t.Faults injects these kinds of fault, unless explore.Without names them:", fault.ByDefault)
+	list("It injects these only if explore.Also or explore.Only names them:", fault.OnRequest)
+	b.WriteString(`Without("partition") leaves out every fault that blocks links. Any test can also inject
+faults itself, or with package nemesis. Run go tool distkit help <kind> for the functions,
+and go tool distkit doctor for the kinds that work on this machine.
+`)
+	return b.String()
+}
+
+// faultHelp returns "" if there is no such kind of fault.
+func faultHelp(name string) string {
+	k := fault.Lookup(name)
+	if k == nil {
+		return ""
+	}
+	text := "The fault " + name + "\n\n" + plain(k.Doc) + "\n"
+	for _, row := range [][2]string{
+		{"by hand:", strings.Join(k.Methods, ", ")},
+		{"by nemesis:", strings.Join(k.Nemesis, ", ")},
+		{"in a search:", cmp.Or(k.UseInSearch(), "never")},
+		{"needs:", k.Requirements()},
+		{"counted as hits:", k.Hits},
+	} {
+		if row[1] != "" {
+			text += column(row[0], 19, row[1])
+		}
+	}
+	return text + "\ndocs/faults.md explains the needs. Run go tool distkit help faults for the other kinds.\n"
+}
+
+func gapsHelp() string {
+	var b strings.Builder
+	b.WriteString(`A gap is something that a test could not exercise. It is printed with its remedy and name:
+
+  not covered: TestLog: no write was torn; write and sync values of over 512 bytes [tear]
+
+A gap fails no test by default. DIST_STRICT=1 fails a test for any gap that is not
+advisory, and DIST_STRICT=all for any gap. To allow one, add its name to distributed.toml:
+
+  accept_gaps = ["tear", "fault:power-off", "search@TestKafka"]
+`)
+	list := func(heading string, advisory bool) {
+		b.WriteString("\n" + heading + "\n\n")
+		for _, k := range owed.Table {
+			if !k.Required && k.Advisory == advisory {
+				b.WriteString(column(k.Name, 14, k.Missed))
+			}
+		}
+	}
+	list("The kinds of gap:", false)
+	list("The advisory ones:", true)
+	b.WriteString("\nRun go tool distkit help <kind> for a gap's remedy, or help <kind>: with a colon if a\ncommand has the same name.\n")
+	return b.String()
+}
+
+// gapHelp returns "" if there is no such kind of gap.
+func gapHelp(name string) string {
+	for _, k := range owed.Table {
+		if k.Name != name || k.Required {
+			continue
+		}
+		when := "Unless it is accepted, it fails a test under DIST_STRICT=1 or DIST_STRICT=all."
+		if k.Advisory {
+			when = "It is advisory, and fails a test only under DIST_STRICT=all."
+		}
+		if k.SearchOnly {
+			when = "Only a search under DIST_EXPLORE or distkit search reports it. " + when
+		}
+		return "The gap " + name + "\n\n" + plain(k.Missed) + "\n" + wrap("Remedy: ", k.Remedy+".") + "\n" + wrap("", when) +
+			fmt.Sprintf("To accept it, add %q to accept_gaps in distributed.toml.\nRun go tool distkit help gaps for the other kinds.\n", name)
+	}
+	return ""
+}
+
+// entryNames returns the topics of variableHelp, faultHelp and gapHelp. Some faults and gaps have the same name.
+func entryNames() []string {
+	names := envvar.Names()
+	for _, s := range config.Default().Settings() {
+		names = append(names, s.Env)
+	}
+	for _, k := range fault.Kinds {
+		names = append(names, k.Name)
+	}
+	for _, k := range owed.Table {
+		if !k.Required {
+			names = append(names, k.Name)
+		}
+	}
+	return names
+}
