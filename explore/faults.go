@@ -167,6 +167,14 @@ func leavesOut(name string, k *fault.Kind) bool {
 // meansPartitions reports whether a name stands for any separation of nodes. A search brings that about with other kinds.
 func meansPartitions(name string) bool { return name == fault.Partition || name == fault.Isolate }
 
+// restrict keeps a drawn step from blocking a link by other means than the kinds that Without has left out.
+func (o *options) restrict(s faultplan.Step) faultplan.Step {
+	if slices.ContainsFunc(o.without, meansPartitions) {
+		return s.SparingRetries()
+	}
+	return s
+}
+
 // owedKinds returns an item for each name given to Without, which is met if the name leaves something out.
 func (o *options) owedKinds() (items owed.List) {
 	for _, name := range o.without {
@@ -187,12 +195,9 @@ func (o *options) functions(c *dist.Cluster) execute.Functions {
 	for _, n := range c.Nodes() {
 		nodes[n.Name()] = n
 	}
-	f := execute.Functions{Actions: make(map[string]execute.NodeFunc)}
+	f := execute.Functions{Actions: make(map[string]execute.NodeFunc), Restrict: o.restrict}
 	if o.started != nil {
 		f.Started = func(ctx context.Context, node string) error { return o.started(ctx, nodes[node]) }
-	}
-	if slices.ContainsFunc(o.without, meansPartitions) {
-		f.Restrict = faultplan.Step.SparingRetries
 	}
 	for name, act := range o.actions {
 		f.Actions[name] = func(ctx context.Context, node string) error { return act(ctx, nodes[node].Try()) }

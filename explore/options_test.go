@@ -10,6 +10,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/faultplan"
 )
 
 // An option that a function would ignore is refused: the test would check less than it says.
@@ -45,11 +47,18 @@ func TestForeignOptions(t *testing.T) {
 
 func TestWithoutPartitions(t *testing.T) {
 	defaults := new(options).kinds()
+	losesRetries := faultplan.Step{Kind: "lost-message", Args: fault.Args{Window: time.Second}}
+	if o := collect(forFaults, []Option{Without("cut", "sever")}); o.restrict(losesRetries).Args != losesRetries.Args {
+		t.Error("other names change the steps of messages")
+	}
 	for _, name := range []string{"partition", "isolate"} {
 		o := collect(forFaults, []Option{Without(name)})
 		want := slices.DeleteFunc(slices.Clone(defaults), func(kind string) bool { return kind == "cut" || kind == "sever" })
 		if got := o.kinds(); !slices.Equal(got, want) {
 			t.Errorf("Without(%q) leaves %v, want %v", name, got, want)
+		}
+		if o.restrict(losesRetries).Args.Window != 0 {
+			t.Errorf("Without(%q) loses the retries of a message", name)
 		}
 		if o := collect(forFaults, []Option{Without(name), Also("cut")}); o.check() != nil || !slices.Contains(o.kinds(), "cut") {
 			t.Errorf("Without(%q) overrides Also: %v, %v", name, o.kinds(), o.check())

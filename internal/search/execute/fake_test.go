@@ -31,7 +31,6 @@ type world struct {
 	abort  context.CancelFunc
 
 	stateless bool // the nodes have no files
-	servers   bool // the nodes serve a function
 	virtual   bool
 	requests  []string // see proxy
 	halted    func() bool
@@ -73,7 +72,6 @@ func inWorld(t *testing.T, test func(*world)) {
 			Inventory: w.inventory,
 			Points:    func(int) []string { return nil },
 			Proxy:     w.proxy,
-			Serves:    func(int) bool { return w.servers },
 			Seed:      func() (uint64, error) { return 1, nil },
 			Record:    func(fault.Event) {},
 		}

@@ -47,12 +47,12 @@ func (x *Executor) observeTalk() (talked func() bool) {
 
 // oweStarted reports a Started function that nothing can call.
 func (x *Executor) oweStarted() {
-	isServer := func(node string) bool { return slices.Contains(x.Lenient.Servers(), node) }
-	if x.Started == nil || slices.ContainsFunc(x.Targets, func(node string) bool { return !isServer(node) }) { // then Faults requires it
+	if x.Started == nil {
 		return
 	}
 	restarts := func(k fault.Kind) bool { return x.able[k.Name] != nil && k.Life.Fate != fault.Survives }
 	// An action may stop a node, and a node may exit when it loses a dependency.
 	mayRestart := slices.ContainsFunc(fault.Kinds, restarts) || len(x.Actions) > 0 || x.grouped
-	x.journal.owe(owed.OptionItem("Started", "", mayRestart, "none of the faults restarts a node"))
+	requiresIt := func(node string) bool { return !slices.Contains(x.Lenient.Servers(), node) } // see explore.T.Faults
+	x.journal.owe(owed.OptionItem("Started", "", mayRestart || slices.ContainsFunc(x.Targets, requiresIt), "none of the faults restarts a node"))
 }

@@ -39,15 +39,16 @@ func TestOnlyKindsThatCanHitAreOwed(t *testing.T) {
 
 func TestStartedWithoutRestarts(t *testing.T) {
 	for _, test := range []struct {
-		kind    string
-		servers bool
-		want    string
-	}{{fault.Pause, true, "Started"}, {fault.Kill, true, ""}, {fault.Pause, false, ""}} {
-		inWorld(t, func(w *world) {
-			w.servers = test.servers
-			w.Started = func(context.Context, string) error { return nil }
-			w.want(test.kind, w.unmet(owed.Option, []string{test.kind}, longPause), test.want)
-		})
+		kind          string
+		serves, isGap bool
+	}{{fault.Pause, true, true}, {fault.Kill, true, false}, {fault.Pause, false, false}} {
+		faults := fault.New(fault.Cluster{Nodes: []fault.Node{{Name: "a1"}}, Serves: func(int) bool { return test.serves }})
+		x := &Executor{Config: Config{Targets: []string{"a1"}, Lenient: faults}, able: map[string][]string{test.kind: {"a1"}}}
+		x.Started = func(context.Context, string) error { return nil }
+		x.oweStarted()
+		if gaps := x.Report().Owed.Unmet(); (len(gaps) > 0) != test.isGap {
+			t.Errorf("%+v: the gaps are %v", test, gaps)
+		}
 	}
 }
 
