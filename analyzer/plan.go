@@ -33,6 +33,7 @@ type planPass struct {
 	result *Result
 
 	def          *statement          // the package's default; nil if there is none
+	defIsUsed    bool                // some test has taken its words
 	values       []value             // node functions that test files name as values, in source order
 	assignedVars map[*types.Var]bool // see assigned
 	parting      map[*function]bool  // see parts
@@ -88,9 +89,24 @@ func (p *planPass) planTests() {
 			p.result.Tests = append(p.result.Tests, t)
 		}
 	}
-	p.checkSimulateDefault()
+	p.checkDefault()
 	for _, t := range p.result.Tests {
 		p.result.Plan.Tests = append(p.result.Plan.Tests, t.Test)
+	}
+}
+
+// checkDefault reports a package's default, or its word simulate, if no test has it.
+func (p *planPass) checkDefault() {
+	if p.def == nil || len(p.ignored) > 0 { // the tests of another build may have it
+		return
+	}
+	isSimulated := func(t Test) bool { return t.Requirement.Simulate }
+	switch {
+	case p.def.Simulate && !p.def.SimulateOnly && !slices.ContainsFunc(p.result.Tests, isSimulated):
+		at, _ := p.def.find("", requirement.WordSimulate)
+		p.report(Unused, at, nil, "simulate has no effect: in a package's default it applies only to searches: write it above each test, or write simulate=only")
+	case !p.defIsUsed:
+		p.report(Unused, p.def.at(), nil, "the package's default has no effect: it applies only to tests of this package that need a cluster, and give no size")
 	}
 }
 
@@ -129,6 +145,7 @@ func (p *planPass) planTest(fn *function, calls []*reached) Test {
 	switch {
 	case len(calls) == 0:
 		t.Requirement = stated.WithDefault(def)
+		p.defIsUsed = p.defIsUsed || nodesOf(stated) == 0
 	case stated.Nodes != 0:
 		t.Requirement.Nodes = stated.Nodes
 	case stated.Groups != nil:
@@ -144,6 +161,7 @@ func (p *planPass) planTest(fn *function, calls []*reached) Test {
 		t.Pos, t.Why = decided.last.pos, p.why(decided)
 	}
 	if usedDefault {
+		p.defIsUsed = true
 		t.Why += "; the package's default is " + def.Comments()
 	}
 	return t

@@ -48,6 +48,7 @@ func (p *planPass) planWithoutCluster(fn *function) (_ Test, ok bool) {
 	if p.reaches(fn, isSearch) || p.obstacleToSimulation(fn, requirement.Requirement{}) != "" {
 		return Test{}, false
 	}
+	p.defIsUsed = true
 	t := requirement.Test{Name: fn.decl.Name.Name, Simulated: true}
 	return Test{Test: t, Constraint: fn.file.constraint, Pos: fn.decl.Name.Pos(), Why: "no cluster; simulated by the package's default"}, true
 }
@@ -56,17 +57,6 @@ func (p *planPass) planWithoutCluster(fn *function) (_ Test, ok bool) {
 func onlyAsksForSimulation(r requirement.Requirement) bool {
 	text := r.String()
 	return text == requirement.WordSimulate || text == requirement.WordSimulateOnly
-}
-
-// checkSimulateDefault reports the word simulate in a package's default if no test has it. The package has no search then.
-func (p *planPass) checkSimulateDefault() {
-	if p.def == nil || !p.def.Simulate || p.def.SimulateOnly {
-		return
-	}
-	if !slices.ContainsFunc(p.result.Tests, func(t Test) bool { return t.Requirement.Simulate }) {
-		at, _ := p.def.find("", requirement.WordSimulate)
-		p.report(Unused, at, nil, "simulate has no effect: in a package's default it applies only to searches: write it above each test, or write simulate=only")
-	}
 }
 
 // obstacleToSimulation says why an ordinary test cannot be simulated, with a remedy; "" if nothing is in the way.

@@ -99,7 +99,7 @@ var Findings = []Finding{
 	{
 		Code:  Unused,
 		Title: "directive that has no effect",
-		Text:  "The directive declares what the test needs, and `dist.Require` acquires it. Without the call, the test runs without a cluster and passes without testing what it should. Not reported if the test passes its `t` somewhere distvet cannot follow, such as to a function value or a test suite, or runs subtests defined elsewhere, such as in a package-level table. Also reported for the word `simulate` in the default of a package that has no search.",
+		Text:  "The directive declares what the test needs, and `dist.Require` acquires it. Without the call, the test runs without a cluster and passes without testing what it should. Not reported if the test passes its `t` somewhere distvet cannot follow, such as to a function value or a test suite, or runs subtests defined elsewhere, such as in a package-level table. Also reported for a package's default that no test uses, and for the word `simulate` there if the package has no search.",
 		Bad:   "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\t… // starts servers by itself\n}",
 		Good:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {\n\tc := dist.Require(t)",
 	},

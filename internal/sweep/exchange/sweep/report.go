@@ -267,9 +267,6 @@ func (s *sweep) notes(exchanges []*exchange.Exchange) string {
 			leftOut = append(leftOut, owed.Exchange.Unmet(e.Label(), "it is left alone"))
 		}
 	}
-	if s.Except != nil && leftOut == nil {
-		fmt.Fprintf(&b, "\nnote:   no label contains any of %q, so Except has left nothing out", s.Except)
-	}
 	if s.standbys != nil {
 		fmt.Fprintf(&b, "\nnote:   other nodes stood in for %s, which cannot serve alone", strings.Join(s.standbys, " and "))
 	}
