@@ -37,6 +37,8 @@ type Held struct {
 	mu    sync.Mutex
 	over  bool // the test has ended: t must not be used any more
 	shown bool // a failure has been printed ahead of the log
+
+	subtests []testing.TB // that share the lease, and are running
 }
 
 // holder is the Held of a scope. It is set in each scope that has a cluster.
@@ -139,9 +141,48 @@ func (h *Held) logHang(text string) {
 	if testing.Verbose() {
 		h.Logf("%s", text)
 	} else { // without -v, a test's log is lost when -timeout terminates the binary
-		fmt.Fprintln(os.Stderr, text)
+		fmt.Fprintln(os.Stderr, h.logSoFar()+inert.Text(text))
 	}
 }
+
+// share notes that a subtest uses the lease, so that its log can be shown if it hangs.
+func (h *Held) share(t testing.TB) {
+	sub, ok := t.(*testing.T)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !ok || sub.Name() == h.t.Name() || slices.Contains(h.subtests, t) {
+		return
+	}
+	h.subtests = append(h.subtests, t)
+	sub.Cleanup(func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.subtests = slices.DeleteFunc(h.subtests, func(other testing.TB) bool { return other == t })
+	})
+}
+
+// logSoFar returns what package testing has buffered for the test and for its running subtests.
+func (h *Held) logSoFar() (text string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, t := range append([]testing.TB{h.t}, h.subtests...) {
+		text += capture.SoFar(t)
+	}
+	return text
+}
+
+// failVerbatim fails the test from a goroutine of dist, whose file and line would mean nothing to the user.
+func (h *Held) failVerbatim(message error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.over {
+		h.recording().Print(h.Test(), message.Error())
+		capture.FailVerbatim(h.t, message)
+	}
+}
+
+// warn shows a message at once, even without -v.
+func (h *Held) warn(text string) { h.say("barriers", nodeproto.Words{Text: text, Urgent: true}) }
 
 // say immediately writes a node's message to its test's log. It also works during the release.
 func (h *Held) say(node string, w nodeproto.Words) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/session/deadlock"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"
@@ -48,6 +49,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 		if err := r.Conflict(h.tenant); err != nil {
 			return refuse(t, r, err)
 		}
+		h.share(t)
 		return h
 	}
 
@@ -94,6 +96,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	if ok && !h.Debugged() {
 		h.alarm = s.Watch(leased, deadline, h.isOver, h.logHang)
 	}
+	deadlock.Start(deadlock.Test{Tenant: leased, Dir: s.Dir(), Failed: t.Failed, Fail: h.failVerbatim, Warn: h.warn})
 
 	// Tell the test which cluster it has.
 	attributes(t, h.Lease)

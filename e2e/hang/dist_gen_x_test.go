@@ -19,9 +19,36 @@ func init() {
 		Config:  "../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 1}, Faults: true},
+			{Name: "TestWrongBarrier", Requirement: requirement.Requirement{Nodes: 3}},
+			{Name: "TestWrongAssertion", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestWrongName", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestWrongJoin", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestWrongSeparateCalls", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestWrongChannel", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestWrongGroup", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "api", Nodes: 2, Ports: []string{"http"}}, {Name: "worker", Nodes: 2}}}},
+			{Name: "TestWrongServe", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}}},
+			{Name: "TestWrongAfterFaults", Requirement: requirement.Requirement{Nodes: 3}},
+			{Name: "TestWrongInParallel", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestWrongTrial", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestRightSleepingTest", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestRightTimer", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestRightTimerChannel", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestRightBackground", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestRightDeadline", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestRightSubtests", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestHangs", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"peer"}}, Faults: true},
+			{Name: "TestHangsOutsideCalls", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestHangsInTrial", Requirement: requirement.Requirement{Nodes: 3}},
 		},
-		Digest: "056c90152e9a5448",
+		Digest: "a304b6f259b5a130",
 	})
+	dist.RegisterFunc(failOnLast)       // undefined? run: go generate
+	dist.RegisterFunc(giveUp)           // undefined? run: go generate
+	dist.RegisterFunc(meet)             // undefined? run: go generate
+	dist.RegisterFunc(meetInBackground) // undefined? run: go generate
+	dist.RegisterFunc(refuse)           // undefined? run: go generate
+	dist.RegisterFunc(serveMeetings)    // undefined? run: go generate
+	dist.RegisterFunc(skipOnLast)       // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/core/dump"
+	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/session/recording/hang"
 	"github.com/distkit/dist/internal/session/tenant"
@@ -23,9 +24,14 @@ func (s *Session) Watch(h *tenant.Tenant, deadline time.Time, over func() bool, 
 		if over() {
 			return
 		}
+		for i, n := range h.Nodes {
+			if dumps[i].Stacks != "" { // the other dumps have their logs
+				dumps[i].Log = engine.Tail(n.Log(), hang.LogLines)
+			}
+		}
 		own := string(stack.All())
 		text := fmt.Sprintf("dist: %s is still running %v before -timeout expires; state of its nodes (collected in %v):\n%s",
-			h.Test(), time.Until(deadline).Round(time.Millisecond), time.Since(begin).Round(time.Millisecond), hang.Describe(dumps, own))
+			h.Test(), time.Until(deadline).Round(time.Millisecond), time.Since(begin).Round(time.Millisecond), hang.Describe(dumps, h.Obstacles(), own))
 		text += s.keepStacks(h, dumps)
 		rec := s.recordingOf(h)
 		if rec == nil {

@@ -19,7 +19,7 @@ import (
 )
 
 func (l *Lease) handles() inject.Handles {
-	h := inject.Handles{Faults: l.faults}
+	h := inject.Handles{Faults: l.faults, Calls: l.held.Calls}
 	for _, n := range l.Nodes {
 		h.Logs = append(h.Logs, logOf{n})
 	}

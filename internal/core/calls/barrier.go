@@ -23,6 +23,7 @@ type barriers struct {
 	lease    context.Context // done when the lease ends
 	members  []*endpoint
 	recorder *lease.Recorder
+	activity *activity
 
 	mu    sync.Mutex
 	named map[string]*barrier
@@ -50,8 +51,8 @@ type round struct {
 	err  *nodeproto.BarrierError // nil if the barrier was passed
 }
 
-func newBarriers(lease context.Context, members []*endpoint, r *lease.Recorder) *barriers {
-	return &barriers{lease: lease, members: members, recorder: r, named: make(map[string]*barrier)}
+func newBarriers(lease context.Context, members []*endpoint, r *lease.Recorder, a *activity) *barriers {
+	return &barriers{lease: lease, members: members, recorder: r, activity: a, named: make(map[string]*barrier)}
 }
 
 // lookup returns the barrier with a name, which it creates if necessary. b.mu is held.
@@ -83,6 +84,9 @@ func (b *barriers) wait(ctx context.Context, who int, name string, s *step) (err
 	bar, r, observer := b.arrive(ctx, who, name, s)
 	if r == nil {
 		return nil
+	}
+	if onWait := b.activity.onWait.Load(); onWait != nil {
+		(*onWait)()
 	}
 	select {
 	case <-r.over:

@@ -229,6 +229,39 @@ func TestReturnFailsBarrierOfItsStep(t *testing.T) {
 	}
 }
 
+func TestWaits(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, c *cluster) {
+		ctx := t.Context()
+		before := c.Waits()
+		waits := []outcome{c.nodes[0].begin(ctx, "meet", "a"), c.nodes[1].arrive(ctx, "b"), c.arrive(ctx, "b")}
+		c.nodes[2].pause()
+		w := c.Waits()
+		if want := []lease.NodeWaits{{Calls: 1, Barriers: 1}, {Barriers: 1}, {Frozen: true}}; !slices.Equal(w.Nodes, want) {
+			t.Errorf("nodes: got %+v, want %+v", w.Nodes, want)
+		}
+		if w.Test != 1 || w.Deadline || w.Epoch == before.Epoch {
+			t.Errorf("got %+v, want one wait of the test, no deadline and a new epoch", w)
+		}
+
+		short, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		c.nodes[1].begin(short, "meet", "b")
+		if !c.Waits().Deadline {
+			t.Error("the deadline of a call is not reported")
+		}
+		time.Sleep(time.Minute)
+		if c.Waits().Deadline {
+			t.Error("a deadline is reported after its call has returned")
+		}
+
+		c.FailBarriers()
+		wantIs(t, waits[0].now(t), nodeproto.ErrBarrier)
+		for _, wait := range waits[1:] {
+			wantMissing(t, wait.now(t), []string{"node-2"}, `node-1: it is waiting at barrier "a"`, "node-3: paused by the test")
+		}
+	})
+}
+
 func TestTestDoesNotWaitForFailedFunction(t *testing.T) {
 	simulate(t, 1, func(t *testing.T, c *cluster) {
 		n, ctx := c.nodes[0], t.Context()

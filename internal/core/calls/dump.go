@@ -79,18 +79,28 @@ func readFrom(file string, offset int64) string {
 	return string(b)
 }
 
-// whereabouts describes what a node is doing, for the participants that wait for it at a barrier.
-func (e *endpoint) whereabouts(ctx context.Context) (where []string, stack string) {
+const noFunction = "no function is running on it"
+
+// condition says why a node that has been started runs no code; "" if it does.
+func (e *endpoint) condition() string {
 	p := e.node.Current()
 	switch exit := p.Exit(); {
 	case exit != nil && exit.Reason != "":
-		return []string{exit.Reason}, ""
+		return exit.Reason
 	case exit != nil:
-		return []string{"it has ended (" + exit.Status.String() + ")"}, ""
+		return "it has ended (" + exit.Status.String() + ")"
 	case p.Paused():
-		return []string{"paused by the test"}, ""
+		return "paused by the test"
 	}
-	d := Inspect(ctx, e.node.Name(), p, 0)
+	return ""
+}
+
+// whereabouts describes what a node is doing, for the participants that wait for it at a barrier.
+func (e *endpoint) whereabouts(ctx context.Context) (where []string, stack string) {
+	if state := e.condition(); state != "" {
+		return []string{state}, ""
+	}
+	d := Inspect(ctx, e.node.Name(), e.node.Current(), 0)
 	if d.Silent != "" {
 		return []string{"it " + d.Silent}, ""
 	}
@@ -98,7 +108,7 @@ func (e *endpoint) whereabouts(ctx context.Context) (where []string, stack strin
 		where = append(where, s.String())
 	}
 	if where == nil {
-		return []string{"no function is running on it"}, ""
+		return []string{noFunction}, ""
 	}
 	return where, dump.CallStacks(d.Stacks)
 }

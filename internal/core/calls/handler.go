@@ -99,6 +99,8 @@ func (h *handler) arrive(ctx context.Context, r nodeproto.BarrierRequest) ([]byt
 		defer h.mu.Unlock()
 		delete(h.arrivals, r.ID)
 	}()
+	h.barriers.activity.begin(r.HasDeadline)
+	defer h.barriers.activity.end(r.HasDeadline)
 	var answer nodeproto.BarrierAnswer
 	err := h.barriers.wait(a.ctx, h.endpoint.index, r.Name, h.endpoint.pendingStep(r.Step))
 	if e, ok := errors.AsType[*nodeproto.BarrierError](err); ok {

@@ -48,6 +48,7 @@ type Hub struct {
 	barriers  map[string]*barriers // by group; nil for a program's. Groups do not wait for each other.
 	ctx       context.Context      // ends with the lease
 	cancel    context.CancelFunc
+	activity  activity
 	witness   lease.Witness // of the lease
 	watching  atomic.Bool   // the timer that looks for long calls is armed
 	stuck     sync.Map      // the set of functions that have been reported to the test as still running
@@ -70,7 +71,7 @@ func NewHub(c Config) *Hub {
 			h.endpoints = append(h.endpoints, e)
 		}
 		if h.barriers[g.Name] = nil; g.Program == nil {
-			h.barriers[g.Name] = newBarriers(h.ctx, h.endpoints[first:], c.Recorder)
+			h.barriers[g.Name] = newBarriers(h.ctx, h.endpoints[first:], c.Recorder, &h.activity)
 		}
 	}
 	return h
@@ -95,6 +96,8 @@ func (h *Hub) Call(ctx context.Context, node int, op, method string, body []byte
 	if function, ok := strings.CutPrefix(method, nodeproto.MethodServe); ok {
 		return nil, h.serve(ctx, e, op, &service{function, bytes.Clone(body)})
 	}
+	h.activity.begin(hasDeadline(ctx))
+	defer h.activity.end(hasDeadline(ctx))
 	return h.call(ctx, e, op, method, body)
 }
 
@@ -206,6 +209,8 @@ func (h *Hub) Barrier(ctx context.Context, group, name string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
+	h.activity.begin(hasDeadline(ctx))
+	defer h.activity.end(hasDeadline(ctx))
 	err = b.wait(ctx, theTest, name, nil)
 	if err == errLeaseOver {
 		return fmt.Errorf("%s: %w", op, lease.Over(h.config.Who))

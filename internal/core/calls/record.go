@@ -35,7 +35,7 @@ func (h *Hub) watchLongCalls() {
 // tellStuck reports calls that have lasted for stuckCall to the test, once for each function, and returns whether more recent
 // calls are pending. Without it, a function that never returns would produce no output until -timeout.
 func (h *Hub) tellStuck() (younger bool) {
-	for _, e := range h.endpoints {
+	for i, e := range h.endpoints {
 		var functions []string
 		e.eachCall(func(c *call) {
 			switch {
@@ -53,8 +53,13 @@ func (h *Hub) tellStuck() (younger bool) {
 			ctx, cancel := context.WithTimeout(h.ctx, locateTimeout)
 			where, _ := e.whereabouts(ctx)
 			cancel()
-			h.config.Say(e.node.Name(), nodeproto.Words{Urgent: true, Text: fmt.Sprintf(
-				"the call of %s is still running after %v: %s\nif it is a server, start it with Serve, which does not wait for it to return", function, stuckCall, strings.Join(where, "; "))})
+			waits := h.Waits()
+			notes := waits.Lines()
+			if waits.Nodes[i].Barriers == 0 && !waits.Nodes[i].Frozen {
+				notes = append(notes, "if it is a server, start it with Serve, which does not wait for it to return")
+			}
+			text := fmt.Sprintf("the call of %s is still running after %v: %s", function, stuckCall, strings.Join(where, "; "))
+			h.config.Say(e.node.Name(), nodeproto.Words{Urgent: true, Text: strings.Join(append([]string{text}, notes...), "\n")})
 		}
 	}
 	return younger

@@ -123,6 +123,8 @@ func (h *Hub) start(ctx context.Context, e *endpoint, op string, s *service) (er
 	}
 	limited, cancel := context.WithTimeout(h.ctx, e.start)
 	defer cancel()
+	h.activity.begin(hasDeadline(ctx)) // the start timeout does not count, since no test waits for it on purpose
+	defer h.activity.end(hasDeadline(ctx))
 	_, err = h.call(limited, e, op, nodeproto.MethodServe+s.function, s.argument)
 	if err == nil {
 		defer context.AfterFunc(ctx, cancel)()

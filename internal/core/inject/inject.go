@@ -26,6 +26,7 @@ type Lease struct {
 type Handles struct {
 	Faults *fault.Injector
 	Logs   []logwatch.Source // by node
+	Calls  lease.Calls
 }
 
 // Terms carries the session's requirements that the manager's released Request cannot express.

@@ -38,6 +38,13 @@ type Calls interface {
 	Leave(nodes ...int)
 	// HasLeft reports whether Leave was called for a node.
 	HasLeft(node int) bool
+
+	// Waits returns the calls and the barrier waits in progress.
+	Waits() Waits
+	// OnWait sets a function that is called whenever somebody has arrived at a barrier. It must not block.
+	OnWait(f func())
+	// FailBarriers ends each wait at a barrier with an error that says who is missing.
+	FailBarriers()
 }
 
 // NoCalls is the Calls of a cluster whose nodes all run programs.
@@ -82,6 +89,15 @@ func (NoCalls) Leave(...int) {}
 
 // HasLeft returns false.
 func (NoCalls) HasLeft(int) bool { return false }
+
+// Waits finds none.
+func (NoCalls) Waits() Waits { return Waits{} }
+
+// OnWait does nothing.
+func (NoCalls) OnWait(func()) {}
+
+// FailBarriers does nothing.
+func (NoCalls) FailBarriers() {}
 
 // DumpOf returns the dump of a node that runs a program: its state, and the end of its log.
 func DumpOf(n NodeInfo, s State) dump.Dump {

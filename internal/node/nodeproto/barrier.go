@@ -13,6 +13,8 @@ type BarrierRequest struct {
 	ID   uint64
 	Name string
 	Step uint64 // the CallAll that the arriving call is part of; 0 if there is none
+
+	HasDeadline bool `cbor:",omitempty"` // the wait ends by itself
 }
 
 // A BarrierAnswer says how the wait at a barrier ended.

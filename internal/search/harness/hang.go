@@ -26,8 +26,22 @@ const (
 // noteWaits records what each node waits for, at the first timeout of a trial. Later the test may have given up its requests.
 func (t *Trial) noteWaits() {
 	if t.waits.CompareAndSwap(nil, new([]string)) {
-		t.waits.Store(new(describeWaits(t.nodeStacks())))
+		t.waits.Store(new(append(obstacles(tenant.Current.Get(t.scope)), describeWaits(t.nodeStacks())...)))
 	}
+}
+
+// obstacles returns the barriers, faults and stopped nodes that a test may be waiting for. h is nil if it has no cluster.
+func obstacles(h *tenant.Tenant) []string {
+	if h == nil {
+		return nil
+	}
+	lines := h.Obstacles()
+	for _, n := range h.Nodes {
+		if !n.Running() {
+			lines = append(lines, n.Name()+" is not running")
+		}
+	}
+	return lines
 }
 
 // nodeStacks returns the goroutine dumps by node. A real program gives none.
@@ -80,11 +94,17 @@ func waitOf(g stack.Goroutine) (wait, bool) {
 	for !g.HasState(waitKinds[rank].states...) {
 		rank++
 	}
-	f := frames[0]
-	return wait{fmt.Sprintf("%s %s at %s", stack.ShortName(f.Function), waitKinds[rank].verb, f.Place()), rank}, true
+	f, verb := frames[0], waitKinds[rank].verb
+	if g.In(nodeBarrier) {
+		verb = "waits for a barrier"
+	}
+	return wait{fmt.Sprintf("%s %s at %s", stack.ShortName(f.Function), verb, f.Place()), rank}, true
 }
 
-const nodeMain stack.Symbol = "dist.Main"
+const (
+	nodeMain    stack.Symbol = "dist.Main"
+	nodeBarrier stack.Symbol = "node.(*Lease).meet"
+)
 
 func compareWaits(a, b wait) int {
 	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.text, b.text))
@@ -129,8 +149,8 @@ func userLines(goroutines []stack.Goroutine) (lines string) {
 	return lines
 }
 
-// DescribeHang says where the running tests of this process are, and what the nodes with these stacks wait for. Each line begins with
-// a newline.
+// DescribeHang says where the running tests of this process are, what is in their way, and what the nodes with these stacks wait for.
+// Each line begins with a newline.
 func DescribeHang(nodeStacks map[string]string) string {
 	isBystander := func(g stack.Goroutine) bool {
 		return !g.Calls("testing.tRunner") || g.Calls("testing.(*T).Run") || g.Calls("testing.(*T).Parallel")
@@ -140,5 +160,9 @@ func DescribeHang(nodeStacks map[string]string) string {
 	if tests == "" { // TestMain hangs
 		tests = userLines(all)
 	}
-	return strings.Join(append([]string{tests}, describeWaits(nodeStacks)...), "\n")
+	lines := []string{tests}
+	for _, h := range tenant.Current.All() {
+		lines = append(lines, obstacles(h)...)
+	}
+	return strings.Join(append(lines, describeWaits(nodeStacks)...), "\n")
 }

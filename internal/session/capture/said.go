@@ -68,6 +68,19 @@ func Output(t testing.TB) ([]byte, error) {
 	return l.heard(tt.Name()), nil
 }
 
+// SoFar returns the log of a running test under a heading; "" if it is empty. It is for a run without -v that is about to time out,
+// which would lose the log.
+func SoFar(t testing.TB) string {
+	log, _ := Output(t)
+	switch {
+	case t.Failed():
+		return "dist: " + t.Name() + " has failed; its log so far:\n" + string(log)
+	case len(log) > 0:
+		return "dist: the log of " + t.Name() + " so far:\n" + string(log)
+	}
+	return ""
+}
+
 // buffered returns the log that a testing.T keeps without -v. It only reads, so it is tried in any release.
 func buffered(t reflect.Value) ([]byte, error) {
 	mu, ok := place[sync.RWMutex](t, "mu")

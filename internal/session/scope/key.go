@@ -1,6 +1,8 @@
 package scope
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -33,6 +35,18 @@ func (k *Key[T]) Inherited(s *Scope) T {
 		}
 		s = Named(s.Name[:i])
 	}
+}
+
+// All returns the values in all scopes, sorted by the names of the scopes.
+func (k *Key[T]) All() (values []T) {
+	registry.Lock()
+	defer registry.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(registry.byName)) {
+		if v, ok := registry.byName[name].values[k].(T); ok {
+			values = append(values, v)
+		}
+	}
+	return values
 }
 
 // Set stores v in s.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/core/inject"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/session/plans"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/requirement"
@@ -96,6 +97,16 @@ func (h *Tenant) PIDs() (pids []int, ok bool) {
 		}
 	}
 	return pids, ok
+}
+
+// Obstacles lists what may keep a test from going on, besides its code: the barriers at which somebody waits, and the active faults.
+// It asks no node.
+func (h *Tenant) Obstacles() []string {
+	lines := h.Calls.Waits().Lines()
+	for _, text := range fault.Active(h.Faults) {
+		lines = append(lines, "active fault: "+text)
+	}
+	return lines
 }
 
 // PortsOf returns the names of the ports that a node has.

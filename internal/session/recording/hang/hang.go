@@ -18,6 +18,9 @@ const (
 	hungPerNode = 20 * time.Millisecond
 )
 
+// LogLines is how many lines of its log are shown for a node that answers.
+const LogLines = 5
+
 // Schedule is when, of a test binary's time, the nodes of a test that still runs
 // are asked what they do, how long they have to answer, and how long those that do
 // not have to print their goroutines instead. What is left then is for telling.
@@ -29,8 +32,8 @@ func Schedule(begin, deadline, now time.Time, nodes int) (after, answer, quit ti
 	return left - margin, margin - 2*quit, quit
 }
 
-// Describe is what dumps say, without the stacks, and where the test process waits by its own.
-func Describe(dumps []dump.Dump, own string) string {
+// Describe summarizes the dumps of the nodes, the test's obstacles, and where the test process is blocked according to its own stacks.
+func Describe(dumps []dump.Dump, obstacles []string, own string) string {
 	var b strings.Builder
 	pending := 0
 	for _, d := range dumps {
@@ -38,6 +41,9 @@ func Describe(dumps []dump.Dump, own string) string {
 		for _, line := range d.Lines() {
 			b.WriteString("    " + line + "\n")
 		}
+	}
+	for _, line := range obstacles {
+		b.WriteString("    " + line + "\n")
 	}
 	if waits := dump.Waits(own); pending == 0 && len(waits) > 0 {
 		fmt.Fprintf(&b, "    the test is blocked in %s\n", strings.Join(waits, ", and in "))
