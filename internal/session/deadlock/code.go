@@ -31,11 +31,13 @@ func ReadCode(dir, test string) *Code {
 			if lines == nil {
 				return nil
 			}
-			for _, path := range c.add(lines) {
-				if f := (stack.Frame{Function: path + ".F"}); f.IsOwn() || f.IsStandard() {
+			for _, spec := range c.add(lines) {
+				if f := (stack.Frame{Function: spec.path + ".F"}); !f.IsUser() || f.IsStandard() {
 					continue
 				}
-				if d := source.PackageDir(path); d != "" && !slices.Contains(dirs, d) {
+				if d := source.PackageDir(spec.path); d == "" {
+					c.addUnread(spec)
+				} else if !slices.Contains(dirs, d) {
 					dirs = append(dirs, d)
 				}
 			}
@@ -47,6 +49,19 @@ func ReadCode(dir, test string) *Code {
 	return c
 }
 
+// An importSpec is an import, with what precedes its path in the line.
+type importSpec struct{ before, path string }
+
+// addUnread indexes a package of another module. It may call back from a timer, as a scheduler or a fake clock does. Its name is
+// its alias, or some part of its path.
+func (c *Code) addUnread(spec importSpec) {
+	for _, name := range identifiers(spec.before + " " + spec.path) {
+		if name != "go" { // as in go-redis
+			c.mentions[name] = append(c.mentions[name], "AfterFunc")
+		}
+	}
+}
+
 var quotedOrComment = lazy.Regexp(`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|` + "`[^`]*`|//.*")
 
 // contextAfterFunc is the identifier that stands for context.AfterFunc. Many servers use that to shut down, and it sets no timer.
@@ -54,7 +69,7 @@ const contextAfterFunc = "context_AfterFunc"
 
 // add indexes a file, and returns its imports. A method is also filed under its type, since a library may call it through an
 // interface.
-func (c *Code) add(lines []string) (imports []string) {
+func (c *Code) add(lines []string) (imports []importSpec) {
 	var keyword string
 	var names []string // of the current declaration
 	var isBlock bool   // it is a block of variables
@@ -66,7 +81,7 @@ func (c *Code) add(lines []string) (imports []string) {
 			names = append(names, ids[0])
 		}
 		if quoted := strings.Split(line, `"`); keyword == "import" && len(quoted) > 2 {
-			imports = append(imports, quoted[1])
+			imports = append(imports, importSpec{quoted[0], quoted[1]})
 		}
 		if keyword == "func" || keyword == "var" {
 			for _, name := range names {

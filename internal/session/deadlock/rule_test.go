@@ -204,6 +204,11 @@ func TestReadCodeFollowsImports(t *testing.T) {
 	if !uses["AfterFunc"] {
 		t.Errorf("got %v, want the timer in package helper", uses)
 	}
+	for test, want := range map[string]bool{"TestCron": true, "TestRequire": false} {
+		if uses := ReadCode(dir, test).usedBy([]stack.Goroutine{goroutine("select", "user."+test)}); uses["AfterFunc"] != want {
+			t.Errorf("%s: may a package of another module set a timer? got %v, want %v", test, !want, want)
+		}
+	}
 	if ReadCode(dir, "TestMissing") != nil {
 		t.Error("got the code of a test that is not there")
 	}
