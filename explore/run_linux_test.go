@@ -276,6 +276,7 @@ func TestRunReplays(t *testing.T) {
 	s.save("README.md", "notes")
 	s.run("passes", exitPass, `large.json: 3 trials.*small.json: 3 trials.*search.*1 trial, .*DIST_SEED=1\n.*no failure found.*\nPASS\n`, "-test.v")
 	s.run("large fails", exitFail, `FAIL: TestSubject/large.*too large.*PASS: TestSubject/small [^\n]*\nFAIL\n|too large.*FAIL: TestSubject/large.*PASS: TestSubject/small [^\n]*\nFAIL\n`, "-test.v")
+	s.run("large fails", exitFail, `not searching, because a saved plan fails`, "DIST_EXPLORE=1h")
 	s.run("large fails", exitPass, `^PASS\n`, "-test.run=^TestSubject$/small")
 	s.run("passes", exitFail, `nothing was tested.*large, small, search.*FAIL\n`, "-test.run=^TestSubject$/gone")
 	s.run("skips", exitPass, `not today.*--- SKIP: TestSubject `, "-test.v")

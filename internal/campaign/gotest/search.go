@@ -104,6 +104,8 @@ func (r *run) runSubtests(saved corpus.Corpus, fallback fallback) {
 	}
 	if !r.campaign.Blocked() && r.wantsFailures() {
 		parts.run(output.SearchName, r.searchAll)
+	} else if r.settings.search > 0 && !r.namesSubtests() {
+		r.live(t, "not searching, because a saved plan fails: to search anyway, add /"+output.SearchName+" to -run")
 	}
 	for _, warning := range r.campaign.ReviewMarks() {
 		r.live(t, warning)

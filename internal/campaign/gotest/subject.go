@@ -53,8 +53,12 @@ func fixedDir() string {
 
 // wantsAllTries reports whether the user asks for more than a plain go test: a search, no gaps, or certain plans.
 func (s subject) wantsAllTries() bool {
-	namesPlans := strings.Count(session.Narrow(testflag.Value("run"), s.id.Top), "/") > strings.Count(s.id.Name, "/")
-	return s.settings.search > 0 || s.settings.strict || namesPlans
+	return s.settings.search > 0 || s.settings.strict || s.namesSubtests()
+}
+
+// namesSubtests reports whether -run selects among the subtests of the test.
+func (s subject) namesSubtests() bool {
+	return strings.Count(session.Narrow(testflag.Value("run"), s.id.Top), "/") > strings.Count(s.id.Name, "/")
 }
 
 // repetitions counts the simulated runs of each test, by its name. With -count or -cpu there are several.
