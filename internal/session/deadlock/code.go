@@ -80,7 +80,7 @@ func (c *Code) add(lines []string) (imports []importSpec) {
 		} else if len(ids) > 0 && isBlock && !strings.HasPrefix(line, "\t\t") {
 			names = append(names, ids[0])
 		}
-		if quoted := strings.Split(line, `"`); keyword == "import" && len(quoted) > 2 {
+		if quoted := strings.Split(line, `"`); keyword == "import" && len(quoted) > 2 && !strings.Contains(quoted[0], "//") {
 			imports = append(imports, importSpec{quoted[0], quoted[1]})
 		}
 		if keyword == "func" || keyword == "var" {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// TestX follows the imports, but this require is not "one of them".
 func TestX(t *testing.T) { helper.Later(t.Fail) }
 
 func TestCron(t *testing.T) { cron.Once(t.Fail) }
