@@ -68,17 +68,20 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	return a
 }
 
-// learnSecrets has the secrets in the environments of a test and its nodes masked from now on.
+// learnSecrets has the secrets in the environments and arguments of a test and its nodes masked from now on.
 func learnSecrets(r Request) {
 	secret.Learn(os.Environ()...) // again, because the test may have called Setenv
 	secret.Learn(r.Requirement.Env...)
+	secret.LearnArguments(r.Requirement.Args...)
 	for _, g := range r.Requirement.Groups {
 		secret.Learn(g.Env...)
+		secret.LearnArguments(g.Args...)
 	}
 	for _, p := range r.Config.Programs { // a node may be restarted as any of them
 		for name, value := range p.Env {
 			secret.Learn(name + "=" + value)
 		}
+		secret.LearnArguments(slices.Concat(p.Command, p.Args)...)
 	}
 }
 

@@ -114,3 +114,11 @@ func FuzzMask(f *testing.F) {
 		}
 	})
 }
+
+func TestLearnArguments(t *testing.T) {
+	LearnArguments("server", "--requirepass", "Zebra7Horse", "--admin-token=Otter9Whale", "--token-file", "Tiger3Moose", "--name", "Camel5Llama", "-db=pg://u:Bison2Eagle@h")
+	const text = "Zebra7Horse Otter9Whale Tiger3Moose Camel5Llama Bison2Eagle"
+	if got, want := Mask(text), "*** *** Tiger3Moose Camel5Llama ***"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -41,6 +41,21 @@ func Learn(env ...string) {
 	}
 }
 
+// LearnArguments is [Learn] for a command line, such as --password VALUE, --requirepass=VALUE or a URL.
+func LearnArguments(args ...string) {
+	for i, arg := range args {
+		name, value, hasValue := strings.Cut(arg, "=")
+		if !hasValue && i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") {
+			value = args[i+1]
+		}
+		isSecret := IsName(name) || strings.HasSuffix(name, "pass")
+		if strings.HasPrefix(name, "-") && isSecret && !isLocation(strings.ReplaceAll(name, "-", "_")) {
+			learnValue(value)
+		}
+		Learn("=" + arg)
+	}
+}
+
 // isLocation reports whether a variable, such as TOKEN_FILE, only says where a secret is.
 func isLocation(name string) bool {
 	return hasWord(name[strings.LastIndexByte(name, '_')+1:], "file", "path", "dir", "addr", "host", "url", "endpoint", "name")
