@@ -361,7 +361,7 @@ replay: DIST_CRASH=[^\n]* go test -v[^\n]* -run '\^TestReport\$' github.com/dist
 	if got := cmd.ProcessState.ExitCode(); got != exitFail {
 		t.Errorf("the exit status of the replay is %d (%v), want %d", got, err, exitFail)
 	}
-	if !regexp.MustCompile(`fails on the kept state, with 1 Ack: .* 0 bytes after 1 writes`).Match(out) {
+	if !regexp.MustCompile(`fails on the kept state, with 1 Ack: .* 0 bytes after 1 writes\s+note: .* unset DIST_CRASH`).Match(out) {
 		t.Errorf("the replay says:\n%s", out)
 	}
 	t.Setenv("DIST_CRASH", t.TempDir())

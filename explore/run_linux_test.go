@@ -274,7 +274,7 @@ func TestRunReplays(t *testing.T) {
 	s.save("large.json", planOfLarge)
 	s.save("small.json", strings.Replace(planOfLarge, "large", "small", 1))
 	s.save("README.md", "notes")
-	s.run("passes", exitPass, `large.json: 3 trials.*small.json: 3 trials.*search.*1 trial, .*DIST_SEED=1\n.*no failure found.*\nPASS\n`, "-test.v")
+	s.run("passes", exitPass, `large.json: 3 trials.*small.json: 3 trials.*search.*1 trial, .*DIST_SEED=1\n.*no failure found[^\n]*2 saved plans passed too.*\nPASS\n`, "-test.v")
 	s.run("large fails", exitFail, `FAIL: TestSubject/large.*too large.*PASS: TestSubject/small [^\n]*\nFAIL\n|too large.*FAIL: TestSubject/large.*PASS: TestSubject/small [^\n]*\nFAIL\n`, "-test.v")
 	s.run("large fails", exitFail, `not searching, because a saved plan fails`, "DIST_EXPLORE=1h")
 	s.run("large fails", exitPass, `^PASS\n`, "-test.run=^TestSubject$/small")
@@ -300,7 +300,8 @@ func TestCommandsCarryTheTestsFlags(t *testing.T) {
 func TestRunPassesBriefly(t *testing.T) {
 	s := newSubject(t)
 	s.run("passes", exitPass, `^explore: TestSubject: searching for 1ms[^\n]*\nexplore: TestSubject: no failure found: \d+ trials?[^\n]*\n`+
-		` +note: +without a workload[^\n]*\n +to test more: DIST_EXPLORE=1m go test [^\n]*\nPASS\n`, "DIST_EXPLORE=1ms")
+		` +to test more: DIST_EXPLORE=1m go test [^\n]*\nnot covered: [^\n]*\[faultless\]\nPASS\n`, "DIST_EXPLORE=1ms")
+	s.run("passes", exitFail, `\[faultless\].*allows no gaps`, "DIST_EXPLORE=1ms", "DIST_STRICT=all")
 }
 
 func TestVariablesWithoutEffect(t *testing.T) {

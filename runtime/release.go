@@ -11,6 +11,9 @@ import (
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/inputs"
+	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/text/result"
+	"github.com/distkit/dist/internal/text/shellword"
 )
 
 // release ends the lease when its test ends.
@@ -74,6 +77,9 @@ func (h *Held) release() {
 	if kept := theSession.Finish(h.tenant, outcome, failed && !t.Failed()); kept && (failed || !isQuiet(t)) {
 		attribute(t, attrArtifacts, h.recording().Dir())
 		t.Log(h.recording().Note())
+		if dir := h.recording().Dir(); dir != "" && h.tenant.FailedInSweep.Load() {
+			t.Log(result.Item{Label: result.Report, Text: rerun.Distkit() + " report " + shellword.QuoteIfNeeded(dir)})
+		}
 	}
 	h.mu.Lock()
 	h.over = true

@@ -92,7 +92,7 @@ func (s story) tell(p *project) {
 	p.run("git", "init", "-q")
 
 	step("found", buggy, "", `found a failure.*`+s.symptom, "DIST_EXPLORE=10m", "DIST_EXPLORE_SHRINK=1ns")
-	step("shrunk", buggy, "", `shrinking.*\n +[12] steps?[,:].*repeats`, "DIST_EXPLORE=10m")
+	step("shrunk", buggy, "", `shrinking.*repeats.*\n +[12] steps?[,:]`, "DIST_EXPLORE=10m")
 	p.run("git", "add", "testdata")
 
 	p.editPlans("TestServer", "{", mark)

@@ -30,13 +30,14 @@ type Result struct {
 	SkipCause    string   // for the summary of distkit test; "" if the test has skipped itself
 
 	// Only for a search.
-	Seed      uint64 // of its first trial
-	Simulated bool
-	Stop      Stop
-	ReducedTo int              // the number of trials at once, if timeouts have lowered it; otherwise 0
-	Earlier   int              // the number of failures that were found before this call
-	Passes    []search.Outcome // of an ordinary test: the first few seeds that have passed or were skipped
-	Shown     *search.Outcome  // likewise: the first pass, or else the first skip; only it keeps its artifacts
+	Seed        uint64 // of its first trial
+	Simulated   bool
+	Stop        Stop
+	ReducedTo   int              // the number of trials at once, if timeouts have lowered it; otherwise 0
+	PlansPassed int              // the saved plans that have passed before it
+	Earlier     int              // the number of failures that were found before this call
+	Passes      []search.Outcome // of an ordinary test: the first few seeds that have passed or were skipped
+	Shown       *search.Outcome  // likewise: the first pass, or else the first skip; only it keeps its artifacts
 }
 
 // A Stop says what has ended a search before its goal, other than a trial.

@@ -101,6 +101,11 @@ func (c *Campaign) searchResult(ctx context.Context) Result {
 		Passes: c.trials.seeds.passes, Shown: c.trials.seeds.shown,
 	}
 	r.Verdict, r.Reason = tally.Verdict()
+	for _, replay := range c.replays.results {
+		if replay.Verdict == judge.Passed {
+			r.PlansPassed++
+		}
+	}
 	switch {
 	case tally.End != nil:
 	case context.Cause(ctx) == search.ErrInterrupted:

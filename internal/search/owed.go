@@ -64,9 +64,6 @@ func (t *Totals) Items() owed.List {
 	for kind, hits := range t.Hits {
 		items = append(items, owed.Hit.Item(kind, hits > 0 || t.Uncounted[kind], "never hit anything"))
 	}
-	if t.Operations > 0 && len(t.Hits) == 0 {
-		items = append(items, owed.Faultless.Unmet("", "no trial has injected a fault"))
-	}
 	for assertion, held := range t.Sometimes {
 		items = append(items, owed.Assertion.Item(assertion, held, "never held"))
 	}
@@ -102,5 +99,8 @@ func (t *Tally) Due() owed.List {
 	if t.goal.MayMiss || t.goal.Tries > 0 || t.End != nil {
 		return t.Items().OutsideSearch()
 	}
-	return t.Items()
+	if t.With(judge.Passed) == 0 || t.Earliest.Ordinary != nil { // whose faults are not counted
+		return t.Items()
+	}
+	return t.Items().With(owed.Faultless.Item("", len(t.Hits) > 0, "no trial has injected a fault"))
 }

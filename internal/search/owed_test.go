@@ -36,7 +36,7 @@ func TestWhatIsNeverDrawnIsAGap(t *testing.T) {
 		r.add(judged(trial.Result{Space: space, Owed: applicable}))
 		test.second.Space = space
 		r.add(judged(test.second))
-		gaps := owed.Policy{Accept: []string{"hit"}}.Settle("", r.Due()).Gaps
+		gaps := owed.Policy{Accept: []string{"hit", "faultless"}}.Settle("", r.Due()).Gaps
 		if len(gaps) != 1 || !strings.HasPrefix(gaps[0], "not covered: "+test.want+": never tried") {
 			t.Errorf("%s: got %q, want one line for %s", name, gaps, test.want)
 		}

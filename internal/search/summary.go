@@ -36,7 +36,7 @@ func (t *Tally) Details() string {
 
 // Doubt says why the pass of a search may mean little, although it has no gap; "" if there is no such reason.
 func (t *Tally) Doubt() string {
-	if t.Operations == 0 && t.goal.For > 0 && t.With(judge.Passed) > 0 && t.Earliest.Ordinary == nil {
+	if t.Operations == 0 && t.goal.For > 0 && t.With(judge.Passed) > 0 && len(t.Hits) > 0 {
 		return "without a workload or a history, only the test's own checks can show that the faults met any work"
 	}
 	return ""

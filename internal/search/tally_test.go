@@ -137,7 +137,7 @@ func TestOnlySearchesOweHitsAndAssertions(t *testing.T) {
 
 func TestItemsAreBounded(t *testing.T) {
 	r := NewTally(Goal{})
-	r.add(judged(trial.Result{Owed: owed.List{owed.Request.Unmet("early", "404")}}))
+	r.add(judged(trial.Result{Hits: map[string]int64{"kill": 1}, Owed: owed.List{owed.Request.Unmet("early", "404")}}))
 	for i := range 50 {
 		var items owed.List
 		for k := range 100 {
@@ -151,14 +151,15 @@ func TestItemsAreBounded(t *testing.T) {
 	}
 }
 
-func TestWorkloadWithoutFaultsIsAGap(t *testing.T) {
+func TestSearchWithoutFaultsIsAGap(t *testing.T) {
 	for name, test := range map[string]struct {
 		result trial.Result
 		want   bool
 	}{
 		"a workload alone": {trial.Result{Operations: 9}, true},
 		"with a fault":     {trial.Result{Operations: 9, Hits: map[string]int64{"kill": 1}}, false},
-		"no workload":      {trial.Result{}, false},
+		"an empty trial":   {trial.Result{}, true},
+		"an ordinary test": {trial.Result{Ordinary: new(trial.Ordinary)}, false},
 	} {
 		r := NewTally(Goal{For: time.Minute})
 		r.add(judged(test.result))

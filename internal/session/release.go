@@ -91,6 +91,9 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 		logf("dist: %s", note)
 	}
 	report.Lost(h.Test(), lost)
+	if h.FailedInSweep.Load() && !testing.Verbose() {
+		r.Logs = nil
+	}
 	for _, said := range r.Logs {
 		logf("%s's last log lines:\n%s", said.Node, prefixed(said.Node, said.Lines))
 	}

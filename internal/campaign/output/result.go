@@ -66,6 +66,9 @@ func (p *Printer) pass(r campaign.Result) result.Text {
 	if r.Earlier > 0 {
 		return result.Text{Headline: "no other failure found: " + work}
 	}
+	if r.PlansPassed > 0 {
+		work += "; " + plural.Of(r.PlansPassed, "saved plan") + " passed too"
+	}
 	text := result.Pass(work, p.moreCommand(r))
 	if doubt := t.Doubt(); doubt != "" {
 		text.Notes = []string{doubt}

@@ -71,8 +71,8 @@ var (
 	}
 	Faultless = &Kind{
 		Name: "faultless", SearchOnly: true, Advisory: true,
-		Missed: "A search runs a workload, and injects no fault.",
-		Remedy: "call t.Faults between the start of the workload and its Check",
+		Missed: "A search injects no fault.",
+		Remedy: "call t.Faults while the system is at work, as between the start of a workload and its Check",
 	}
 	Undrawn = &Kind{
 		Name: "undrawn", SearchOnly: true, Advisory: true,

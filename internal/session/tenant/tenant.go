@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/config"
@@ -25,6 +26,10 @@ type Tenant struct {
 	Disks   bool                    // the nodes have disks that can fail
 	Scope   *scope.Scope
 	inject.Handles
+
+	// FailedInSweep says that a sweep has failed the test, and has drawn the failure for the report. The nodes' last log lines
+	// are then those of a later run, and would only push the result off the screen.
+	FailedInSweep atomic.Bool
 }
 
 // Current is the tenant of a scope. It is set in each scope that has a lease.

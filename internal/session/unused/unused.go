@@ -18,7 +18,7 @@ type Variable struct {
 	used  atomic.Bool
 }
 
-const campaigns = "tests that call explore.Run, or have the word simulate in their directive"
+const campaigns = "searches (explore.Run) and simulated tests"
 
 // The variables.
 var (
@@ -26,7 +26,7 @@ var (
 	Shrink   = &Variable{name: "DIST_EXPLORE_SHRINK", needs: campaigns}
 	Parallel = &Variable{name: "DIST_EXPLORE_PARALLEL", needs: "searches, and under DIST_EXPLORE also for simulated tests"}
 	Failures = &Variable{name: "DIST_EXPLORE_FAILURES", needs: "tests that call explore.Run"}
-	Simulate = &Variable{name: "DIST_SIMULATE", needs: campaigns + "; DIST_SIMULATE=all simulates the others too", quiet: []string{"off", "all", "all,twice"}}
+	Simulate = &Variable{name: "DIST_SIMULATE", needs: "searches, and tests with the word simulate; DIST_SIMULATE=all simulates the others too", quiet: []string{"off", "all", "all,twice"}}
 	Seed     = &Variable{name: "DIST_SEED", needs: "tests that make random choices through dist, or are simulated"}
 	Crash    = &Variable{name: "DIST_CRASH", needs: "explore.Crashes and explore.DiskErrors"}
 	Exchange = &Variable{name: "DIST_EXCHANGE", needs: "explore.Exchanges and explore.Interleavings, in the test that a failure has named"}

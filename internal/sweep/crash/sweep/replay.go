@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/session/unused"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/result"
 	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/internal/wire"
 )
@@ -96,7 +97,11 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 		s.t.Logf("explore: output of %s:\n%s", s.name(), inert.Text(r.Output))
 	}
 	if r.Symptom != "" {
-		s.fail(r, fmt.Sprintf("explore: %s fails on the kept state, with %s: %s", s.name(), plural.Of(len(k.Acked), "Ack"), strings.TrimSpace(r.Symptom+"\n"+r.Detail)))
+		text := result.Text{
+			Headline: fmt.Sprintf("explore: %s fails on the kept state, with %s: %s", s.name(), plural.Of(len(k.Acked), "Ack"), strings.TrimSpace(r.Symptom+"\n"+r.Detail)),
+			Notes:    []string{"the earlier run has written that state, so to check a fix of what the store writes, unset " + envCrash},
+		}
+		s.fail(r, text.String())
 	} else {
 		account.Show(s.t, fmt.Sprintf("explore: %s passes on the kept state; unset %s to verify the others", s.name(), envCrash))
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
@@ -114,6 +115,9 @@ func (s *sweep) report(targets int) {
 // fail completes the result of a failed run, and fails the test with it. what begins the failure's signature.
 func (s *sweep) fail(r *run, what string, text result.Text, replay string) {
 	s.t.Helper()
+	if h := tenant.Current.Inherited(scope.Of(s.t)); h != nil {
+		h.FailedInSweep.Store(true)
+	}
 	text.Problem = r.failure.Error()
 	text.Next = []result.Item{{Label: result.Replay, Text: replay}}
 	capture.Errorf(s.t, "%v", finding.New(finding.Violation, what+": "+r.symptom()).Text("explore: "+text.String()))
