@@ -51,7 +51,7 @@ func TestSearchVisitsCrashPoints(t *testing.T) {
 		t.Skip(err)
 	}
 	s, only := newSubject(t), "-test.run=^TestSubjectWithPoints$"
-	s.run("in place", exitFail, `crash points: \d of 5 hit.*the settings are empty`, only, "DIST_EXPLORE=3m", "DIST_EXPLORE_SHRINK=0")
+	s.run("in place", exitFail, `crash points: \d of 5 hit.*the settings are empty`, only, "-test.v", "DIST_EXPLORE=3m", "DIST_EXPLORE_SHRINK=0")
 }
 
 func TestReplayOfCrashPoint(t *testing.T) {

@@ -43,7 +43,7 @@ func TestOrdinaryTestsThatPass(t *testing.T) {
 	p.run("TestWay", "WAY=search", 0, `--- PASS: TestWay/search`, `5 trials`)
 	p.run("TestWay", "WAY=gap", 0, `not covered: TestWay: .*\[idle\]`)
 	p.run("TestWay", "WAY=advisory-gap DIST_STRICT=1", 0, `not covered: TestWay: .*\[option:Lasting\]`)
-	p.run("TestWay", "WAY=advisory-gap DIST_STRICT=all", 1, `\[option:Lasting\]`, `allows no gaps`, `DIST_STRICT=all DIST_SEED`)
+	p.run("TestWay", "WAY=advisory-gap DIST_STRICT=all", 1, `\[option:Lasting\]`, `allows no gaps`, `replay: DIST_SEED=1 DIST_STRICT=all `)
 }
 
 func TestCountTriesNewSeeds(t *testing.T) {
@@ -71,7 +71,7 @@ func TestOrdinaryTestsThatFail(t *testing.T) {
 	for way, want := range map[string][]string{
 		"yield":    {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all .*DIST_SEED=`, `report: `, `!/simulation/artifacts`},
 		"date":     {`failed 0 of 3 times\s+the two modes differ`, `the simulated date is`},
-		"gap":      {`allows no gaps`, `replay: DIST_STRICT=1 `, `!real processes`},
+		"gap":      {`allows no gaps`, `replay: DIST_SEED=1 DIST_STRICT=1 `, `!real processes`},
 		"panic":    {`panic: in the test`, `on real processes it failed 3 of 3 times`},
 		"exit":     {`ended with exit status 0 during TestWay`},
 		"hang":     {`the test hangs.* within \dh.*\s+it is at ordinary_test.go:\d+`, `simulation.tick sleeps at`, `report: `},
