@@ -206,3 +206,15 @@ func TestShrinkBudget(t *testing.T) {
 		want(t, c.name, New(c.test, Backend{}).shrinkBudget(f), c.want.String())
 	}
 }
+
+func TestStepWithoutEffectIsAGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		test := searchIn(t)
+		put(t, test, "fixed", planOf(fault.Kill, fault.Pause), "lost", "")
+		secondMisses := trial.Result{Steps: []trial.Step{{}, {Missed: "never fired"}}, Hits: map[string]int64{fault.Kill: 1}}
+		c, replays := begin(t, test, realBackend(&simulated.System{Behave: simulated.Always(secondMisses)}))
+		if gaps := c.Gaps().Unmet(); replays[0].Fails() || len(gaps) != 1 || gaps[0].Name() != "step:fixed, step 2" {
+			t.Errorf("the verdict is %v, and the gaps are %v", replays[0].Verdict, gaps)
+		}
+	})
+}

@@ -91,7 +91,7 @@ func (c *Campaign) judgeReplay(ctx context.Context, p *corpus.Entry) Result {
 func gapsOfReplay(r Result) owed.List {
 	p, gaps := r.Plan, r.Tally.Due()
 	if !p.Unshrunk && !r.Tally.EndedEarly { // otherwise some steps may never have fired
-		gaps = gaps.With(r.Tally.MissedMessages(p.Name(), p.Steps)...)
+		gaps = gaps.With(r.Tally.MissedSteps(p.Name(), p.Steps)...)
 	}
 	if isFragile := p.IsSimulated() && p.IsRare(); isFragile && r.Verdict == judge.Passed {
 		gaps = gaps.With(owed.Schedule.Unmet(p.Name(), "its pass proves little, because only "+p.Repeats+" other schedules failed when it was saved"))

@@ -82,12 +82,15 @@ func (t *Tally) IdleSteps(steps []faultplan.Step) (lines []string) {
 
 func (t *Tally) isIdle(step int) bool { return t.Trials() > 0 && t.idle[step] == t.Trials() }
 
-// MissedMessages returns a gap for each step of a saved plan whose message no replay has caught, as after a rename.
-func (t *Tally) MissedMessages(name string, steps []faultplan.Step) (gaps owed.List) {
+// MissedSteps returns a gap for each step of a saved plan that has had no effect in any replay, as after a rename.
+func (t *Tally) MissedSteps(name string, steps []faultplan.Step) (gaps owed.List) {
 	for i, step := range steps {
-		if step.IsOnMessages() && t.isIdle(i) {
-			why := fmt.Sprintf("it waits for %q, and %s", step.Args.Message, t.whyIdle[i])
-			gaps = append(gaps, owed.Plan.Unmet(fmt.Sprintf("%s, step %d", name, i+1), why))
+		switch subject := fmt.Sprintf("%s, step %d", name, i+1); {
+		case !t.isIdle(i):
+		case step.IsOnMessages():
+			gaps = append(gaps, owed.Plan.Unmet(subject, fmt.Sprintf("it waits for %q, and %s", step.Args.Message, t.whyIdle[i])))
+		default:
+			gaps = append(gaps, owed.Step.Unmet(subject, "no effect in any try ("+t.whyIdle[i]+")"))
 		}
 	}
 	return gaps

@@ -59,7 +59,6 @@ func (p *Printer) pass(r campaign.Result) result.Text {
 			work := fmt.Sprintf("the saved plan has passed %d of its %d tries, and all of them in an earlier run", t.With(judge.Passed), t.Tries())
 			text = result.Pass(work, p.Command(r.Plan.Name()).String())
 		}
-		text.Causes = t.IdleSteps(r.Plan.Steps)
 		return text
 	}
 	work := fmt.Sprintf("%s in %v", p.counts(t), t.Elapsed.Round(100*time.Millisecond)) + circumstances(r)
@@ -106,7 +105,7 @@ func (p *Printer) inconclusive(r campaign.Result) result.Text {
 	switch {
 	case r.Tally == nil:
 	case r.Verdict != judge.Unusable:
-		text.Causes = append(p.idleSteps(r), p.coverage(r))
+		text.Causes = []string{p.coverage(r)}
 	default:
 		end := r.Tally.End
 		if p.Ordinary {
@@ -124,18 +123,12 @@ func (p *Printer) inconclusive(r campaign.Result) result.Text {
 	return text
 }
 
-func (p *Printer) idleSteps(r campaign.Result) []string {
-	if r.Plan == nil {
-		return nil
-	}
-	return r.Tally.IdleSteps(r.Plan.Steps)
-}
-
 // coverage says what the trials of a search or a replay have done.
 func (p *Printer) coverage(r campaign.Result) string {
 	t := r.Tally
 	if r.Plan != nil {
-		return "replayed " + r.Plan.Path + ": " + t.Counts() + t.Details()
+		lines := append([]string{"replayed " + r.Plan.Path + ": " + t.Counts()}, t.IdleSteps(r.Plan.Steps)...)
+		return strings.Join(lines, "\n") + t.Details()
 	}
 	first := fmt.Sprintf("%s in %v with DIST_SEED=%d", p.counts(t), t.Elapsed.Round(100*time.Millisecond), r.Seed) + circumstances(r)
 	if r.ReducedTo > 0 {

@@ -44,6 +44,11 @@ var (
 		Missed: "A saved plan is not replayed, or not with every combination of values from newly added `Choose` calls, or one of its steps waits for a message that is no longer sent.",
 		Remedy: "run, move or delete the plan",
 	}
+	Step = &Kind{
+		Name: "step", Advisory: true,
+		Missed: "A step of a shrunk plan has no effect in any try, so the plan may no longer test its failure.",
+		Remedy: "the plan may no longer test its failure: correct the step, or delete the plan and search again",
+	}
 	Schedule = &Kind{
 		Name: "schedule", Advisory: true,
 		Missed: "A simulated plan passes, but [it needed a rare schedule](simulation.md#replays), which any edit can shift.",
@@ -262,7 +267,7 @@ var (
 // Table has all kinds, in the order of docs/reference/verdicts.md, whose table is generated from it.
 var Table = []*Kind{
 	Begun, Action, Method,
-	Option, Search, Plan, Schedule, Simulation, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,
+	Option, Search, Plan, Step, Schedule, Simulation, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
 	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Retries, Way, Order, Sender, Stray,
 	Tear, Subsector, Recovery, Verify, Ack, DiskError, Restart,
