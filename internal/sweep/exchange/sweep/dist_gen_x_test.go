@@ -43,7 +43,7 @@ func init() {
 			{Name: "TestCheckIsRepeatedOnlyIfUnanswered", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestWorkAfterTheResponse", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 		},
-		Digest: "012e3c01b6184bea",
+		Digest: "657ef56b85a72a39",
 	})
 }
 
