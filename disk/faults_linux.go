@@ -13,6 +13,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/diskproto"
 	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/sys/procfs"
 )
@@ -71,7 +72,7 @@ type request struct {
 
 // selects reports whether a fault applies to a request.
 func (d *Disk) selects(f volume.Fault, r *request) bool {
-	if !volume.Covers(f, r.op, r.point) {
+	if !diskproto.Covers(f, r.op, r.point) {
 		return false
 	}
 	if f.Files == "" {

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/disk/diskproto"
 )
 
 // see records that a path below the root has existed, or would have but for a fault.
@@ -27,11 +27,11 @@ func (d *Disk) survey(dir string) {
 	})
 }
 
-// match is volume.MatchAny for all paths that have ever existed.
+// match is diskproto.MatchAny for all paths that have ever existed.
 func (d *Disk) match(pattern string) (ok bool, examples []string) {
 	d.survey(".")
 	d.mu.Lock()
 	names := slices.Collect(maps.Keys(d.seen))
 	d.mu.Unlock()
-	return volume.MatchAny(pattern, names)
+	return diskproto.MatchAny(pattern, names)
 }

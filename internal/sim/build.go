@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/fault/preempt/sitename"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim/job"
@@ -189,7 +190,7 @@ func (t Test) setsInstrument() bool {
 
 // sitesOf describes the sites of a linked program: all but those in the main packages of the others.
 func sitesOf(name string, all []preempt.Site) []byte {
-	return preempt.Describe(slices.DeleteFunc(slices.Clone(all), func(s preempt.Site) bool {
+	return sitename.Describe(slices.DeleteFunc(slices.Clone(all), func(s preempt.Site) bool {
 		return strings.HasPrefix(s.Name, "main.") && path.Base(s.Package) != name
 	}))
 }

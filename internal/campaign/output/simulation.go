@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/campaign"
-	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/fault/preempt/sitename"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim"
@@ -44,7 +44,7 @@ func variations(f *campaign.Failure) (lines []string) {
 	}
 	if len(yielded) <= maxYields && f.Plan.Vary[vary.Yield] > 0 {
 		for _, y := range yielded {
-			lines = append(lines, fmt.Sprintf("a goroutine yielded at %s, in %s", y.Place, preempt.Brief(y.Site)))
+			lines = append(lines, fmt.Sprintf("a goroutine yielded at %s, in %s", y.Place, sitename.Brief(y.Site)))
 		}
 	}
 	return lines

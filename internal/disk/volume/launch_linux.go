@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/diskproto"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/passfd"
@@ -174,7 +175,7 @@ func (s *Started) Run() error {
 		return nil
 	}
 	if err == nil {
-		err = f.error()
+		err = diskproto.ErrorOf(f.Failed)
 	}
 	if err != nil {
 		return failed(f.Op, err)
@@ -205,7 +206,7 @@ func (s *Started) Run() error {
 	if _, err := passfd.Receive(s.ours, &f); err != nil {
 		return nil // the exec has closed the socket; if the process was killed instead, its exit is noticed elsewhere
 	}
-	return &os.PathError{Op: "fork/exec", Path: strings.TrimPrefix(f.Op, "fork/exec "), Err: f.error()}
+	return &os.PathError{Op: "fork/exec", Path: strings.TrimPrefix(f.Op, "fork/exec "), Err: diskproto.ErrorOf(f.Failed)}
 }
 
 // hasDied reports whether the process has exited before its exec. That says nothing about disks: its exit status, which the

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/diskproto"
 	"github.com/distkit/dist/internal/sys/forkexec"
 	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/internal/sys/host"
@@ -104,7 +105,7 @@ func tryMount(l launch, namespaces launcher.Namespaces) *Unsupported {
 		}
 		return failed("try to mount", err)
 	}
-	if err := f.error(); err != nil {
+	if err := diskproto.ErrorOf(f); err != nil {
 		return failed(f.Op, err)
 	}
 	return nil

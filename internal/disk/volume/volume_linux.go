@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/disk/diskproto"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )
@@ -131,7 +132,7 @@ func (v *Volume) askLocked(r Request, descriptors ...int) (a Reply, err error) {
 			v.crashes = append(v.crashes, a.Crashes...)
 			v.faults = v.unfired(v.faults)
 		}
-		return a, a.error()
+		return a, diskproto.ErrorOf(a.Failed)
 	}
 	if errors.Is(err, unix.EAGAIN) {
 		err = fmt.Errorf("it did not answer in %v", launcher.ReplyTimeout)

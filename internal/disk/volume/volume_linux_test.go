@@ -17,7 +17,7 @@ import (
 
 func TestRequestsAndReplies(t *testing.T) {
 	f := started(t)
-	lost := Lost{Files: []LostFile{{"wal", 512}}, Names: []string{"create wal"}}
+	lost := Lost{Files: []LostFile{{Name: "wal", Bytes: 512}}, Names: []string{"create wal"}}
 	f.reply(OpPowerOff, Reply{Lost: lost})
 	f.reply(OpHits, Reply{Hits: 7})
 	f.reply(OpPoints, Reply{Names: []string{"sync wal"}})

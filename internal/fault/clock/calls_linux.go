@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/fault/clock/mark"
 	"github.com/distkit/dist/internal/fault/clock/vdso"
 )
 
@@ -92,7 +93,7 @@ func callsOn(ids ...uint32) []timeCall {
 		clock := func(_ *thread, a arguments) (int, error) { return int(int32(a[id])), nil }
 		return timeCall{number, append(more, is(id, ids...)), clock, pointer, f}
 	}
-	unmarked := is(2, vdso.MachineMark)
+	unmarked := is(2, mark.Machine)
 	unmarked.negated = true
 	return []timeCall{
 		call(unix.SYS_CLOCK_GETTIME, 0, 1, timespec, unmarked),

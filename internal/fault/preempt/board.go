@@ -16,6 +16,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/distkit/dist/internal/fault/preempt/hook"
+	"github.com/distkit/dist/internal/fault/preempt/sitename"
 )
 
 // ErrNotInstrumented refuses the preemption of a node that has no Board.
@@ -133,7 +134,7 @@ type Parked struct {
 }
 
 // Where returns the name by which a Request parks such a goroutine again: the site, and its caller.
-func (g Parked) Where() string { return WithCaller(g.Name, g.Caller) }
+func (g Parked) Where() string { return sitename.WithCaller(g.Name, g.Caller) }
 
 // String returns the position, the source line and the stack.
 func (g Parked) String() string {

@@ -16,13 +16,14 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault/preempt/hook"
+	"github.com/distkit/dist/internal/fault/preempt/sitename"
 )
 
 // executable returns a file that describes sites, whose IDs are 0x101, 0x202 and so on.
 func executable(t *testing.T, names ...string) string {
 	text := strings.Repeat("\x00", 1<<20-20) // the first straddles the end of the reader's buffer
 	for i, name := range names {
-		text += fmt.Sprintf("%s%08x\tp\t%s\tp.go\t%d\tcode\n%[1]sno site", marker, 0x101*(i+1), name, i+1)
+		text += fmt.Sprintf("%s%08x\tp\t%s\tp.go\t%d\tcode\n%[1]sno site", sitename.Marker, 0x101*(i+1), name, i+1)
 	}
 	path := filepath.Join(t.TempDir(), "program")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

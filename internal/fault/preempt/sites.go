@@ -17,58 +17,14 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/distkit/dist/internal/fault/preempt/sitename"
 )
 
 // A Site is a point in a program at which a goroutine can be parked.
-type Site struct {
-	// Name identifies the site without a line number, so that it survives edits: "example.com/kv.(*Store).Put: before
-	// s.mu.Lock()", with " #2" if the function does that twice.
-	Name    string
-	Package string // as the compiler calls it: "main" for a command
-	File    string // without its directory
-	Line    int
-	Source  string // the text of that line
-	ID      uint32 // identifies the site within the program
-
-	Caller string // the function that calls the site's function; "" for any, or if there is none
-}
-
-// Function returns the part of a site's name that names its function.
-func Function(site string) string {
-	site, _, _ = strings.Cut(site, calledBy)
-	function, _, _ := strings.Cut(site, ": ")
-	return function
-}
-
-// calledBy joins the name of a site and the name of a caller of the site's function. A getter has many callers, and a race is
-// usually about one of them.
-const calledBy = ", called by "
-
-// Caller returns the caller in a site's name; "" if the name has none.
-func Caller(site string) string {
-	_, caller, _ := strings.Cut(site, calledBy)
-	return caller
-}
-
-// Widen returns the name that stands for all sites in a site's function, with the same caller.
-func Widen(site string) string { return WithCaller(Function(site), Caller(site)) }
-
-// WithCaller restricts the name of a site or a function to a caller, unless that is "".
-func WithCaller(name, caller string) string {
-	if caller == "" {
-		return name
-	}
-	return name + calledBy + caller
-}
-
-// Brief returns a site's name without its caller and the directories of its package.
-func Brief(site string) string {
-	site, _, _ = strings.Cut(site, calledBy)
-	return site[strings.LastIndexByte(Function(site), '/')+1:]
-}
+type Site = sitename.Site
 
 var tables sync.Map // from the path of an executable to a function that returns its sites
 
@@ -82,9 +38,6 @@ func Sites(executable string) ([]Site, error) {
 	return sites, err
 }
 
-// marker begins the description of a site. See toolexec.
-const marker = "\x00\x01site\x02"
-
 // ReadSites is like [Sites], for a file that may change.
 func ReadSites(executable string) (sites []Site, err error) {
 	f, err := os.Open(executable)
@@ -97,7 +50,7 @@ func ReadSites(executable string) (sites []Site, err error) {
 	descriptions.Split(splitDescriptions)
 	for descriptions.Scan() {
 		// A test binary also contains the marker constant of this package, which describes no site.
-		if site, ok := ParseSite(descriptions.Text()); ok {
+		if site, ok := sitename.Parse(descriptions.Text()); ok {
 			sites = append(sites, site)
 		}
 	}
@@ -108,36 +61,17 @@ func ReadSites(executable string) (sites []Site, err error) {
 	return slices.Compact(sites), nil
 }
 
-// ParseSite reads the description that instrumented code passes to the hook. It reports false for any other text.
-func ParseSite(description string) (Site, bool) {
-	fields := strings.Split(strings.TrimSuffix(strings.TrimPrefix(description, marker), "\n"), "\t")
-	id, err := strconv.ParseUint(fields[0], 16, 32)
-	if err != nil || len(fields) != 6 {
-		return Site{}, false
-	}
-	line, _ := strconv.Atoi(fields[4])
-	return Site{ID: uint32(id), Package: fields[1], Name: fields[2], File: fields[3], Line: line, Source: fields[5]}, true
-}
-
-// Describe returns the contents of a file in which [ReadSites] finds the sites.
-func Describe(sites []Site) (text []byte) {
-	for _, s := range sites {
-		text = fmt.Appendf(text, "%s%08x\t%s\t%s\t%s\t%d\t%s\n", marker, s.ID, s.Package, s.Name, s.File, s.Line, s.Source)
-	}
-	return text
-}
-
 // splitDescriptions is a [bufio.SplitFunc] for the text between a marker and the next newline.
 func splitDescriptions(data []byte, atEOF bool) (advance int, token []byte, err error) {
 	const longest = 4096
-	start := bytes.Index(data, []byte(marker))
+	start := bytes.Index(data, []byte(sitename.Marker))
 	switch {
 	case start < 0:
-		return max(len(data)-len(marker), 0), nil, nil
+		return max(len(data)-len(sitename.Marker), 0), nil, nil
 	case len(data)-start < longest && !atEOF:
 		return start, nil, nil
 	}
-	start += len(marker)
+	start += len(sitename.Marker)
 	token, _, _ = bytes.Cut(data[start:min(start+longest, len(data))], []byte("\n"))
 	return start, token, nil
 }
@@ -146,10 +80,10 @@ func splitDescriptions(data []byte, atEOF bool) (advance int, token []byte, err 
 // site that the function no longer has, because fixing a race often removes its site.
 func Select(all []Site, names []string) (selected []Site, err error) {
 	for _, name := range names {
-		name, caller, _ := strings.Cut(name, calledBy)
+		name, caller, _ := strings.Cut(name, sitename.CalledBy)
 		i, exact := slices.BinarySearchFunc(all, name, func(s Site, name string) int { return cmp.Compare(s.Name, name) })
 		if !exact { // a handwritten plan may use the short name that the output shows
-			i = slices.IndexFunc(all, func(s Site) bool { return Brief(s.Name) == name })
+			i = slices.IndexFunc(all, func(s Site) bool { return sitename.Brief(s.Name) == name })
 		}
 		if i >= 0 {
 			selected = append(selected, all[i])
@@ -158,12 +92,12 @@ func Select(all []Site, names []string) (selected []Site, err error) {
 		}
 		before := len(selected)
 		for _, s := range all {
-			if Function(s.Name) == Function(name) || Function(Brief(s.Name)) == Function(name) {
+			if sitename.Function(s.Name) == sitename.Function(name) || sitename.Function(sitename.Brief(s.Name)) == sitename.Function(name) {
 				selected = append(selected, s)
 			}
 		}
 		if len(selected) == before {
-			return nil, fmt.Errorf("the program has no sites in %s: it has been renamed or removed, no longer synchronizes, or is not instrumented", Function(name))
+			return nil, fmt.Errorf("the program has no sites in %s: it has been renamed or removed, no longer synchronizes, or is not instrumented", sitename.Function(name))
 		}
 	}
 	return selected, nil

@@ -3,7 +3,7 @@ package execute
 import (
 	"fmt"
 
-	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/fault/preempt/sitename"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/message"
 )
@@ -28,14 +28,14 @@ func (x *Executor) Adapt(s faultplan.Step) (_ faultplan.Step, changes []string) 
 	}
 	var sites []string
 	for _, site := range s.Sites {
-		switch caller := preempt.Caller(site); {
+		switch caller := sitename.Caller(site); {
 		case exists(site):
 			sites = append(sites, site)
 		case caller != "" && exists(caller):
 			sites = append(sites, caller)
-			changes = append(changes, fmt.Sprintf("preempted in %s, because %s has no sites now", preempt.Brief(caller), preempt.Function(preempt.Brief(site))))
-		case site != preempt.Function(site): // not a caller that Plan.Neighbors has added
-			changes = append(changes, preempt.Function(preempt.Brief(site))+" has no sites now")
+			changes = append(changes, fmt.Sprintf("preempted in %s, because %s has no sites now", sitename.Brief(caller), sitename.Function(sitename.Brief(site))))
+		case site != sitename.Function(site): // not a caller that Plan.Neighbors has added
+			changes = append(changes, sitename.Function(sitename.Brief(site))+" has no sites now")
 		}
 	}
 	if sites == nil {

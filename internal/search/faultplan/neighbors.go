@@ -5,7 +5,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
-	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/fault/preempt/sitename"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -52,12 +52,12 @@ func (p Plan) Neighbors(sites ...string) (all []Neighbor) {
 	functions := make(map[string]bool)
 	for _, s := range p.Steps {
 		for _, site := range s.Sites {
-			functions[preempt.Function(site)] = true
+			functions[sitename.Function(site)] = true
 		}
 	}
 	for _, site := range sites {
-		if functions[preempt.Function(site)] && len(all) < maxNeighbors {
-			add("preempted at "+preempt.Brief(site), func(s *Step) { s.move(site) })
+		if functions[sitename.Function(site)] && len(all) < maxNeighbors {
+			add("preempted at "+sitename.Brief(site), func(s *Step) { s.move(site) })
 		}
 	}
 	return append(all, p.widerYields()...)
@@ -74,7 +74,7 @@ func (p Plan) widerYields() (all []Neighbor) {
 	nearby := Neighbor{p, "yielded anywhere in the plan's functions"}
 	nearby.Yields = nil
 	for _, site := range p.Yields {
-		nearby.Yields = append(nearby.Yields, preempt.Function(site))
+		nearby.Yields = append(nearby.Yields, sitename.Function(site))
 	}
 	anywhere := Neighbor{p, "yielded anywhere"}
 	anywhere.Yields = nil
@@ -85,8 +85,8 @@ func (p Plan) widerYields() (all []Neighbor) {
 func (s *Step) move(to string) {
 	s.Sites = slices.Clone(s.Sites)
 	for i, site := range s.Sites {
-		if preempt.Function(site) == preempt.Function(to) {
-			s.Sites[i] = preempt.WithCaller(to, preempt.Caller(site))
+		if sitename.Function(site) == sitename.Function(to) {
+			s.Sites[i] = sitename.WithCaller(to, sitename.Caller(site))
 		}
 	}
 	s.Sites = slices.Compact(s.Sites)
@@ -110,8 +110,8 @@ func (s *Step) shift(by int) {
 func (s *Step) widen(callers bool) {
 	var wider []string
 	for _, site := range s.Sites {
-		wider = append(wider, preempt.Widen(site))
-		if caller := preempt.Caller(site); callers && caller != "" {
+		wider = append(wider, sitename.Widen(site))
+		if caller := sitename.Caller(site); callers && caller != "" {
 			wider = append(wider, caller)
 		}
 	}

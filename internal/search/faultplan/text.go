@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/fault/preempt/sitename"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -126,7 +126,7 @@ func (s Step) details() (parts []string) {
 	add(a.Rare, "only in rarely run code")
 	add(len(s.Sites) > FewSites, "at %d synchronization points", len(s.Sites))
 	for _, site := range s.Sites {
-		add(len(s.Sites) <= FewSites, "%s", preempt.Brief(site))
+		add(len(s.Sites) <= FewSites, "%s", sitename.Brief(site))
 	}
 	add(s.Reorder, "with reordered writes")
 	return parts

@@ -25,7 +25,7 @@ type Job struct {
 	Test         string            // the name of the test whose explore.Run is meant
 	Ordinary     bool              // instead, the whole test is the trial
 	Spec         json.RawMessage   // a trial.Spec
-	Sites        map[string][]byte // by linked program; see preempt.Describe
+	Sites        map[string][]byte // by linked program; see sitename.Describe
 	DefaultSites bool              // they are those of the main module, which the configuration has not asked for
 
 	Discard bool // leave out Report.Files. The trial does not know that, so it runs alike.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"unsafe"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 )
@@ -29,7 +29,7 @@ func decodeControl(b []byte, h *netstack.Header) syscall.Errno {
 		if errno := applyControl(option(int(m.Level), int(m.Type)), data, h); errno != 0 {
 			return errno
 		}
-		b = b[min(unix.CmsgSpace(len(data)), len(b)):]
+		b = b[min(syscall.CmsgSpace(len(data)), len(b)):]
 	}
 	return 0
 }
@@ -109,15 +109,15 @@ func encodeControl(s *netstack.Socket, h *netstack.Header, m *unix.Msghdr) {
 		if s.Option(option(level, enabledBy)) == 0 {
 			return
 		}
-		if len(free) < unix.CmsgLen(len(data)) {
+		if len(free) < syscall.CmsgLen(len(data)) {
 			m.Flags |= unix.MSG_CTRUNC
 		}
 		if len(free) < unix.SizeofCmsghdr {
 			return
 		}
 		size := copy(free[unix.SizeofCmsghdr:], data)
-		*(*unix.Cmsghdr)(unsafe.Pointer(&free[0])) = unix.Cmsghdr{Len: uint64(unix.CmsgLen(size)), Level: int32(level), Type: int32(kind)}
-		used := min(unix.CmsgSpace(size), len(free))
+		*(*unix.Cmsghdr)(unsafe.Pointer(&free[0])) = unix.Cmsghdr{Len: uint64(syscall.CmsgLen(size)), Level: int32(level), Type: int32(kind)}
+		used := min(syscall.CmsgSpace(size), len(free))
 		free = free[used:]
 		m.Controllen += uint64(used)
 	}

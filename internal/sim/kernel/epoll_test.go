@@ -138,15 +138,15 @@ func TestEpollTimeout(t *testing.T) {
 func TestTimerfd(t *testing.T) {
 	p := newPair()
 	fd := p.a.must(unix.SYS_TIMERFD_CREATE, unix.CLOCK_REALTIME, 0)
-	p.a.must(unix.SYS_TIMERFD_SETTIME, fd, 0, &unix.ItimerSpec{Value: timespec(2 * time.Second), Interval: timespec(time.Second)})
+	p.a.must(unix.SYS_TIMERFD_SETTIME, fd, 0, &unix.ItimerSpec{Value: unix.Timespec{Sec: 2}, Interval: unix.Timespec{Sec: 1}})
 	expect(t, "the first expiration", p.a.read(fd), counted(1))
 	p.expectTime(t, 2*time.Second)
 	p.a.must(unix.SYS_CLOCK_NANOSLEEP, unix.CLOCK_REALTIME, unix.TIMER_ABSTIME, new(timespec(p.a.clock(unix.CLOCK_REALTIME)+3500*time.Millisecond)))
 	expect(t, "missed ones", p.a.read(fd), counted(3))
 
 	var old unix.ItimerSpec
-	p.a.must(unix.SYS_TIMERFD_SETTIME, fd, unix.TFD_TIMER_ABSTIME, &unix.ItimerSpec{Value: timespec(p.a.clock(unix.CLOCK_REALTIME) + time.Hour)}, &old)
-	expect(t, "the time that was left", duration(&old.Value).Round(time.Millisecond), 500*time.Millisecond)
+	p.a.must(unix.SYS_TIMERFD_SETTIME, fd, unix.TFD_TIMER_ABSTIME, &unix.ItimerSpec{Value: unix.NsecToTimespec(int64(p.a.clock(unix.CLOCK_REALTIME) + time.Hour))}, &old)
+	expect(t, "the time that was left", time.Duration(old.Value.Nano()).Round(time.Millisecond), 500*time.Millisecond)
 	p.Queue.At(time.Minute, func() { p.a.process.Host.SetClock(time.Hour, 1) })
 	expect(t, "after a step of the clock", p.a.receive(fd), counted(1))
 	p.expectTime(t, time.Minute)

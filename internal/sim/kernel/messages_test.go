@@ -78,16 +78,20 @@ func TestBatchesAgainstLinux(t *testing.T) {
 		defer s.must(unix.SYS_CLOSE, fd)
 		last, lastAddr := s.bound(unix.AF_INET, unix.SOCK_DGRAM, "")
 		defer s.must(unix.SYS_CLOSE, last)
-		out := []mmsghdr{
+		type message struct { // struct mmsghdr
+			unix.Msghdr
+			size uint32
+		}
+		out := []message{
 			{Msghdr: *msghdr([]byte("one"), addr, nil)},
 			{Msghdr: *msghdr([]byte("a longer one"), addr, nil)},
 			{Msghdr: *msghdr([]byte("done"), lastAddr, nil)},
 			{Msghdr: *msghdr([]byte("to nobody"), nil, nil)},
 		}
 		data := make([]byte, 12)
-		var in []mmsghdr
+		var in []message
 		for b := range slices.Chunk(data, 4) {
-			in = append(in, mmsghdr{Msghdr: *msghdr(b, nil, nil)})
+			in = append(in, message{Msghdr: *msghdr(b, nil, nil)})
 		}
 		log := fmt.Sprintln(s.call(unix.SYS_RECVMMSG, fd, in, 0), s.call(unix.SYS_SENDMMSG, fd, out[3:], 0), s.call(unix.SYS_SENDMMSG, fd, out, 0))
 		s.awaitInput(last)

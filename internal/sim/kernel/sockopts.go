@@ -3,9 +3,10 @@
 package kernel
 
 import (
+	"bytes"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 )
@@ -34,7 +35,8 @@ func setsockopt(t target, a Args) (int, syscall.Errno) {
 	case o == option(unix.IPPROTO_IPV6, unix.IPV6_V6ONLY) && t.socket.Local.IP.Port() != 0:
 		return 0, unix.EINVAL
 	case o == option(unix.SOL_SOCKET, unix.SO_BINDTODEVICE):
-		return 0, t.bindToDevice(unix.ByteSliceToString(array[byte](a[3], a[4])))
+		name, _, _ := bytes.Cut(array[byte](a[3], a[4]), []byte{0})
+		return 0, t.bindToDevice(string(name))
 	case o == option(unix.IPPROTO_TCP, unix.TCP_CONGESTION): // the name of an algorithm
 		return 0, 0
 	case o == linger && at[unix.Linger](a[3]).Onoff == 0:

@@ -5,7 +5,7 @@ package kernel
 import (
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // Unsupported is the error of a call that the kernel lacks. It must end the simulation, and never reach the program.

@@ -6,7 +6,7 @@ import (
 	"time"
 	"unsafe"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 const machineName = "x86_64"
@@ -65,7 +65,7 @@ func fromUtimbuf(a Arg) Arg {
 
 func fromTimevals(a Arg) Arg {
 	if t := at[[2]unix.Timeval](a); t != nil {
-		return Arg{Pointer: unsafe.Pointer(&[2]unix.Timespec{unix.NsecToTimespec(t[0].Nano()), unix.NsecToTimespec(t[1].Nano())})}
+		return Arg{Pointer: unsafe.Pointer(&[2]unix.Timespec{syscall.NsecToTimespec(t[0].Nano()), syscall.NsecToTimespec(t[1].Nano())})}
 	}
 	return a
 }
@@ -79,10 +79,10 @@ func legacySelect(p *Process, a Args) (int, syscall.Errno) {
 	if timeout == nil {
 		return pselect(p, a)
 	}
-	remaining := unix.NsecToTimespec(timeout.Nano())
+	remaining := syscall.NsecToTimespec(timeout.Nano())
 	a[4] = Arg{Pointer: unsafe.Pointer(&remaining)}
 	count, errno := pselect(p, a)
-	*timeout = unix.NsecToTimeval(remaining.Nano())
+	*timeout = syscall.NsecToTimeval(remaining.Nano())
 	return count, errno
 }
 

@@ -6,9 +6,8 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
-	"github.com/distkit/dist/internal/fault/clock/vdso"
+	"github.com/distkit/dist/internal/fault/clock/mark"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the calls that read a clock, or sleep.
@@ -23,11 +22,11 @@ func (h *Host) realtime() time.Duration {
 	return h.clock.read(unix.CLOCK_REALTIME, h.kernel.Queue.Now())
 }
 
-func timespec(d time.Duration) unix.Timespec { return unix.NsecToTimespec(int64(d)) }
+func timespec(d time.Duration) unix.Timespec { return syscall.NsecToTimespec(int64(d)) }
 
 func clockGettime(p *Process, a Args) (int, syscall.Errno) {
 	clock := p.Host.clock
-	if a[2].Word == vdso.MachineMark { // dist's own deadlines
+	if a[2].Word == mark.Machine { // dist's own deadlines
 		clock = p.kernel.trueClock()
 	}
 	*at[unix.Timespec](a[1]) = timespec(clock.read(a[0].int(), p.kernel.Queue.Now()))
@@ -53,7 +52,7 @@ func clockGetres(_ *Process, a Args) (int, syscall.Errno) {
 }
 
 func gettimeofday(p *Process, a Args) (int, syscall.Errno) {
-	*at[unix.Timeval](a[0]) = unix.NsecToTimeval(int64(p.Host.realtime()))
+	*at[unix.Timeval](a[0]) = syscall.NsecToTimeval(int64(p.Host.realtime()))
 	return 0, 0
 }
 

@@ -1,6 +1,6 @@
 package machine
 
-import "golang.org/x/sys/unix"
+import "github.com/distkit/dist/internal/sim/kernel/unix"
 
 // legacyEscapes are the escapes that newer architectures lack.
 var legacyEscapes = []uint32{

@@ -7,8 +7,6 @@ import (
 	"path"
 	"syscall"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/patience"
@@ -33,8 +31,8 @@ func FinishHung(description string) { Finish(ordinaryReport(description)) }
 
 // IsPastCutOff reports whether the real clock has reached Job.CutOff.
 func IsPastCutOff() bool {
-	var now unix.Timespec
-	bypass(func() { unix.ClockGettime(unix.CLOCK_REALTIME, &now) })
+	var now syscall.Timeval
+	bypass(func() { syscall.Gettimeofday(&now) })
 	return !Job.CutOff.IsZero() && now.Nano() > Job.CutOff.UnixNano()
 }
 

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+
+	"github.com/distkit/dist/internal/fault/clock/mark"
 )
 
 var le = binary.LittleEndian
@@ -17,7 +19,7 @@ type arch struct {
 	// trampoline returns code, to be placed at the address at, that does what the function at from did before its hook. It
 	// returns nil if it cannot move the instructions that the hook overwrites.
 	trampoline func(image []byte, from, at int) []byte
-	// syscall does what clock_gettime does, several times slower. It passes [MachineMark].
+	// syscall does what clock_gettime does, several times slower. It passes [mark.Machine].
 	syscall []byte
 }
 
@@ -25,7 +27,7 @@ var amd64 = arch{
 	machine: 62, prefix: "__vdso_",
 	hook:       func(_ []byte, from, to int) []byte { return jumpAMD64(from, to, 0xe9) },
 	trampoline: trampolineAMD64,
-	syscall:    append(le.AppendUint32([]byte{0xba}, MachineMark), 0xb8, 228, 0, 0, 0, 0x0f, 0x05, 0xc3), // mov $MachineMark, %edx; mov $SYS_clock_gettime, %eax; syscall; ret
+	syscall:    append(le.AppendUint32([]byte{0xba}, mark.Machine), 0xb8, 228, 0, 0, 0, 0x0f, 0x05, 0xc3), // mov $mark.Machine, %edx; mov $SYS_clock_gettime, %eax; syscall; ret
 }
 
 func jumpAMD64(from, to int, opcode ...byte) []byte {
@@ -70,7 +72,7 @@ var arm64 = arch{
 	machine: 183, prefix: "__kernel_",
 	hook:       hookARM64,
 	trampoline: trampolineARM64,
-	syscall:    words(0x52800002|MachineMark&0xffff<<5, 0x72a00002|MachineMark>>16<<5, 0xd2800e28, 0xd4000001, 0xd65f03c0), // mov w2, #MachineMark; mov x8, #SYS_clock_gettime; svc #0; ret
+	syscall:    words(0x52800002|mark.Machine&0xffff<<5, 0x72a00002|mark.Machine>>16<<5, 0xd2800e28, 0xd4000001, 0xd65f03c0), // mov w2, #mark.Machine; mov x8, #SYS_clock_gettime; svc #0; ret
 }
 
 const (

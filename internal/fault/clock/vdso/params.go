@@ -44,10 +44,6 @@ func Source(id int) (source int, ok bool) {
 	return int(sourceOf[id]), sourceOf[id] >= 0
 }
 
-// MachineMark, as a third argument of the system call clock_gettime, asks for the machine's time
-// even in a node. The kernel ignores it.
-const MachineMark = 0x64697374
-
 // One is a rate of 1, in the fixed point of [Params].
 const One = 1 << 32
 

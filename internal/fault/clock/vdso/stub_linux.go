@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/fault/clock/mark"
 )
 
 var native = func() *arch {
@@ -50,6 +52,6 @@ func OwnRate() (rate float64, patched bool) {
 // Machine reads one of the machine's clocks, in nanoseconds, by a system call that no clock fault affects.
 func Machine(id int) int64 {
 	var t unix.Timespec
-	unix.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(id), uintptr(unsafe.Pointer(&t)), MachineMark) // fails only for an unknown id
+	unix.RawSyscall(unix.SYS_CLOCK_GETTIME, uintptr(id), uintptr(unsafe.Pointer(&t)), mark.Machine) // fails only for an unknown id
 	return t.Nano()
 }

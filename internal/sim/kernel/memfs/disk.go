@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/disk/diskproto"
 	"github.com/distkit/dist/internal/disk/durable"
-	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
@@ -34,12 +34,12 @@ type Disk struct {
 	last     lastWrite
 	kept     []string // for the next Lost.Kept
 
-	faults   []volume.Fault
+	faults   []diskproto.Fault
 	replaced sched.Signal // when faults is
 	hits     map[int]int64
-	crashes  []volume.Crash  // since the last request
-	points   map[string]bool // since they were last asked for
-	seen     map[string]bool // all paths that have existed
+	crashes  []diskproto.Crash // since the last request
+	points   map[string]bool   // since they were last asked for
+	seen     map[string]bool   // all paths that have existed
 }
 
 // NewDisk returns the disk of a node, for an absolute path.
@@ -100,21 +100,21 @@ func (d *Disk) adopt(n *Inode) {
 }
 
 // Answer executes a request of the node's volume.Volume.
-func (d *Disk) Answer(r volume.Request) (a volume.Reply) {
+func (d *Disk) Answer(r diskproto.Request) (a diskproto.Reply) {
 	d.Mount()
 	switch r.Op {
-	case volume.OpPowerOff:
+	case diskproto.OpPowerOff:
 		a.Lost = d.powerOff(r.Seed)
-	case volume.OpFaults:
+	case diskproto.OpFaults:
 		d.setFaults(r.Faults)
-	case volume.OpHits:
+	case diskproto.OpHits:
 		a.Hits = d.hits[r.Fault]
-	case volume.OpMatch:
-		a.Matched, a.Names = volume.MatchAny(r.Pattern, slices.Collect(maps.Keys(d.seen)))
-	case volume.OpPoints:
+	case diskproto.OpMatch:
+		a.Matched, a.Names = diskproto.MatchAny(r.Pattern, slices.Collect(maps.Keys(d.seen)))
+	case diskproto.OpPoints:
 		a.Names = slices.Sorted(maps.Keys(d.points))
 		clear(d.points)
-	case volume.OpClose:
+	case diskproto.OpClose:
 		d.abandon()
 	}
 	a.Crashes, d.crashes = d.crashes, nil

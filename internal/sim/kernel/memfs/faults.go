@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/disk/diskproto"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
@@ -19,7 +19,7 @@ import (
 
 // A request describes one file operation.
 type request struct {
-	op         volume.Op
+	op         diskproto.Op
 	verb       string
 	names      []string // below the disk's directory; "" for a removed file. A rename has two.
 	offset     int64    // of a write
@@ -44,23 +44,23 @@ func (r request) String() string {
 // errKilled is the error of an operation at which a trigger has fired. No process sees it.
 const errKilled = syscall.EINTR
 
-func (d *Disk) setFaults(faults []volume.Fault) {
+func (d *Disk) setFaults(faults []diskproto.Fault) {
 	for _, f := range faults {
 		if !slices.Contains(d.faults, f) {
 			delete(d.hits, f.ID)
 		}
 	}
-	d.faults = append([]volume.Fault(nil), faults...)
+	d.faults = append([]diskproto.Fault(nil), faults...)
 	d.replaced.Broadcast()
 }
 
 // IsFull reports whether the caller finds no free space on the disk of an inode.
 func (c *Caller) IsFull(n *Inode) bool {
-	return c.owns(n) && slices.ContainsFunc(c.Disk.faults, func(f volume.Fault) bool { return f.Full && f.Files == "" })
+	return c.owns(n) && slices.ContainsFunc(c.Disk.faults, func(f diskproto.Fault) bool { return f.Full && f.Files == "" })
 }
 
-func (d *Disk) selects(f volume.Fault, r request) bool {
-	if covers := volume.Covers(f, r.op, r.point); !covers || f.Files == "" {
+func (d *Disk) selects(f diskproto.Fault, r request) bool {
+	if covers := diskproto.Covers(f, r.op, r.point); !covers || f.Files == "" {
 		return covers
 	}
 	i := slices.IndexFunc(r.names, f.Matches)
@@ -92,7 +92,7 @@ func (d *Disk) hit(r request) (errno syscall.Errno) {
 func (d *Disk) admit(c *Caller, r request) syscall.Errno {
 	errno := d.hit(r)
 	d.delay(r)
-	if r.op != volume.Read {
+	if r.op != diskproto.Read {
 		d.fs.queue.Record(d.name, r.verb, strings.Join(r.names, " to "), nil)
 	}
 	r.point = d.pass(c, r)
@@ -108,9 +108,9 @@ func (d *Disk) delay(r request) {
 	q := d.fs.queue
 	done := q.Now()
 	switch r.op {
-	case volume.Sync:
+	case diskproto.Sync:
 		done += sched.Between(d.random, d.syncTime, 2*d.syncTime)
-	case volume.Write:
+	case diskproto.Write:
 		done += sched.Between(d.random, 10*time.Microsecond, 100*time.Microsecond)
 	}
 	for {
@@ -129,7 +129,7 @@ func (d *Disk) delay(r request) {
 
 // pass returns the crash point before a request, or "", and records that the node has passed it.
 func (d *Disk) pass(c *Caller, r request) string {
-	if r.op == volume.Read || r.verb == syncDisk || slices.Contains(r.names, "") {
+	if r.op == diskproto.Read || r.verb == syncDisk || slices.Contains(r.names, "") {
 		return ""
 	}
 	verb, _, _ := strings.Cut(r.verb, " ")
@@ -160,8 +160,8 @@ func (d *Disk) trigger(c *Caller, r request) (fired bool) {
 	return false
 }
 
-func (d *Disk) fire(c *Caller, f volume.Fault, r request) {
-	crash := volume.Crash{Fault: f.ID, PID: c.PID, Time: d.fs.queue.Epoch.Add(d.fs.queue.Now()), Before: r.String(), Point: r.point, PowerOff: f.PowerOff}
+func (d *Disk) fire(c *Caller, f diskproto.Fault, r request) {
+	crash := diskproto.Crash{Fault: f.ID, PID: c.PID, Time: d.fs.queue.Epoch.Add(d.fs.queue.Now()), Before: r.String(), Point: r.point, PowerOff: f.PowerOff}
 	last := d.last
 	c.Kill()
 	if f.PowerOff {

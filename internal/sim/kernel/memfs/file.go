@@ -6,10 +6,10 @@ import (
 	"io"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 
+	"github.com/distkit/dist/internal/disk/diskproto"
 	"github.com/distkit/dist/internal/disk/durable"
-	"github.com/distkit/dist/internal/disk/volume"
 )
 
 // A File is an open file or directory.
@@ -84,7 +84,7 @@ func (c *Caller) admit(n *Inode, r request) syscall.Errno {
 	if !c.owns(n) {
 		return 0
 	}
-	if r.op == volume.Read && c.Disk.faults == nil {
+	if r.op == diskproto.Read && c.Disk.faults == nil {
 		return 0
 	}
 	r.names = []string{n.pathFrom(c.Disk.root)}
@@ -129,7 +129,7 @@ func (f *File) Read(b []byte, off int64) (int, syscall.Errno) {
 	case f.misaligned(spanOf(b, f.start(off, false))):
 		return 0, syscall.EINVAL
 	}
-	if errno := f.caller.admit(f.Inode, request{op: volume.Read, verb: "read"}); errno != 0 {
+	if errno := f.caller.admit(f.Inode, request{op: diskproto.Read, verb: "read"}); errno != 0 {
 		return 0, errno
 	}
 	s := spanOf(b, f.start(off, false))
@@ -154,7 +154,7 @@ func (f *File) Write(b []byte, off int64) (int, syscall.Errno) {
 	case f.misaligned(s):
 		return 0, syscall.EINVAL
 	}
-	if errno := f.caller.admit(f.Inode, request{op: volume.Write, verb: "write", offset: s.Off, needsSpace: f.needsSpace(s)}); errno != 0 {
+	if errno := f.caller.admit(f.Inode, request{op: diskproto.Write, verb: "write", offset: s.Off, needsSpace: f.needsSpace(s)}); errno != 0 {
 		return 0, errno
 	}
 	s = spanOf(b, f.start(off, true)) // another goroutine may have written meanwhile
@@ -221,7 +221,7 @@ func (c *Caller) truncate(n *Inode, size int64, isOpen bool) syscall.Errno {
 	case size > maxSize:
 		return syscall.EFBIG
 	}
-	return c.resize(n, isOpen, request{op: volume.Write, verb: "truncate"}, func(tracked bool) {
+	return c.resize(n, isOpen, request{op: diskproto.Write, verb: "truncate"}, func(tracked bool) {
 		if tracked {
 			n.data.Truncate(medium{n}, size)
 		} else {
@@ -245,7 +245,7 @@ func (f *File) Allocate(mode uint32, off, length int64) syscall.Errno {
 	case length > maxSize-off:
 		return syscall.EFBIG
 	}
-	return f.caller.resize(n, true, request{op: volume.Write, verb: "allocate", needsSpace: !punches && f.needsSpace(s)}, func(tracked bool) {
+	return f.caller.resize(n, true, request{op: diskproto.Write, verb: "allocate", needsSpace: !punches && f.needsSpace(s)}, func(tracked bool) {
 		if tracked {
 			n.data.Allocate(medium{n}, mode, s)
 		} else {
@@ -291,7 +291,7 @@ func (f *File) sync(s durable.Span, dataOnly bool) syscall.Errno {
 		return 0
 	}
 	if wrote, neededSpace := n.writeBack(s); wrote { // the stores have happened, so they are not crash points
-		r := request{op: volume.Write, names: []string{n.pathFrom(n.disk.root)}, needsSpace: neededSpace}
+		r := request{op: diskproto.Write, names: []string{n.pathFrom(n.disk.root)}, needsSpace: neededSpace}
 		errno := n.disk.hit(r)
 		n.disk.delay(r)
 		if errno != 0 {
@@ -301,7 +301,7 @@ func (f *File) sync(s durable.Span, dataOnly bool) syscall.Errno {
 			return errno
 		}
 	}
-	errno := f.caller.admit(n, request{op: volume.Sync, verb: "sync"})
+	errno := f.caller.admit(n, request{op: diskproto.Sync, verb: "sync"})
 	if errno == 0 {
 		n.disk.sync(n, s, dataOnly)
 	} else if errno != errKilled {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/distkit/dist/internal/disk/diskproto"
 	"github.com/distkit/dist/internal/disk/durable"
-	"github.com/distkit/dist/internal/disk/volume"
 )
 
 // This file makes changes durable, and undoes the others in a power failure.
@@ -92,16 +92,16 @@ func (c *Caller) SyncDisk() syscall.Errno {
 			m.file.Inode.writeBack(durable.WholeFile)
 		}
 	}
-	r := request{op: volume.Sync, verb: syncDisk}
+	r := request{op: diskproto.Sync, verb: syncDisk}
 	for _, n := range d.unsynced {
 		r.names = append(r.names, n.pathFrom(d.root))
 	}
 	errno := d.admit(c, r)
 	for _, n := range slices.Clone(d.unsynced) {
-		one := request{op: volume.Sync, names: []string{n.pathFrom(d.root)}}
+		one := request{op: diskproto.Sync, names: []string{n.pathFrom(d.root)}}
 		if errno == 0 {
 			n.data.Sync(medium{n}, durable.WholeFile)
-		} else if errno != errKilled && slices.ContainsFunc(d.faults, func(f volume.Fault) bool { return f.Errno != 0 && d.selects(f, one) }) {
+		} else if errno != errKilled && slices.ContainsFunc(d.faults, func(f diskproto.Fault) bool { return f.Errno != 0 && d.selects(f, one) }) {
 			n.data.FailSync(medium{n}, durable.WholeFile)
 		}
 	}
@@ -121,10 +121,10 @@ func (d *Disk) abandon() {
 }
 
 // powerOff rolls the disk back. The node's process is gone.
-func (d *Disk) powerOff(seed uint64) volume.Lost {
-	lost, last := volume.Lost{Kept: d.kept}, d.last
+func (d *Disk) powerOff(seed uint64) diskproto.Lost {
+	lost, last := diskproto.Lost{Kept: d.kept}, d.last
 	var order *durable.Reordering
-	if slices.ContainsFunc(d.faults, func(f volume.Fault) bool { return f.Reorder }) {
+	if slices.ContainsFunc(d.faults, func(f diskproto.Fault) bool { return f.Reorder }) {
 		order, last = d.newReordering(seed), lastWrite{}
 	}
 	d.undoNames(order, &lost)
@@ -144,13 +144,13 @@ func (d *Disk) powerOff(seed uint64) volume.Lost {
 			torn = last.Tear(seed)
 		}
 		if bytes, _ := n.data.Revert(medium{n}, torn); bytes > 0 {
-			lost.Files = append(lost.Files, volume.LostFile{Name: name, Bytes: bytes})
+			lost.Files = append(lost.Files, diskproto.LostFile{Name: name, Bytes: bytes})
 		} else if n.size != size {
 			resized = append(resized, "size of "+name)
 		}
 	}
 	d.abandon()
-	slices.SortFunc(lost.Files, func(a, b volume.LostFile) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(lost.Files, func(a, b diskproto.LostFile) int { return cmp.Compare(a.Name, b.Name) })
 	lost.Names = append(lost.Names, slices.Sorted(slices.Values(resized))...)
 	lost.Survived = append(lost.Survived, slices.Sorted(slices.Values(survived))...)
 	for _, f := range d.faults {
@@ -177,7 +177,7 @@ func (d *Disk) newReordering(seed uint64) *durable.Reordering {
 }
 
 // undoNames empties the journal. It undoes all entries, or those from the cut of a reordering on.
-func (d *Disk) undoNames(order *durable.Reordering, lost *volume.Lost) {
+func (d *Disk) undoNames(order *durable.Reordering, lost *diskproto.Lost) {
 	for _, c := range slices.Backward(d.journal) {
 		if order != nil && c.at < order.Cut {
 			lost.Survived = append(lost.Survived, c.what())

@@ -8,7 +8,7 @@ import (
 	"sort"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 
 	"github.com/distkit/dist/internal/disk/durable"
 )

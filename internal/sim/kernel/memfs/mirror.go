@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"syscall"
+	"unsafe"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 
 	"github.com/distkit/dist/internal/disk/durable"
 )
@@ -50,9 +51,12 @@ func (m *mirror) punch(s durable.Span) {
 func (n *Inode) openMirror() *mirror {
 	if n.mirror == nil {
 		m := &mirror{fs: n.fs}
-		m.do(func() (err error) {
-			m.fd, err = unix.MemfdCreate("dist", unix.MFD_CLOEXEC)
-			return err
+		m.do(func() error {
+			fd, _, errno := syscall.RawSyscall(unix.SYS_MEMFD_CREATE, uintptr(unsafe.Pointer(unsafe.StringData("dist\x00"))), unix.MFD_CLOEXEC, 0)
+			if m.fd = int(fd); errno != 0 {
+				return errno
+			}
+			return nil
 		})
 		for i, page := range n.pages {
 			m.write(page[:], i*pageSize)

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/disk/diskproto"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 
-	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/fault/point"
 )
 
@@ -38,7 +38,7 @@ func (c *Caller) prepare(verb string, check func() syscall.Errno, entries ...Ent
 	if !reachesFileSystem || !c.owns(entries[0].dir) {
 		return errno
 	}
-	r := request{op: volume.Write, verb: verb, needsSpace: verb == "create" || verb == "link"}
+	r := request{op: diskproto.Write, verb: verb, needsSpace: verb == "create" || verb == "link"}
 	for _, e := range entries {
 		r.names = append(r.names, e.pathFrom(c.Disk.root))
 	}
@@ -240,5 +240,5 @@ func (c *Caller) Chown(n *Inode) syscall.Errno {
 
 // ChangeAttributes applies the faults to a change of an inode's times or owner.
 func (c *Caller) ChangeAttributes(n *Inode) syscall.Errno {
-	return c.admit(n, request{op: volume.Write, verb: "change attributes of"})
+	return c.admit(n, request{op: diskproto.Write, verb: "change attributes of"})
 }

@@ -5,7 +5,7 @@ package netstack
 import (
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the options of sockets.

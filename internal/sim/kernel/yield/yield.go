@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
-	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/fault/preempt/sitename"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
@@ -102,10 +102,10 @@ func (c *Chooser) siteOf(at *call, operation string) *site {
 		}
 	}
 	s := &site{operation: operation, Yielded: vary.Yielded{Site: at.frame.Function + ": " + operation, Place: at.frame.Place()}}
-	if instrumented, ok := preempt.ParseSite(operation); ok {
+	if instrumented, ok := sitename.Parse(operation); ok {
 		s.Site = instrumented.Name
 	}
-	isSelected := len(c.only) == 0 || slices.Contains(c.only, s.Site) || slices.Contains(c.only, preempt.Function(s.Site))
+	isSelected := len(c.only) == 0 || slices.Contains(c.only, s.Site) || slices.Contains(c.only, sitename.Function(s.Site))
 	if isSelected {
 		c.namesakes[s.Site]++
 		s.random = c.queue.Stream(fmt.Sprint(s.Site, c.namesakes[s.Site]))
