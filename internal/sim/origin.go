@@ -21,7 +21,7 @@ import (
 // only to the same binary, so an origin that cannot be read, or is of another release, is ignored.
 
 // originRelease begins an origin. It is raised with the first change after a release that makes a Spec draw other steps.
-const originRelease = 2
+const originRelease = 3
 
 // maxOrigin limits a Spec as JSON, in bytes.
 const maxOrigin = faultplan.MaxSize / 2

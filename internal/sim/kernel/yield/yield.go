@@ -28,6 +28,8 @@ type Offer struct {
 type Chooser struct {
 	// Yielded has the lines at which goroutines have yielded so far.
 	Yielded []vary.Yielded
+	// NoPauses has all yields take no virtual time.
+	NoPauses bool
 
 	queue     *sched.Queue
 	odds      int
@@ -75,15 +77,15 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 		return 0, 0
 	}
 	turns = 1 << s.random.IntN(turnScales)
-	pause = maxPause >> s.random.IntN(pauseScales)
-	wantsPause := s.random.IntN(2) == 0
+	length := maxPause >> s.random.IntN(pauseScales)
+	if wantsPause := s.random.IntN(2) == 0; wantsPause && !c.NoPauses {
+		pause = b.grant(c.queue.Now(), length, s.yields < rareYields, s.random)
+	}
 	switch {
-	case wantsPause && b.spend(c.queue.Now(), pause, s.yields < rareYields):
+	case pause > 0:
 		turns = 0
 	case o.IsAlone:
 		return 0, 0
-	default:
-		pause = 0
 	}
 	if s.yields == 0 && !slices.Contains(c.Yielded, s.Yielded) {
 		c.Yielded = append(c.Yielded, s.Yielded)

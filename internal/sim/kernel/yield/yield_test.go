@@ -2,6 +2,7 @@ package yield
 
 import (
 	"go/build"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -99,21 +100,59 @@ func TestHotSitesTire(t *testing.T) {
 	}
 }
 
-func TestBudget(t *testing.T) {
+// pauseOften asks for so many pauses of a millisecond in a row, and returns the time after them.
+func pauseOften(b *Budget, now time.Duration, n int, isRare bool) time.Duration {
+	random := rand.New(rand.NewPCG(1, 2))
+	for range n {
+		now += b.grant(now, time.Millisecond, isRare, random)
+	}
+	return now
+}
+
+func TestPausesTakeLittleTime(t *testing.T) {
+	for _, quantum := range []time.Duration{0, 500 * time.Microsecond} {
+		if took := pauseOften(&Budget{Quantum: quantum}, 0, 1000, true); took > 50*time.Millisecond {
+			t.Errorf("with a quantum of %v, a set-up pauses for %v", quantum, took)
+		}
+	}
 	var b Budget
 	var now, paused time.Duration
 	for ; now < 10*time.Second; now += time.Millisecond {
-		if b.spend(now, time.Millisecond, false) {
-			paused += time.Millisecond
+		later := pauseOften(&b, now, 10, false)
+		paused, now = paused+later-now, later
+	}
+	if paused < now/10 || paused > now/4 {
+		t.Errorf("a hot loop has paused for %v of %v", paused, now)
+	}
+	if got := pauseOften(&b, now, 1, true) - now; got != time.Millisecond {
+		t.Errorf("beside a hot loop, a rare site pauses for %v", got)
+	}
+}
+
+func TestSetUpLeavesPauses(t *testing.T) {
+	var b Budget
+	now := pauseOften(&b, 0, 200, true)
+	random := rand.New(rand.NewPCG(3, 4))
+	long := 0
+	for range 100 {
+		if after := b; after.grant(now, time.Millisecond, true, random) >= useful {
+			long++
 		}
 	}
-	if paused < 2*time.Second || paused > 2*time.Second+burst {
-		t.Errorf("paused for %v of %v", paused, now)
+	if long < 15 {
+		t.Errorf("right after a set-up, %d of 100 pauses let a message overtake", long)
 	}
-	if b.spend(now, maxPause, false) || !b.spend(now, maxPause, true) {
-		t.Error("the rest is not reserved for rare sites")
+	if got := b.grant(now+time.Second, maxPause, true, random); got != maxPause {
+		t.Errorf("a second later, a pause lasts %v", got)
 	}
-	if !b.spend(now, maxPause, false) {
-		t.Error("a pause during another one is not free")
+}
+
+func TestNoPauses(t *testing.T) {
+	c, o := newOffer("sync.(*Mutex).Lock main.put")
+	c.NoPauses = true
+	for range 10 {
+		if turns, pause := c.Choose(o, new(Budget)); pause > 0 || turns == 0 {
+			t.Fatalf("got %d turns and a pause of %v", turns, pause)
+		}
 	}
 }
