@@ -3,6 +3,7 @@ package campaign
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
@@ -66,6 +67,8 @@ type Campaign struct {
 	gaps       owed.List // of the replays
 	skipped    owed.List // the saved plans whose trials have skipped themselves
 	claimsPass bool      // some result is not a skip
+
+	hasPassed atomic.Bool // some trial has, at any stage
 }
 
 // New returns a campaign that has run no trial yet.
@@ -98,6 +101,9 @@ func (c *Campaign) newSearcher(b Backend) *search.Searcher {
 		spec.Keep = c.test.Keep && !spec.Replay
 		r := b.Run(ctx, spec, enter)
 		c.marks.observe(r)
+		if judge.Trial(r, nil).Verdict == judge.Passed {
+			c.hasPassed.Store(true)
+		}
 		return r
 	}
 	return s

@@ -10,4 +10,5 @@
 //
 //	output   words events and results
 //	gotest   runs campaigns in a test binary: settings, subtests, and the choice of a backend
+//	suite    runs one for each test of some packages, for distkit simulate
 package campaign

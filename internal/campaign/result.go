@@ -79,6 +79,7 @@ type Failure struct {
 	ShrunkFrom  int            // the number of steps before shrinking
 	Unshrunk    bool           // shrinking has not finished
 	Needs       []vary.Kind    // the variations that shrinking has shown to matter
+	NeedsPause  bool           // of an ordinary test: it needs only yields, and only those that take time
 	Yielded     []vary.Yielded // where Plan yields; needed if Trial is a run of another plan
 	Repeats     Repeats
 	Inevitable  *time.Duration  // since when it was certain, on the report's timeline; nil if that is not known
@@ -87,8 +88,9 @@ type Failure struct {
 	Notes       []string
 
 	// Whether a simulation is to blame.
-	OnReal  *Comparison // nil unless it was to be tried on real processes
-	Suspect bool        // the model may be the cause, so no plan was saved
+	NeverPassed bool        // no trial of the test has passed, not even a calm one
+	OnReal      *Comparison // nil unless it was to be tried on real processes
+	Suspect     bool        // the model may be the cause, so no plan was saved
 
 	// Where it is stored.
 	Saved   *corpus.Entry // nil if it has no file

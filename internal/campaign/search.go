@@ -77,6 +77,9 @@ func (c *Campaign) Search(ctx context.Context, total time.Duration, least int) R
 	return c.conclude(r)
 }
 
+// SetParallel changes how many trials run at once, for a caller that shares the machine between campaigns.
+func (c *Campaign) SetParallel(trials int) { c.backend.Parallel, c.searcher.Parallel = trials, trials }
+
 // resume begins the search, or gives it a new goal.
 func (c *Campaign) resume(goal search.Goal) *search.Tally {
 	n := &c.trials
@@ -125,6 +128,7 @@ func (c *Campaign) investigate(ctx context.Context, f *Failure, explain func(con
 	c.failures.all = append(c.failures.all, f)
 	c.test.Observe(Changed{})
 	explain(ctx, f)
+	f.NeverPassed = !c.hasPassed.Load()
 	c.compareWithMarks(f)
 	if !f.Suspect && !c.test.Ordinary {
 		c.findInevitable(ctx, f)

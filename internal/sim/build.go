@@ -47,8 +47,12 @@ type Test struct {
 
 // A Simulator runs the trials of one Test. It is safe for concurrent use.
 type Simulator struct {
-	test    Test
-	covered atomic.Int64 // see saveCoverage
+	test      Test
+	launch    Launch
+	goVersion string                 // of the simulated binary
+	tempRoot  func() (string, error) // a directory that does not outlive the run
+	coverHash func() (string, error) // see ownCoverHash
+	covered   atomic.Int64           // see saveCoverage
 
 	mu     sync.Mutex // held during a build
 	binary *binary
@@ -74,7 +78,7 @@ func New(ctx context.Context, t Test) (*Simulator, error) {
 	if err := support.Platform(runtime.GOOS, runtime.GOARCH, runtime.Version()); err != nil {
 		return nil, Unavailable{err}
 	}
-	s := &Simulator{test: t}
+	s := &Simulator{test: t, launch: ownLaunch(t), goVersion: runtime.Version(), tempRoot: scope.TempRoot, coverHash: ownCoverHash}
 	if prebuilt.Filling() || prebuilt.InUse() { // pods cannot link a program in later, so they get all if that is possible
 		all := slices.DeleteFunc(slices.Collect(maps.Keys(t.Config.Programs)), func(name string) bool { return support.Program(t.Config.Programs[name]) != nil })
 		if _, err := s.link(ctx, append(all, t.Programs...)...); err == nil || trouble.IsMarked(err) {

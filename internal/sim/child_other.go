@@ -7,5 +7,5 @@ import (
 	"os/exec"
 )
 
-// runChild is not reached: New refuses this system.
-func runChild(*exec.Cmd) error { return errors.ErrUnsupported }
+// RunChild is not reached: package support refuses this system.
+func RunChild(*exec.Cmd) error { return errors.ErrUnsupported }

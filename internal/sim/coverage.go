@@ -29,7 +29,7 @@ func (s *Simulator) saveCoverage(b *binary, c *job.Coverage) error {
 	if c == nil || s.test.CoverDir == "" || s.covered.Add(1) > maxCovered {
 		return nil
 	}
-	own, err := ownCoverHash()
+	own, err := s.coverHash()
 	if err != nil {
 		return err
 	}

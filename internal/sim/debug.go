@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sim/job"
 )
 
@@ -35,7 +34,7 @@ func (s *Simulator) Debug(ctx context.Context, r trial.Result, tell func(string)
 	if err != nil {
 		return err
 	}
-	root, err := scope.TempRoot()
+	root, err := s.tempRoot()
 	if err != nil {
 		return err
 	}
@@ -73,7 +72,7 @@ func serveDelve(cmd *exec.Cmd, listening func(addr string)) error {
 	cmd.Stdout = w
 	cmd.Stderr = w
 	cmd.WaitDelay = time.Second
-	go func() { w.CloseWithError(runChild(cmd)) }()
+	go func() { w.CloseWithError(RunChild(cmd)) }()
 	var said strings.Builder
 	lines := bufio.NewScanner(r)
 	for lines.Scan() {

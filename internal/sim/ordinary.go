@@ -13,42 +13,19 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/rerun"
-	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // This file makes a trial of one run of an ordinary test.
-
-// selection returns the value of -run, and any -test.skip, that run the ordinary test alone, with the subtests that this process would run.
-func (t Test) selection() (pattern string, flags []string) {
-	pattern = cmp.Or(session.Narrow(testflag.Value("run"), t.ID.Top), rerun.Pattern(t.ID.Top))
-	if skip := session.Narrow(testflag.Value("skip"), t.ID.Top); skip != "" {
-		flags = append(flags, "-test.skip="+skip)
-	}
-	return pattern, flags
-}
-
-// Command returns the go test command that selects the same ordinary test, with the same subtests and flags.
-func (s *Simulator) Command() rerun.Command {
-	c := rerun.Test(s.test.ID.Top)
-	c.Pattern, c.Select = s.test.selection()
-	c.Select = append(c.Select, testflag.Given(isForSubtests)...)
-	return c
-}
-
-// ordinaryArgs returns the arguments of a test binary that runs the ordinary test.
-func (t Test) ordinaryArgs() []string {
-	pattern, flags := t.selection()
-	return slices.Concat([]string{transcript.Flag, "-test.run=" + pattern}, flags, testflag.Given(isForOrdinaryTest))
-}
 
 // unpackOrdinary is unpack for an ordinary test.
 func (s *Simulator) unpackOrdinary(report job.Report) (trial.Result, error) {
@@ -60,7 +37,7 @@ func (s *Simulator) unpackOrdinary(report job.Report) (trial.Result, error) {
 	if dir != "" {
 		run.Output = []byte(relocate(string(run.Output), run.Artifacts, dir))
 	}
-	r, err := resultOf(s.test.ID.Top, run)
+	r, err := s.resultOf(run)
 	if err != nil {
 		return r, errors.New(withDenials(err.Error(), report.Facts))
 	}
@@ -69,9 +46,10 @@ func (s *Simulator) unpackOrdinary(report job.Report) (trial.Result, error) {
 }
 
 // resultOf returns the result of a run. It fails if the test has not even begun.
-func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
+func (s *Simulator) resultOf(run job.OrdinaryRun) (trial.Result, error) {
+	top := s.test.ID.Top
 	o := &trial.Ordinary{
-		Transcript: transcript.Parse(top, string(run.Output), capture.CutFraming), Summary: run.Summary,
+		Transcript: transcript.Parse(top, string(run.Output), capture.FramingOf(s.goVersion)), Summary: run.Summary,
 		IsSearch: run.IsSearch, HasFaults: run.HasFaults, Hangs: run.Hang != "",
 		SelectsNothing: bytes.Contains(run.Output, []byte("\ntesting: warning: no tests to run\n")),
 	}
@@ -90,13 +68,13 @@ func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
 		return r, fmt.Errorf("the test binary ended with %s before the test began: TestMain runs again for each seed\n%s",
 			exit, excerpt.Lines(string(run.Output), "  "))
 	case verdict == "":
-		fail("exits", fmt.Sprintf("the test binary ended with %s during %s", exit, failed.Name))
+		fail("exits", cmp.Or(panicIn(run.Output), fmt.Sprintf("the test binary ended with %s during %s", exit, failed.Name)))
 	case verdict == transcript.Fail:
-		text := failed.Name + " failed"
+		text := cmp.Or(o.Transcript.Cause, panicIn(run.Output), failed.Name+" failed")
 		if all := summary.Parse(run.Summary).Failures; len(all) > 0 && all[0].Text != "" {
 			text = strings.TrimPrefix(all[0].At+": "+all[0].Text, ": ")
 		}
-		fail("fails "+failed.Attr("dist.code"), trial.Failure{Text: text}.Line()) // the transcript has the rest
+		fail("fails "+failed.Attr("dist.code")+PlaceOf(text), trial.Failure{Text: text}.Line()) // the transcript has the rest
 	case run.Exit != "":
 		fail("fails afterwards", "the test binary ended with "+exit+" after the test")
 	case verdict == transcript.Skip, o.SelectsNothing:
@@ -105,18 +83,47 @@ func resultOf(top string, run job.OrdinaryRun) (trial.Result, error) {
 	return r, nil
 }
 
+// panicIn returns the panic with which some output ends, after its place in the user's code; "" if there is none.
+func panicIn(output []byte) string {
+	rest := string(output)
+	for line := range strings.Lines(rest) {
+		rest = rest[len(line):]
+		p, ok := stack.ParsePanic(strings.TrimSpace(line))
+		if !ok {
+			continue
+		}
+		if all := stack.Parse(rest); len(all) > 0 {
+			if frames := stack.OfUser(all[0].Frames); len(frames) > 0 {
+				return frames[0].Place() + ": " + p.Message
+			}
+			return p.Message
+		}
+	}
+	return ""
+}
+
+var leadingPlace = lazy.Regexp(`^([^:\n]+\.go:\d+):`)
+
+// PlaceOf returns the file and the line with which the failure of an ordinary test begins; "" if it has none.
+func PlaceOf(failure string) string {
+	if m := leadingPlace().FindStringSubmatch(failure); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
 // RunReal is a trial.Runner that runs the ordinary test on real processes, with the plan's seed. It keeps no artifacts.
 func (s *Simulator) RunReal(ctx context.Context, spec trial.Spec, _ func(trial.Phase)) trial.Result {
 	began := time.Now()
 	limited, cancel := context.WithTimeout(ctx, spec.Limit)
 	defer cancel()
 	var run job.OrdinaryRun
-	output, err := runSelf(limited, s.test.ordinaryArgs(), "DIST_SIMULATE=off", "DIST_ARTIFACTS_KEEP=never", fmt.Sprint("DIST_SEED=", spec.Plan.Seed))
+	output, err := runSelf(limited, s.launch.Args, "DIST_SIMULATE=off", "DIST_ARTIFACTS_KEEP=never", fmt.Sprint("DIST_SEED=", spec.Plan.Seed))
 	run.Output = output
 	if err != nil {
 		run.Exit = err.Error()
 	}
-	r, err := resultOf(s.test.ID.Top, run)
+	r, err := s.resultOf(run)
 	if err = errors.Join(err, limited.Err()); err != nil {
 		r.Failures = []trial.Failure{trial.NewFailure(finding.New(finding.Unusable, "not run"), err.Error())}
 	}
@@ -137,6 +144,6 @@ func runSelf(ctx context.Context, args []string, env ...string) ([]byte, error) 
 	cmd.Stdout = &output
 	cmd.Stderr = &output
 	cmd.WaitDelay = time.Second
-	err = runChild(cmd)
+	err = RunChild(cmd)
 	return output.Bytes(), err
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sim/job"
 )
 
@@ -26,12 +27,12 @@ func TestVerdictOnOrdinaryRun(t *testing.T) {
 		{output: begun + "^=== RUN   TestX/a\n^--- PASS: TestX/a (0s)\n^=== RUN   TestX/a/b\n", exit: "exit status 2", want: judge.Failed, text: "during TestX/a/b"},
 	} {
 		output := strings.ReplaceAll(test.output, "^", "\x16")
-		r, err := resultOf("TestX", job.OrdinaryRun{Output: []byte(output), Exit: test.exit, Hang: test.hang})
+		r, err := (&Simulator{test: Test{ID: scope.ID{Top: "TestX"}}}).resultOf(job.OrdinaryRun{Output: []byte(output), Exit: test.exit, Hang: test.hang})
 		if j := judge.Trial(r, nil); err != nil || j.Verdict != test.want || !strings.Contains(j.Failure.Text, test.text) {
 			t.Errorf("%+v: %v, %q, %v", test, j.Verdict, j.Failure.Text, err)
 		}
 	}
-	if _, err := resultOf("TestX", job.OrdinaryRun{Output: []byte("\x16PASS\n")}); err == nil {
+	if _, err := (&Simulator{test: Test{ID: scope.ID{Top: "TestX"}}}).resultOf(job.OrdinaryRun{Output: []byte("\x16PASS\n")}); err == nil {
 		t.Error("a test that has never begun has a verdict")
 	}
 }

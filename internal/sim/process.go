@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"os/exec"
 	"path"
@@ -18,10 +19,7 @@ import (
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
-	"github.com/distkit/dist/internal/sys/rerun"
-	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/trouble"
-	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/lazy"
 )
@@ -33,22 +31,21 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 	j := job.Job{
 		Seed:  spec.Plan.Seed + spec.Plan.Schedule*0x9e3779b97f4a7c15,
 		Epoch: s.test.Config.Simulation.Date,
-		Args:  []string{path.Join(job.BinDir, path.Base(s.test.Package)+".test")},
-		Dir:   workdir.Start(), Test: s.test.ID.Path, Ordinary: s.test.Ordinary, Discard: spec.Discard, Verbose: s.test.Twice,
+		Args:  append([]string{path.Join(job.BinDir, path.Base(s.test.Package)+".test")}, s.launch.Args...),
+		Dir:   s.launch.Dir, Test: s.test.ID.Path, Ordinary: s.test.Ordinary, Discard: spec.Discard, Verbose: s.test.Twice,
 	}
 	if j.Ordinary {
 		keep := "failed"
 		if spec.Keep {
 			keep = "always"
 		}
-		j.Args = append(j.Args, s.test.ordinaryArgs()...)
-		j.Env = append(guestEnv(rerun.Env(), keep), fmt.Sprint("DIST_SEED=", spec.Plan.Seed), "DIST_REPORT="+job.SummaryDir)
-		spec = trial.Spec{Plan: spec.Plan} // so the seed alone repeats it
-	} else {
-		test, flags := s.test.ID.Selector()
-		j.Args = slices.Concat(j.Args, []string{"-test.run=" + rerun.Pattern(test)}, testflag.Given(isForTrial), flags)
-		j.Env = guestEnv(rerun.Env(), "failed")
+		// Otherwise all tests that share a set-up would try the same runs of it, and one seed would fail them all.
+		j.Seed += uint64(crc32.ChecksumIEEE([]byte(s.test.ID.Top))) << 32
+		j.Vary, j.Yields, j.NoPauses = spec.Plan.Vary, spec.Plan.Yields, spec.NoPauses
+		j.Env = append(guestEnv(s.launch.Env, keep), fmt.Sprint("DIST_SEED=", spec.Plan.Seed), "DIST_REPORT="+job.SummaryDir)
+		return j
 	}
+	j.Env = guestEnv(s.launch.Env, "failed")
 	spec.Name = "trial"
 	spec.Discard = false
 	spec.Brief = false
@@ -67,7 +64,7 @@ func guestEnv(env []string, keep string) []string {
 		"TZ=", "TMPDIR=", "GOTMPDIR=", "GOCOVERDIR=", "DIST_ARTIFACTS_DIR=", "DIST_ARTIFACTS_KEEP=", "DIST_CLUSTER_ENGINE=",
 		"DIST_EXPLORE", "DIST_SEED=", "DIST_SIMULATE=", "DIST_OWNER=", "DIST_REPORT=", "DIST_DEBUG=", "DIST_COVERDIR=",
 	}
-	return append(own, slices.DeleteFunc(env, func(v string) bool {
+	return append(own, slices.DeleteFunc(slices.Clone(env), func(v string) bool {
 		return slices.ContainsFunc(dropped, func(prefix string) bool { return strings.HasPrefix(v, prefix) })
 	})...)
 }
@@ -105,7 +102,7 @@ func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err erro
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
 	cmd.Env = runtimeEnv()
-	if err := runChild(cmd); err != nil && ctx.Err() != nil && cmd.ProcessState != nil {
+	if err := RunChild(cmd); err != nil && ctx.Err() != nil && cmd.ProcessState != nil {
 		return r, cutOff{ctx.Err(), cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}
 	} else if err != nil {
 		return r, explainExit(err, stderr.String())

@@ -26,7 +26,7 @@ func parseTestLine(args []string, own *flag.FlagSet) (_ *testLine, err error) {
 			args, err = line.Take(args)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w (go tool distkit help test lists the flags)", err)
+			return nil, fmt.Errorf("%w (go tool distkit help %s lists the flags)", err, own.Name())
 		}
 	}
 	return &line, nil

@@ -2,10 +2,15 @@
 
 package distkit
 
-import "os/exec"
+import (
+	"errors"
+	"os/exec"
+)
 
 // dieWithParent does nothing: a go command whose dist is killed runs to its end.
 func dieWithParent(*exec.Cmd) {}
 
 // endWithGoRun does nothing: who runs dist is not known.
 func endWithGoRun() {}
+
+func execWithParent([]string) error { return errors.ErrUnsupported }

@@ -233,7 +233,7 @@ func wrap(lead, paragraph string) string {
 }
 
 // commonCommands is how many of the commands most users need. They come first.
-const commonCommands = 4
+const commonCommands = 5
 
 func listCommands(w io.Writer) {
 	var b strings.Builder
@@ -253,6 +253,7 @@ func listCommands(w io.Writer) {
 	b.WriteString(`
 Examples:
 
+  go tool distkit simulate ./...                   any project's tests, with five seeds each
   go tool distkit test ./...                       all tests; nothing has to be generated first
   go tool distkit test -run TestLeader -count=10   go test flags are passed through
   go tool distkit search -for=5m ./...             look for bugs with the tests that call explore.Run

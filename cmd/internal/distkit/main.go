@@ -40,6 +40,10 @@ func Main() {
 	if c := process.Inherited(); c != nil {
 		beNode(c)
 	}
+	if len(os.Args) > 2 && os.Args[1] == execBound {
+		fmt.Fprintln(os.Stderr, execWithParent(os.Args[2:]))
+		os.Exit(exitTrouble)
+	}
 	if asked, err := vettool.Identify(os.Args[1:], "dist", os.Stdout); asked {
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -103,6 +107,7 @@ var commands []*command
 
 func init() {
 	commands = []*command{
+		{"simulate", "find the flakes of any Go project's tests, in a simulation", simulateHelp, nil, true, setupSimulate},
 		{"test", "run go test and manage the tests' clusters", testHelp, nil, true, setupTest},
 		{"search", "run the searches of some packages for a given time", searchHelp, nil, false, setupSearch},
 		{"report", "render a run as an HTML timeline", reportHelp, reportedPackages, false, setupReport},

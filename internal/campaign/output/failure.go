@@ -36,12 +36,12 @@ const (
 
 // failure returns the short result of a failure, and its details.
 func (p *Printer) failure(f *campaign.Failure) (_ result.Text, details string) {
-	doubts, ofSimulation := blame(f)
+	doubts, ofSimulation := p.blame(f)
 	text := result.Text{
-		Headline: headline(f),
+		Headline: p.headline(f),
 		Problem:  withoutProof(f.Trial.Failure.Text),
 		Notes:    append(rarity(f), f.Notes...),
-		Next:     []result.Item{planItem(f), {Label: result.Replay, Text: p.replayCommand(f).String()}, p.reportItem(result.Report, f.Trial.Artifacts)},
+		Next:     []result.Item{planItem(f), {Label: result.Replay, Text: p.ReplayCommand(f).String()}, p.reportItem(result.Report, f.Trial.Artifacts)},
 	}
 	var more []string
 	if text.Problem != f.Trial.Failure.Text {
@@ -68,10 +68,10 @@ func (p *Printer) failure(f *campaign.Failure) (_ result.Text, details string) {
 	return text, "details of the failure below:\n" + strings.Join(more, "\n")
 }
 
-func headline(f *campaign.Failure) string {
+func (p *Printer) headline(f *campaign.Failure) string {
 	switch tries := plural.Either(f.Trials, "try", "tries"); {
 	case f.Trial.Ordinary != nil:
-		return fmt.Sprintf("the test fails with DIST_SEED=%d, after %s", f.Seed, plural.Of(f.Trials, "seed"))
+		return fmt.Sprintf("the test fails with %s, after %s", p.seed(f.Seed), plural.Of(f.Trials, "seed"))
 	case f.From == nil:
 		return fmt.Sprintf("found a failure in %s and %v", plural.Of(f.Trials, "trial"), f.Elapsed.Round(100*time.Millisecond))
 	case f.From.Known != "":
@@ -80,6 +80,9 @@ func headline(f *campaign.Failure) string {
 		return "the saved plan fails, after " + tries
 	}
 }
+
+// seed returns the setting that selects a seed.
+func (p *Printer) seed(seed uint64) string { return p.Command("").Setting("DIST_SEED", seed) }
 
 // anomaly matches the statement of a workload's anomaly, up to the operations that prove it.
 var anomaly = lazy.Regexp(`\A(.*workload: invalid .*(?:\n.*){1,2}?)\n(?: +1\. |fault |also found: |checked: )`)
@@ -194,7 +197,8 @@ func planItem(f *campaign.Failure) result.Item {
 	return item
 }
 
-func (p *Printer) replayCommand(f *campaign.Failure) rerun.Command {
+// ReplayCommand returns the command that repeats a failure.
+func (p *Printer) ReplayCommand(f *campaign.Failure) rerun.Command {
 	if f.Replay != nil {
 		return p.Command(f.Replay.Name())
 	}
@@ -207,7 +211,7 @@ func canShrink(f *campaign.Failure) bool {
 }
 
 func (p *Printer) furtherCommands(f *campaign.Failure) (lines []string) {
-	command := p.replayCommand(f)
+	command := p.ReplayCommand(f)
 	if canShrink(f) {
 		lines = appendItem(lines, result.Item{Label: "shrink", Text: command.With(campaign.EnvShrink, "5m").String()})
 	}

@@ -57,7 +57,7 @@ func (p *Printer) showTrials(e campaign.Progress) {
 
 func (p *Printer) beginShrinking(f *campaign.Failure, budget time.Duration) {
 	p.fewestSteps, p.improvements = len(f.Plan.Steps), progress.NewPacer(improvementPause)
-	p.say("%s: %s", headline(f), f.Trial.Failure.Summary())
+	p.say("%s: %s", p.headline(f), f.Trial.Failure.Summary())
 	if f.Saved != nil {
 		p.say("saved %s; shrinking %s for at most %v, or until Ctrl-C", f.Saved.Path, plural.Of(p.fewestSteps, "step"), budget)
 	}
@@ -66,7 +66,7 @@ func (p *Printer) beginShrinking(f *campaign.Failure, budget time.Duration) {
 func (p *Printer) showShrinking(e campaign.Shrinking) {
 	elapsed, steps := e.Elapsed.Round(time.Second), len(e.Best.Plan.Steps)
 	if p.Ordinary {
-		p.mention("DIST_SEED=%d fails; finding out what it needs: elapsed: %v", e.Failure.Seed, elapsed)
+		p.mention("%s fails; finding out what it needs: elapsed: %v", p.seed(e.Failure.Seed), elapsed)
 		return
 	}
 	show := p.mention

@@ -37,7 +37,7 @@ func (p *Printer) Result(r campaign.Result) (short, details string) {
 // artifacts, an error must not change the verdict.
 func (p *Printer) Record(r campaign.Result) {
 	f := r.Failure
-	command := p.replayCommand(f).String() + "\n"
+	command := p.ReplayCommand(f).String() + "\n"
 	if f.Saved != nil {
 		command += f.Saved.Path + "\n"
 	}
@@ -109,14 +109,14 @@ func (p *Printer) inconclusive(r campaign.Result) result.Text {
 	default:
 		end := r.Tally.End
 		if p.Ordinary {
-			text.Headline = fmt.Sprintf("the test cannot be simulated with DIST_SEED=%d", end.Plan.Seed)
+			text.Headline = fmt.Sprintf("the test cannot be simulated with %s", p.seed(end.Plan.Seed))
 		}
 		text.Headline += ":"
 		text.Causes = []string{end.Failure.Text} // whole, since a diagnosis ends with its remedy
 		text.Next = []result.Item{p.reportItem(result.Report, end.Artifacts)}
 	}
 	if r.Blame != nil {
-		if doubts, _ := blame(r.Blame); doubts != nil {
+		if doubts, _ := p.blame(r.Blame); doubts != nil {
 			text.Causes = append(append(text.Causes, "that trial was simulated:"), doubts...)
 		}
 	}
@@ -130,13 +130,13 @@ func (p *Printer) coverage(r campaign.Result) string {
 		lines := append([]string{"replayed " + r.Plan.Path + ": " + t.Counts()}, t.IdleSteps(r.Plan.Steps)...)
 		return strings.Join(lines, "\n") + t.Details()
 	}
-	first := fmt.Sprintf("%s in %v with DIST_SEED=%d", p.counts(t), t.Elapsed.Round(100*time.Millisecond), r.Seed) + circumstances(r)
+	first := fmt.Sprintf("%s in %v with %s", p.counts(t), t.Elapsed.Round(100*time.Millisecond), p.seed(r.Seed)) + circumstances(r)
 	if r.ReducedTo > 0 {
 		first += fmt.Sprintf("; reduced to %s at once because of timeouts", plural.Of(r.ReducedTo, "trial"))
 	}
 	lines := []string{first}
 	for _, o := range r.Passes {
-		lines = append(lines, fmt.Sprintf("DIST_SEED=%d: %v of virtual time, fingerprint %s", o.Plan.Seed, o.Simulation.Length.Round(time.Millisecond), o.Simulation.Fingerprint))
+		lines = append(lines, fmt.Sprintf("%s: %v of virtual time, fingerprint %s", p.seed(o.Plan.Seed), o.Simulation.Length.Round(time.Millisecond), o.Simulation.Fingerprint))
 	}
 	if isPlainSearch := p.For == 0 && !p.Ordinary; isPlainSearch && t.End == nil {
 		lines = append(lines, stepLines(t.Earliest.Plan.Nodes, t.Earliest.Plan.Steps, t.Earliest.Steps)...)

@@ -29,7 +29,9 @@ func variations(f *campaign.Failure) (lines []string) {
 	}
 	var unproven []string
 	for _, row := range f.Plan.Vary.Rows() {
-		if slices.Contains(f.Needs, row.Kind) {
+		if f.NeedsPause {
+			lines = append(lines, "it needs only a goroutine that pauses, for at most a few milliseconds: the code probably assumes a quick machine")
+		} else if slices.Contains(f.Needs, row.Kind) {
 			lines = append(lines, "it needs "+row.Need)
 		} else {
 			unproven = append(unproven, row.Need)
@@ -51,7 +53,7 @@ func variations(f *campaign.Failure) (lines []string) {
 }
 
 // blame returns the reasons to doubt that a simulated failure is one of the system, and the details that raise no doubt.
-func blame(f *campaign.Failure) (doubts, details []string) {
+func (p *Printer) blame(f *campaign.Failure) (doubts, details []string) {
 	if !f.Trial.IsSimulated() {
 		return nil, nil
 	}
@@ -79,7 +81,11 @@ func blame(f *campaign.Failure) (doubts, details []string) {
 	}
 	add(true, s.Denials()...)
 	if f.Plan.Vary == nil { // otherwise there is a better explanation
-		add(f.Suspect, fmt.Sprintf("the simulated date is %s: to change it, set date in [simulation] of distributed.toml", s.Date))
+		setting := "date in [simulation] of distributed.toml"
+		if p.Command("").Simulate != "" {
+			setting = "-date"
+		}
+		add(f.Suspect, fmt.Sprintf("the simulated date is %s: to change it, set %s", s.Date, setting))
 	}
 	if f.Suspect && real.Begun {
 		add(true, simulation.Env+"=off runs the test on real processes")

@@ -89,6 +89,7 @@ type goEnv struct {
 	modCache  string // GOMODCACHE
 
 	root, version string // of the toolchain
+	goos, goarch  string
 }
 
 // environment asks the go command for its environment. Some variables may be left out.
@@ -108,7 +109,7 @@ func (b *build) environment(ctx context.Context, but ...string) (*goEnv, error) 
 		delete(vars, name)
 	}
 	text, err := json.Marshal(vars)
-	return &goEnv{string(text), vars["GOMOD"], vars["GOWORK"], modCache, vars["GOROOT"], vars["GOVERSION"]}, err
+	return &goEnv{string(text), vars["GOMOD"], vars["GOWORK"], modCache, vars["GOROOT"], vars["GOVERSION"], vars["GOOS"], vars["GOARCH"]}, err
 }
 
 // A listed is a package in the output of go list.
@@ -132,6 +133,9 @@ type listed struct {
 
 	Imports, TestGoFiles []string
 	DefaultGODEBUG       string
+
+	Match   []string // the patterns of the command line that match it
+	ForTest string
 }
 
 const listFields = "-json=Dir,ImportPath,Name,Standard,DepOnly,Error,Module,Imports,TestGoFiles,DefaultGODEBUG," +

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/fault/preempt"
@@ -139,12 +138,9 @@ func (b *build) instrument(ctx context.Context, env *goEnv, selected instrumenta
 	if err != nil {
 		return nil, err
 	}
-	// With the program's flags, so that both are compiled against the same standard library.
-	tools.o.Flags = b.in("", "", "off", "readonly").o.Flags
-	args := slices.Concat([]string{"list", "-export", "-deps", "-f={{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"}, tools.o.Flags.Args, []string{"./hook"})
-	archives, err := tools.command(ctx, args...).Output()
+	archives, err := b.archives(ctx, tools, "./hook")
 	if err != nil {
-		return nil, b.buildError(said(err), err)
+		return nil, err
 	}
 	importcfg := filepath.Join(dir, "importcfg")
 	if err := os.WriteFile(importcfg, archives, 0o600); err != nil {
@@ -165,36 +161,4 @@ func (b *build) instrument(ctx context.Context, env *goEnv, selected instrumenta
 		}
 	}
 	return flags, nil
-}
-
-// buildTool writes the files of a module to the cache, and runs go build there with args, once for each
-// toolchain. It returns a build in that module.
-func (b *build) buildTool(ctx context.Context, env *goEnv, tool string, module map[string][]byte, args ...string) (tools *build, path string, err error) {
-	tools = &build{
-		p:   &config.Program{Name: tool, Package: moduleKey(module) + env.version},
-		gob: filepath.Join(env.root, "bin", "go"),
-		o:   &Options{Env: append(b.o.env(), "GOROOT="+env.root, "GOTOOLCHAIN=local", "GOWORK=off", "GOOS=", "GOARCH="), Root: b.o.Root},
-	}
-	dir, unlock, err := tools.lock(ctx)
-	if err != nil {
-		return nil, "", err
-	}
-	defer unlock()
-	tools.o.Dir = dir
-	if path, _, ok := tools.kept(dir); ok {
-		return tools, path, nil
-	}
-	for name, text := range module {
-		name = filepath.Join(dir, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, text, 0o600)); err != nil {
-			return nil, "", b.fail("build the tools for program "+b.p.Name, err)
-		}
-	}
-	if out, err := tools.command(ctx, append([]string{"build", "-ldflags=-s", "-o", outputOf(dir)}, args...)...).CombinedOutput(); err != nil {
-		return nil, "", b.buildError(lines(out), err)
-	}
-	if path, _, err = tools.keep(dir); err != nil {
-		return nil, "", b.fail("build the tools for program "+b.p.Name, err)
-	}
-	return tools, path, nil
 }

@@ -55,10 +55,8 @@ func (e NotSimulable) Error() string { return string(e) }
 
 // BuildSimulation is like [Build]. Its error may also be a [NotSimulable].
 func BuildSimulation(ctx context.Context, s Simulation, o Options) (*Executable, error) {
-	for _, flag := range []string{"-race", "-msan", "-asan", "-linkshared"} {
-		if o.Flags.Has(flag) {
-			return nil, NotSimulable(flag + " cannot be simulated: run the test without it")
-		}
+	if err := checkSimulable(o.Flags); err != nil {
+		return nil, err
 	}
 	if strings.HasPrefix(s.Package, "command-line-arguments") {
 		return nil, NotSimulable("go test was given files, which cannot be built again: give it a package")
@@ -66,6 +64,23 @@ func BuildSimulation(ctx context.Context, s Simulation, o Options) (*Executable,
 	b := &build{p: &config.Program{Name: path.Base(s.Package) + ".simulated.test", Package: s.Package}, o: &o}
 	b.variant = &variant{key: s.key(), prepare: s.prepare}
 	return b.orPrebuilt(ctx, b.fromSource)
+}
+
+func checkSimulable(f Flags) error {
+	for _, flag := range []string{"-race", "-msan", "-asan", "-linkshared"} {
+		if f.Has(flag) {
+			return NotSimulable(flag + " cannot be simulated: run the test without it")
+		}
+	}
+	return nil
+}
+
+// withDebugInfo returns flags with which the linker keeps the debug information, or else leaves it out unless the user wants it.
+func withDebugInfo(args []string, keep bool) []string {
+	if keep {
+		return append(args, "-ldflags="+goflags.Value(args, "ldflags")+" -s=false -w=false")
+	}
+	return append([]string{"-ldflags=-s -w"}, args...)
 }
 
 func (s Simulation) key() []string {
@@ -108,11 +123,7 @@ func (s Simulation) prepare(ctx context.Context, b *build, env *goEnv, dir strin
 	}
 	b.overlay = l.overlay
 	l.coverPrograms(tests)
-	if args := b.o.Flags.Args; s.Debug {
-		b.o.Flags.Args = append(args, "-ldflags="+goflags.Value(args, "ldflags")+" -s=false -w=false")
-	} else {
-		b.o.Flags.Args = append([]string{"-ldflags=-w"}, args...)
-	}
+	b.o.Flags.Args = withDebugInfo(b.o.Flags.Args, s.Debug)
 	if err := b.editToolchain(ctx, env, s.Tool); err != nil {
 		return l.inputs, err
 	}
@@ -201,6 +212,13 @@ type linking struct {
 // as if the system were broken, as mattn/go-sqlite3 does.
 var optionalCgo = lazy.Regexp(`^github\.com/(cockroachdb/pebble|DataDog/zstd|antithesishq/antithesis-sdk-go)(/|$)`)
 
+func (p *listed) checkCgo() error {
+	if len(p.CgoFiles) > 0 && !optionalCgo().MatchString(p.path()) {
+		return NotSimulable("package " + p.path() + " uses cgo, which cannot be simulated: if it also works without, set CGO_ENABLED=0")
+	}
+	return nil
+}
+
 // survey lists a program, or the tests, as for a real build, and selects the same packages for sites. It returns the program's own
 // package, and whether that is a main package that gets sites.
 func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, instrumented bool, err error) {
@@ -223,8 +241,8 @@ func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, in
 		return nil, false, b.compileError(lines([]byte(s.broken.Error())), s.broken)
 	}
 	for i, pkg := range s.packages {
-		if len(pkg.CgoFiles) > 0 && !optionalCgo().MatchString(pkg.path()) {
-			return nil, false, NotSimulable("package " + pkg.path() + " uses cgo, which cannot be simulated: if it also works without, set CGO_ENABLED=0")
+		if err := pkg.checkCgo(); err != nil {
+			return nil, false, err
 		}
 		if own == nil && !pkg.DepOnly && (!b.isTestBinary() || pkg.ImportPath == p.Package) {
 			own = &s.packages[i]
@@ -262,12 +280,14 @@ func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, in
 // ofMainModule returns the packages of the main module, or of the modules of a workspace.
 func ofMainModule(packages []listed) (own []*listed) {
 	for i, p := range packages {
-		if p.Module != nil && p.Module.Main && !p.isDist() {
+		if p.getsDefaultSites() {
 			own = append(own, &packages[i])
 		}
 	}
 	return own
 }
+
+func (p *listed) getsDefaultSites() bool { return p.Module != nil && p.Module.Main && !p.isDist() }
 
 // addProgram overlays a copy of a program's main package that can be imported, and returns its path.
 func (l *linking) addProgram(ctx context.Context, p *config.Program, tests *listed) (importPath string, err error) {

@@ -18,6 +18,8 @@ type Simulation struct {
 	Length      time.Duration  // in virtual time
 	Yielded     []vary.Yielded // the lines at which goroutines have yielded
 	Denied      []string       // what the kernel has denied or ignored only because it is a model
+	Faked       []string
+	Unvaried    bool
 
 	// Diverged says why a failure is not known to repeat exactly; "" if it is. The simulator sets it after a second run.
 	Diverged string

@@ -31,6 +31,8 @@ type Spec struct {
 	Keep    bool // keep the trial's artifacts, even if it passes
 	Discard bool // discard the trial's artifacts, even if it fails
 
+	NoPauses bool `json:",omitempty"` // in a simulation of an ordinary test, yields take no virtual time
+
 	// What earlier trials have shown. A replay ignores it.
 	FileMisses map[string]int // by file pattern: how often steps have waited for it without a hit; 0 once a step has hit it
 	Points     point.Table    // the points that earlier trials have passed and hit

@@ -160,8 +160,15 @@ func (l *listener) Write(b []byte) (int, error) {
 
 // CutFraming splits a line of -test.v=test2json into the test's own text, without marks, and the line of package testing that follows
 // it, if any.
-func CutFraming(line string) (text, framing string) {
-	escapes := releases[releaseOf(goVersion)].marksErrors
+func CutFraming(line string) (text, framing string) { return FramingOf(goVersion)(line) }
+
+// FramingOf returns [CutFraming] for the output of tests that were built with some version of Go.
+func FramingOf(version string) func(line string) (text, framing string) {
+	escapes := releases[releaseOf(version)].marksErrors
+	return func(line string) (text, framing string) { return cutFraming(line, escapes) }
+}
+
+func cutFraming(line string, escapes bool) (text, framing string) {
 	text = line
 	for i := 0; i < len(text); i++ {
 		if escapes && line[i] == markEscape {

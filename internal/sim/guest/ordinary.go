@@ -20,8 +20,6 @@ func (Guest) Install(s simulation.Session) error {
 	if !machine.Job.Ordinary {
 		return nil
 	}
-	plan := readSpec().Plan
-	machine.Vary(plan.Vary, plan.Yields)
 	simulation.NoteFaults = machine.NoteFaults
 
 	// A timer, because a check for leaks would find a goroutine.

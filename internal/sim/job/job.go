@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
@@ -24,6 +25,9 @@ type Job struct {
 
 	Test         string            // the name of the test whose explore.Run is meant
 	Ordinary     bool              // instead, the whole test is the trial
+	Vary         vary.Odds         // of an ordinary test; a search's trial has them in Spec, and begins to vary later
+	Yields       []string          // likewise
+	NoPauses     bool              // likewise
 	Spec         json.RawMessage   // a trial.Spec
 	Sites        map[string][]byte // by linked program; see sitename.Describe
 	DefaultSites bool              // they are those of the main module, which the configuration has not asked for

@@ -80,6 +80,9 @@ func run() (r job.Report) {
 	if Test, err = Start(Kernel.NewHost(job.TestHost, true), job.TestProgram, command, Job.Args, Job.Env); err != nil {
 		return job.Report{Problem: "the test cannot start: " + err.Error()}
 	}
+	if Job.Ordinary {
+		Vary(Job.Vary, Job.Yields)
+	}
 	select {
 	case r = <-reports:
 		return r

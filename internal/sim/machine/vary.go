@@ -18,6 +18,7 @@ var chooser *yield.Chooser
 func Vary(odds vary.Odds, sites []string) {
 	Kernel.Queue.Vary(odds)
 	chooser = yield.New(Kernel.Queue, odds[vary.Yield], sites, framesAt)
+	chooser.NoPauses = Job.NoPauses
 	if odds[vary.Yield] > 0 {
 		setYields(func(b *body, o *yield.Offer) (int, time.Duration) { return chooser.Choose(o, &b.budget) })
 	}

@@ -2,6 +2,7 @@ package rerun
 
 import (
 	"cmp"
+	"fmt"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
@@ -15,8 +16,10 @@ import (
 	"github.com/distkit/dist/internal/text/shellword"
 )
 
-// A Command is a go test command line for a POSIX shell.
+// A Command is a command line of go test, or of distkit simulate, for a POSIX shell.
 type Command struct {
+	Simulate string // "distkit simulate"; "" for go test
+
 	Env     []string // NAME=value
 	Flags   []string // of the go command
 	Pattern string   // the value of -run
@@ -42,8 +45,26 @@ func Test(name string) Command {
 	return c
 }
 
+// simulateFlags are the flags that distkit simulate has instead of variables.
+var simulateFlags = map[string]string{"DIST_SEED": "-seed", "DIST_EXPLORE": "-for", "DIST_DEBUG": "-debug"}
+
+// Setting returns a variable as the command takes it: "DIST_SEED=7", or "-seed=7".
+func (c Command) Setting(name string, value any) string {
+	if c.Simulate != "" {
+		name = cmp.Or(simulateFlags[name], name)
+	}
+	if name == "-debug" {
+		return name
+	}
+	return fmt.Sprint(name, "=", value)
+}
+
 // With returns the command with one more variable, in front of the others.
 func (c Command) With(name, value string) Command {
+	if setting := c.Setting(name, value); strings.HasPrefix(setting, "-") {
+		c.Flags = slices.Insert(slices.Clone(c.Flags), 0, setting)
+		return c
+	}
 	c.Env = slices.Insert(slices.Clone(c.Env), 0, name+"="+value)
 	return c
 }
@@ -61,7 +82,11 @@ func (c Command) String() string {
 		name, value, _ := strings.Cut(variable, "=")
 		words = append(words, name+"="+shellword.QuoteIfNeeded(value))
 	}
-	words = slices.Concat(words, []string{"go test -v"}, c.Flags, []string{"-run", shellword.Quote(c.Pattern), c.Package})
+	words = slices.Concat(words, []string{cmp.Or(c.Simulate, "go test"), "-v"})
+	for _, flag := range c.Flags {
+		words = append(words, shellword.QuoteIfNeeded(flag))
+	}
+	words = append(words, "-run", shellword.Quote(c.Pattern), shellword.QuoteIfNeeded(c.Package))
 	for _, flag := range c.Select {
 		words = append(words, shellword.Quote(flag))
 	}

@@ -2,7 +2,11 @@
 package transcript
 
 import (
+	"slices"
 	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // Flag makes a test binary print what Parse reads: as -v does, with a mark before each line of package testing.
@@ -24,6 +28,11 @@ type Test struct {
 	HasBegun   bool
 	IsParallel bool
 	Verdict    Verdict
+	Elapsed    time.Duration // in real time; 0 if that is not known
+
+	// Cause is the message with which a simulated top-level test, or one of its subtests, has first failed: "kv_test.go:12: lost".
+	// It is "" for a panic, and for a failure without a message.
+	Cause string
 
 	Acts []Act
 }
@@ -41,6 +50,7 @@ func Parse(top, output string, cutFraming func(line string) (text, framing strin
 	root := &Test{Name: top}
 	tests := map[string]*Test{top: root}
 	current := root
+	hasFailed := false
 	for line := range strings.Lines(output) {
 		text, framing := cutFraming(strings.TrimSuffix(line, "\n"))
 		if strings.TrimSpace(text) != "" || framing == "" {
@@ -59,6 +69,9 @@ func Parse(top, output string, cutFraming func(line string) (text, framing strin
 		if tests[name] != nil {
 			current = tests[name]
 			current.note(verb, words[3:])
+			if verb == "FAILING" && !hasFailed { // only the edited package testing prints that
+				root.Cause, hasFailed = current.lastMessage(), true
+			}
 		}
 	}
 	return root
@@ -88,6 +101,25 @@ func (t *Test) note(verb string, rest []string) {
 	case "PASS:", "FAIL:", "SKIP:":
 		t.Verdict = Verdict(strings.TrimSuffix(verb, ":"))
 	}
+}
+
+// messageStart matches the first line of a message of t.Log or t.Error.
+var messageStart = lazy.Regexp(`^\S.*?\.go:\d+: `)
+
+// lastMessage returns the message with which the test's acts end, or "".
+func (t *Test) lastMessage() string {
+	var lines []string
+	for _, a := range slices.Backward(t.Acts) {
+		lines = append(lines, a.Line)
+		if messageStart().MatchString(a.Line) {
+			slices.Reverse(lines)
+			return strings.Join(lines, "\n")
+		}
+		if !strings.HasPrefix(a.Line, "    ") {
+			break
+		}
+	}
+	return ""
 }
 
 // HasFailed reports whether the test has failed, or never ended.

@@ -50,6 +50,8 @@ var edits = map[string][]edit{
 		after(`return testBinary == "1"`, ` && !strings.Contains(os.Args[0], "/distsim_")`),
 		// The test must not notice -cover, or a failure would not repeat without that flag.
 		replace("cover.mode = mode", ""),
+		// Failures are told apart by their lines.
+		onEntry("(c *common) Fail()", "c.simNoteFailure()"),
 	},
 
 	// All processes share the counters of -cover, but each registers its packages again.
@@ -103,6 +105,8 @@ var edits = map[string][]edit{
 	"cmd/link/internal/loader": {after("osym := r.Sym(ndef + i)\n\t\tname := osym.Name(r.Reader)", "; name = simResolve(r.unit.Lib.Pkg, name)")},
 
 	"cmd/link/internal/ld": {
+		// The tests of a module that does not use dist cannot import the simulator.
+		after(`loadinternal(ctxt, "runtime")`, "; loadinternal(ctxt, simMachine)"),
 		// The runtime needs a table of the programs and their variables, before dead code is removed.
 		onEntry("(ctxt *Link) inittasks()", "simLink(ctxt)"),
 		// A program initializes only the packages that a real build would give it, in the same order.

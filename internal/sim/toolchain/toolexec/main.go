@@ -10,6 +10,7 @@
 // is written. With the KEY "main", the package is a program that an overlay has made importable, and gets its name back.
 //
 // LINKER is a linker that was built in this way, or "-" for the stock one. The N words are the user's own -toolexec.
+// For tests that do not import the simulator, the variable DISTKIT_SIMULATOR names an importcfg with its archives.
 //
 // dist embeds this program, so it may import only the standard library.
 package main
@@ -67,10 +68,25 @@ func prepare(args []string) ([]string, error) {
 		command, err = compile(slices.Delete(command, i, i+1), isProgram)
 	} else if filepath.Base(command[0]) == "link" && linker != "-" && slices.Contains(command, "-importcfg") {
 		command[0] = linker
+		err = addSimulator(command[slices.Index(command, "-importcfg")+1])
 	} else if filepath.Base(command[0]) == "cover" && slices.Contains(command, "-pkgcfg") {
 		err = coverOriginals(command)
 	}
 	return slices.Concat(wrapper, command), err
+}
+
+// addSimulator lets the linker find the simulator, if the tests do not import it.
+func addSimulator(importcfg string) error {
+	archives := os.Getenv("DISTKIT_SIMULATOR")
+	if archives == "" {
+		return nil
+	}
+	added, addedErr := os.ReadFile(archives)
+	own, err := os.ReadFile(importcfg)
+	if err := errors.Join(addedErr, err); err != nil {
+		return err
+	}
+	return os.WriteFile(importcfg, append(added, own...), 0o600) // the last line for a package counts
 }
 
 // coverOriginals changes the command of the cover tool for the copy of a program's main package. That tool ignores overlays, and

@@ -1,0 +1,175 @@
+package distkit
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/distkit/dist/internal/campaign/suite"
+	"github.com/distkit/dist/internal/sim/support"
+	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/shellword"
+)
+
+const simulateHelp = `usage: go tool distkit simulate [flags] [packages] [-- go test flags]
+
+Runs the tests that a project already has in a deterministic simulation, to find their
+flakes, leaks and deadlocks. Sleeps take no time, each seed gives the goroutines another
+schedule, and a failure prints a command that replays it exactly. The module need not
+mention dist, and none of its files changes.
+
+Each test runs alone, with five seeds. What cannot be simulated runs once on real Go,
+and that verdict counts. The summary lists those tests, and why.
+
+  -for DURATION     try new seeds for that long, for all tests together
+  -seed N           run only this seed, and nothing on real Go
+  -date YYYY-MM-DD  when the simulated clock starts; by default, the next midnight in UTC
+  -leaks            fail a test that leaves a goroutine stuck for good
+  -debug            run one test under Delve
+  -C dir            change to dir first
+
+Build flags, -run, -skip, -short, -v, -json, -cover and the flags of the test binaries
+work as with go test. -count multiplies the number of seeds, -p is the number of trials
+at once, and -timeout limits the real time of each test. -race, benchmarks, fuzzing and
+profiles need go test.
+
+Examples:
+
+  go tool distkit simulate ./...
+  go tool distkit simulate -for=1m ./...
+  go tool distkit simulate -seed=72 -run '^TestElection$' ./raft
+
+Exit status: 0 if all tests have passed, 1 if one has failed, 2 if a package does not
+build or some test has no verdict.
+`
+
+// A simulateRun is one run of distkit simulate.
+type simulateRun struct {
+	suite.Options
+	streams
+	line    *testLine
+	printer suite.Printer
+}
+
+func setupSimulate(own *flag.FlagSet) action {
+	r := new(simulateRun)
+	r.Date = time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, 1) // so that a certificate of today is valid
+	own.DurationVar(&r.For, "for", 0, "")
+	own.Func("seed", "", func(text string) (err error) {
+		if r.Seed, err = strconv.ParseUint(text, 10, 64); err != nil || r.Seed == 0 {
+			return errors.New("it must be a whole number from 1")
+		}
+		return nil
+	})
+	own.Func("date", "", func(text string) (err error) {
+		if r.Date, err = time.Parse(time.DateOnly, text); err != nil || r.Date.Year() < 1980 || r.Date.Year() > 2200 { // as in distributed.toml
+			return errors.New("it must be a date from 1980 to 2200, such as 2027-06-30")
+		}
+		return nil
+	})
+	own.BoolVar(&r.Leaks, "leaks", false, "")
+	own.BoolVar(&r.Debug, "debug", false, "")
+	dir := own.String("C", "", "")
+	return func(ctx context.Context, args []string, s streams) (err error) {
+		r.streams = s
+		r.Command.Simulate = ownCommand() + " simulate"
+		if r.line, err = parseTestLine(args, own); err != nil {
+			return err
+		}
+		if *dir != "" {
+			r.Command.Flags = append(r.Command.Flags, "-C="+*dir)
+		}
+		if err := support.Platform(runtime.GOOS, runtime.GOARCH, support.Releases[0]); err != nil { // the build checks the project's Go
+			return err
+		}
+		if err := chdir(*dir); err != nil {
+			return err
+		}
+		if err := r.readFlags(ctx); err != nil {
+			return err
+		}
+		return r.start(ctx)
+	}
+}
+
+// ownCommand returns the words with which the user can start this executable again.
+func ownCommand() string {
+	if name := installedAs(); name != "" {
+		return name
+	}
+	if self, _ := os.Executable(); strings.Contains(self, "go-build") { // go run or go tool
+		return rerun.Distkit()
+	}
+	return shellword.QuoteIfNeeded(os.Args[0])
+}
+
+func (r *simulateRun) start(ctx context.Context) (err error) {
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // as for distkit test
+	endWithGoRun()
+	self, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find this executable: %w", err)
+	}
+	if r.Dir, err = os.Getwd(); err != nil {
+		return fmt.Errorf("find the working directory: %w", err)
+	}
+	tmp, lock, err := makeTestDir()
+	if err != nil {
+		return fmt.Errorf("make a directory for this run: %w", err)
+	}
+	defer lock.Remove()
+	defer nodefiles.RemoveAll(tmp)
+	r.Env, r.TempDir, r.Exec = os.Environ(), tmp, goflags.Join([]string{self, execBound})
+	r.Progress = func(line string) { fmt.Fprintf(r.err, "distkit simulate: %s\n", inert.Text(line)) }
+
+	var summary suite.Summary
+	var coverage suite.Profile
+	err = suite.Run(ctx, r.Options, func(p *suite.Package) {
+		r.printer.Print(p)
+		summary.Add(p)
+		coverage.Add(p.Coverage)
+		p.Tests = nil
+	})
+	if err != nil && ctx.Err() != nil {
+		return errors.New("interrupted before any test has run")
+	} else if err != nil {
+		return err
+	}
+	r.tell(&summary)
+	if err := r.writeProfile(coverage); err != nil {
+		return err
+	}
+	switch {
+	case summary.IsPass():
+		return nil
+	case summary.Failed > 0 && summary.NotBuilt == nil:
+		return failed(exitFailed)
+	}
+	return failed(exitTrouble)
+}
+
+func (r *simulateRun) writeProfile(coverage suite.Profile) error {
+	name := r.line.value("coverprofile")
+	if name == "" {
+		return nil
+	}
+	if !filepath.IsAbs(name) {
+		name = filepath.Join(r.line.value("outputdir"), name)
+	}
+	if err := os.WriteFile(name, coverage.Format(), 0o666); err != nil {
+		return fmt.Errorf("-coverprofile: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,119 @@
+package distkit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/sys/goflags"
+)
+
+// This file says what the flags of go test mean for distkit simulate.
+
+// readFlags fills in the options from GOFLAGS and the command line. It refuses what a simulation cannot honor.
+func (r *simulateRun) readFlags(ctx context.Context) error {
+	r.Seeds, r.Timeout, r.Parallel = search.PlainTrials, 10*time.Minute, runtime.GOMAXPROCS(0)
+	r.printer.To = r.out
+	r.Patterns = r.line.Packages
+	r.Args = slices.Clone(r.line.Rest)
+	if i := slices.IndexFunc(r.Args, func(arg string) bool { return arg == "-args" || arg == "--args" }); i >= 0 {
+		r.Args = slices.Delete(r.Args, i, i+1)
+	}
+	r.Command.Args = r.Args
+	r.Command.Flags = append(r.Command.Flags, "-date="+r.Date.Format(time.DateOnly))
+	if r.Leaks {
+		r.Command.Flags = append(r.Command.Flags, "-leaks")
+	}
+	if r.For < 0 {
+		return fmt.Errorf("-for=%v: it must not be negative", r.For)
+	}
+
+	variable, err := goFlags(ctx)
+	if err != nil {
+		return err
+	}
+	var defaults goflags.Line
+	_, ofTests := goflags.Partition(goflags.Split(variable)) // the go command reads the others itself
+	for _, flag := range ofTests {
+		defaults.Take([]string{flag})
+	}
+	r.line.Known = append(defaults.Known, r.line.Known...)
+	for _, f := range r.line.Known {
+		if err := r.readFlag(f); err != nil {
+			return fmt.Errorf("%s: %w", strings.Join(f.Raw, " "), err)
+		}
+	}
+	r.Cover = r.Cover || goflags.IsOn(append(goflags.Split(variable), r.BuildFlags...), goflags.Coverage...)
+	if r.Cover {
+		r.BuildFlags = append(r.BuildFlags, "-cover")
+	}
+	r.printer.Cover, r.KeepLogs = r.Cover, r.printer.Verbose || r.printer.JSON
+	return nil
+}
+
+func (r *simulateRun) readFlag(f goflags.Flag) (err error) {
+	word := "-" + f.Name + "=" + f.Value
+	if build, _ := goflags.Partition([]string{word}); build != nil {
+		r.BuildFlags = append(r.BuildFlags, word)
+		if !slices.Contains(goflags.Coverage, f.Name) && f.Name != "a" { // a trial cannot tell those
+			r.Command.Flags = append(r.Command.Flags, strings.Join(f.Raw, "="))
+		}
+		return nil
+	}
+	switch f.Name {
+	case "run":
+		r.Selection.Run, err = f.Value, checkPattern(f.Value)
+	case "skip":
+		r.Selection.Skip, err = f.Value, checkPattern(f.Value)
+	case "short", "parallel", "fullpath":
+		r.TestFlags = append(r.TestFlags, word)
+		r.Command.Flags = append(r.Command.Flags, strings.Join(f.Raw, "="))
+	case "v":
+		r.printer.Verbose, err = strconv.ParseBool(f.Value)
+	case "json":
+		r.printer.JSON, err = strconv.ParseBool(f.Value)
+	case "failfast":
+		r.FailFast, err = strconv.ParseBool(f.Value)
+	case "timeout":
+		r.Timeout, err = time.ParseDuration(f.Value)
+	case "count":
+		r.Seeds, err = positive(f.Value)
+		r.Seeds *= search.PlainTrials
+	case "p":
+		r.Parallel, err = positive(f.Value)
+		r.BuildFlags = append(r.BuildFlags, word)
+	case "coverprofile":
+		r.Cover = true
+	case "outputdir": // for the profile
+	case "modcacherw":
+		r.BuildFlags = append(r.BuildFlags, word)
+	case "vet", "shuffle": // each simulated test runs alone
+		r.RealFlags = append(r.RealFlags, word)
+	default:
+		return errors.New("a simulation cannot do that: leave the flag out, or use go test")
+	}
+	return err
+}
+
+func checkPattern(pattern string) error {
+	_, err := regexp.Compile(pattern)
+	return err
+}
+
+// maxCount keeps a mistyped number from overflowing.
+const maxCount = 1_000_000
+
+func positive(text string) (int, error) {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 || n > maxCount {
+		return 0, fmt.Errorf("it must be a whole number from 1 to %d", maxCount)
+	}
+	return n, nil
+}

@@ -1,0 +1,169 @@
+// Package suite simulates the tests that a project already has, for distkit simulate.
+//
+//	build ──► list the tests ──► a campaign for each ──► go test for the rest ──► Package ──► Printer, Summary
+//
+// No test is dropped, and no limit of the simulation is a failure: what cannot be simulated runs on real Go, and that verdict counts.
+package suite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal"
+	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/text/progress"
+)
+
+// Options are the command line, and what a run needs of its process.
+type Options struct {
+	Patterns   []string // of the packages
+	Selection  sim.Selection
+	BuildFlags []string // such as "-tags=integration"
+	TestFlags  []string // those of go test that a trial gets too, such as "-short=true"
+	RealFlags  []string // those that only a run on real Go gets
+	Args       []string // for the test binaries
+
+	Seed     uint64        // the only seed, or with For the first; 0 if the user has named none
+	Seeds    int           // for each test, if there is neither Seed nor For
+	For      time.Duration // how long to try new seeds, for all tests together
+	Date     time.Time     // when the simulated clock starts
+	Timeout  time.Duration // in real time, for the trials of one test; 0 for none
+	Parallel int           // how many trials run at once
+
+	FailFast bool // begin no test after a failure
+	Leaks    bool // a goroutine that is stuck for good fails its test
+	Cover    bool
+	Debug    bool // open the trial of the only test in Delve
+	KeepLogs bool // also of the tests that pass
+
+	Dir     string   // what Patterns are relative to
+	Env     []string // of the go command and the tests
+	TempDir string   // the caller removes it
+	Exec    string   // the value of go test's -exec, which has a test binary end with the go command
+
+	// Command has the words that all printed commands share, apart from the selection and the package.
+	Command rerun.Command
+	// Progress shows a line at once. It is called from any goroutine.
+	Progress func(line string)
+}
+
+// A run is one call of Run.
+type run struct {
+	Options
+	realSlots chan struct{} // limits the go commands
+
+	hasFailure    atomic.Bool
+	tests, judged atomic.Int64
+	seeds         atomic.Int64
+}
+
+// Run simulates the tests of some packages, and passes each package to report when all its tests have ended, in the order of go test.
+// If ctx ends, the tests that are left have no verdict. The error is a refusal or the machine's trouble, with a remedy.
+func Run(ctx context.Context, o Options, report func(*Package)) error {
+	r := &run{Options: o, realSlots: make(chan struct{}, o.Parallel)}
+	packages, err := r.build(ctx)
+	if err != nil {
+		return err
+	}
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	defer r.showProgress()()
+
+	each(r.Parallel, packages, func(p *Package) { r.list(ctx, p) })
+	var hunts []*hunt
+	for _, p := range packages {
+		hunts = append(hunts, p.hunts...)
+	}
+	r.tests.Store(int64(len(hunts)))
+	if r.Debug && len(hunts) != 1 {
+		return fmt.Errorf("-debug needs exactly one test that can be simulated, not %d: select it with -run", len(hunts))
+	}
+
+	var wg sync.WaitGroup
+	wg.Go(func() { r.schedule(ctx, hunts, abort) })
+	for _, p := range packages {
+		wg.Go(func() {
+			defer close(p.ended)
+			p.simulating.Wait()
+			if err := r.conclude(ctx, p); err != nil {
+				abort(stop{err})
+			}
+		})
+	}
+	for _, p := range packages {
+		<-p.ended
+		report(p)
+	}
+	wg.Wait()
+	if s, ok := errors.AsType[stop](context.Cause(ctx)); ok {
+		return s.error
+	}
+	return nil
+}
+
+// A stop is the cause of a run that cannot go on, as when the disk is full.
+type stop struct{ error }
+
+func (r *run) build(ctx context.Context) ([]*Package, error) {
+	isFirstLine := true
+	ctx, done := progress.Show(ctx, "building the tests", func(line string) {
+		if isFirstLine {
+			line += "; a first build also compiles the standard library and all dependencies for simulation"
+		}
+		isFirstLine = false
+		r.Progress(line)
+	})
+	defer done()
+	what := program.Suite{Patterns: r.Patterns, Simulator: internal.Simulator(), Machine: internal.Machine, Debug: r.Debug, Dir: r.TempDir}
+	built, err := sim.BuildSuite(ctx, what, program.Options{Dir: r.Dir, Env: r.Env, Flags: program.Flags{Args: slices.Clone(r.BuildFlags)}})
+	var packages []*Package
+	for _, b := range built {
+		packages = append(packages, &Package{Path: b.Path, Dir: b.Dir, HasTests: b.HasTests, built: b, ended: make(chan struct{})})
+	}
+	return packages, err
+}
+
+// showProgress prints a line now and then, ever more rarely, until done is called.
+func (r *run) showProgress() (done func()) {
+	began, pacer := time.Now(), progress.NewPacer(10*time.Second)
+	ended := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for {
+			select {
+			case <-ended:
+				return
+			case <-time.After(time.Second):
+			}
+			if pacer.Due() {
+				r.Progress(fmt.Sprintf("elapsed: %v, %d of %d tests have a verdict, %d trials",
+					time.Since(began).Round(time.Second), r.judged.Load(), r.tests.Load(), r.seeds.Load()))
+			}
+		}
+	})
+	return func() {
+		close(ended)
+		wg.Wait()
+	}
+}
+
+// each calls f for all items, in their order and so many at once.
+func each[T any](parallel int, items []T, f func(T)) {
+	var next atomic.Int64
+	var wg sync.WaitGroup
+	for range min(parallel, len(items)) {
+		wg.Go(func() {
+			for i := next.Add(1) - 1; i < int64(len(items)); i = next.Add(1) - 1 {
+				f(items[i])
+			}
+		})
+	}
+	wg.Wait()
+}

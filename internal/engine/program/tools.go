@@ -1,0 +1,86 @@
+package program
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/config"
+)
+
+// This file builds the modules that dist carries as source, with the toolchain of the user's build.
+
+// inModule returns a build in the cache's directory for a module, and locks that. The caller writes the files.
+func (b *build) inModule(ctx context.Context, env *goEnv, name string, module map[string][]byte) (tools *build, unlock func(), err error) {
+	tools = &build{
+		p:   &config.Program{Name: name, Package: moduleKey(module) + env.version},
+		gob: filepath.Join(env.root, "bin", "go"),
+		o:   &Options{Env: append(b.o.env(), "GOROOT="+env.root, "GOTOOLCHAIN=local", "GOWORK=off", "GOOS=", "GOARCH="), Root: b.o.Root},
+	}
+	tools.o.Dir, unlock, err = tools.lock(ctx)
+	return tools, unlock, err
+}
+
+// writeModule writes the files that are missing or cut short. It leaves the others alone, since another build may be reading them.
+func (b *build) writeModule(dir string, module map[string][]byte) error {
+	for name, text := range module {
+		name = filepath.Join(dir, name)
+		if info, err := os.Stat(name); err == nil && info.Size() == int64(len(text)) {
+			continue
+		}
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, text, 0o600)); err != nil {
+			return b.fail("build the tools for program "+b.p.Name, err)
+		}
+	}
+	return nil
+}
+
+// unpack writes the files of a module to the cache, and returns a build in that module.
+func (b *build) unpack(ctx context.Context, env *goEnv, name string, module map[string][]byte) (*build, error) {
+	tools, unlock, err := b.inModule(ctx, env, name, module)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	now := time.Now()
+	os.Chtimes(tools.o.Dir, now, now) // so that it is not evicted
+	return tools, b.writeModule(tools.o.Dir, module)
+}
+
+// buildTool is like unpack, and runs go build there with args, once for each toolchain.
+func (b *build) buildTool(ctx context.Context, env *goEnv, tool string, module map[string][]byte, args ...string) (tools *build, path string, err error) {
+	tools, unlock, err := b.inModule(ctx, env, tool, module)
+	if err != nil {
+		return nil, "", err
+	}
+	defer unlock()
+	dir := tools.o.Dir
+	if path, _, ok := tools.kept(dir); ok {
+		return tools, path, nil
+	}
+	if err := b.writeModule(dir, module); err != nil {
+		return nil, "", err
+	}
+	if out, err := tools.command(ctx, append([]string{"build", "-ldflags=-s", "-o", outputOf(dir)}, args...)...).CombinedOutput(); err != nil {
+		return nil, "", b.buildError(lines(out), err)
+	}
+	if path, _, err = tools.keep(dir); err != nil {
+		return nil, "", b.fail("build the tools for program "+b.p.Name, err)
+	}
+	return tools, path, nil
+}
+
+// archives compiles a package of such a module with the flags of this build, so that both have the same standard library. It returns
+// the lines of an importcfg for the package, which comes last, and for its dependencies.
+func (b *build) archives(ctx context.Context, module *build, pkg string) ([]byte, error) {
+	module.o.Flags = b.in("", "", "off", "readonly").o.Flags
+	const format = "-f={{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
+	archives, err := module.command(ctx, slices.Concat([]string{"list", "-export", "-deps", format}, module.o.Flags.Args, []string{pkg})...).Output()
+	if err != nil {
+		return nil, b.buildError(said(err), err)
+	}
+	return archives, nil
+}

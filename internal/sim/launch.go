@@ -1,0 +1,77 @@
+package sim
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/sys/testflag"
+	"github.com/distkit/dist/internal/sys/workdir"
+	"github.com/distkit/dist/internal/text/transcript"
+)
+
+// This file says how the simulated test binary starts.
+
+// A Launch is how go test would start a test binary, to run one test.
+type Launch struct {
+	Dir       string
+	Args, Env []string // Args lacks the name of the binary
+}
+
+// A Selection is the values of -run and -skip.
+type Selection struct{ Run, Skip string }
+
+// Selects reports whether a top-level test runs.
+func (s Selection) Selects(top string) bool {
+	isSkipped := slices.Contains(strings.Split(session.Narrow(s.Skip, top), "|"), rerun.Pattern(top))
+	return (s.Run == "" || session.Narrow(s.Run, top) != "") && !isSkipped
+}
+
+// Only returns the value of -run, and any -test.skip, that run a top-level test alone, with the same subtests.
+func (s Selection) Only(top string) (pattern string, flags []string) {
+	if skip := session.Narrow(s.Skip, top); skip != "" {
+		flags = append(flags, "-test.skip="+skip)
+	}
+	return cmp.Or(session.Narrow(s.Run, top), rerun.Pattern(top)), flags
+}
+
+// Args returns the first arguments of a test binary that runs one ordinary test.
+func (s Selection) Args(top string) []string {
+	pattern, flags := s.Only(top)
+	return append([]string{transcript.Flag, "-test.run=" + pattern}, flags...)
+}
+
+func ownSelection() Selection { return Selection{testflag.Value("run"), testflag.Value("skip")} }
+
+// ownLaunch returns the launch for a test of this process.
+func ownLaunch(t Test) Launch {
+	l := Launch{Dir: workdir.Start(), Env: rerun.Env()}
+	if t.Ordinary {
+		l.Args = append(ownSelection().Args(t.ID.Top), testflag.Given(isForOrdinaryTest)...)
+	} else {
+		test, flags := t.ID.Selector()
+		l.Args = slices.Concat([]string{"-test.run=" + rerun.Pattern(test)}, testflag.Given(isForTrial), flags)
+	}
+	return l
+}
+
+// Command returns the go test command that selects the same ordinary test of this process, with the same subtests and flags.
+func (s *Simulator) Command() rerun.Command {
+	c := rerun.Test(s.test.ID.Top)
+	c.Pattern, c.Select = ownSelection().Only(s.test.ID.Top)
+	c.Select = append(c.Select, testflag.Given(isForSubtests)...)
+	return c
+}
+
+// isForTrial accepts -test.short and the package's own flags. The other flags of test frameworks select tests and shape their output,
+// and must not change a run.
+func isForTrial(name string) bool { return name == "test.short" || testflag.IsOwn(name) }
+
+// isForOrdinaryTest also accepts the flags for subtests and specs, which are a part of such a run.
+func isForOrdinaryTest(name string) bool { return isForTrial(name) || isForSubtests(name) }
+
+func isForSubtests(name string) bool {
+	return strings.HasPrefix(name, "ginkgo.") || slices.Contains([]string{"test.parallel", "test.fullpath"}, name)
+}

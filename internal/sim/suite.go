@@ -1,0 +1,85 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim/support"
+	"github.com/distkit/dist/internal/sim/toolchain"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/lazy"
+)
+
+// This file simulates the tests of packages that do not import dist, for a command.
+
+// A Package is a package whose tests were to be built for simulation. Its Err is an [Unavailable] if they can never be simulated.
+type Package struct {
+	*program.SuitePackage
+	tempDir string
+}
+
+// BuildSuite builds the tests of some packages. The caller sets all of s but its Tool and Supports, and owns its directory. The
+// error is a refusal with a remedy, or the machine's trouble.
+func BuildSuite(ctx context.Context, s program.Suite, o program.Options) ([]Package, error) {
+	s.Tool, s.Supports = toolchain.Module(), support.Platform
+	o.Root = func() (string, error) { return s.Dir, nil }
+	built, err := program.BuildSuite(ctx, s, o)
+	if err != nil {
+		return nil, classify(err)
+	}
+	var packages []Package
+	for _, p := range built {
+		if p.Err != nil {
+			if p.Err = classify(p.Err); !errors.As(p.Err, new(Unavailable)) {
+				return nil, p.Err
+			}
+		}
+		packages = append(packages, Package{p, s.Dir})
+	}
+	return packages, nil
+}
+
+// Simulator returns the simulator of an ordinary test in the package, which must have an Executable.
+func (p Package) Simulator(t Test, l Launch) *Simulator {
+	t.Package, t.Ordinary = p.Path, true
+	t.Only = true // so that no remedy names DIST_SIMULATE
+	return &Simulator{
+		test: t, launch: l, goVersion: p.GoVersion, binary: &binary{path: p.Executable},
+		tempRoot:  func() (string, error) { return p.tempDir, nil },
+		coverHash: func() (string, error) { return "", nil }, // go test does not read the files
+	}
+}
+
+var testName = lazy.Regexp(`(?m)^(Test|Fuzz|Example)[\pL\pN_]*$`)
+
+// TestsIn returns the names in the output of -list.
+func TestsIn(output string) []string { return testName().FindAllString(output, -1) }
+
+// List returns the names of the package's tests, fuzz tests and examples, in their order. The launch must select no test. That runs
+// TestMain, and fails if TestMain does, cannot be simulated, or runs no tests.
+func (p Package) List(ctx context.Context, t Test, l Launch) ([]string, error) {
+	l.Args = slices.Concat([]string{"-test.list=."}, l.Args)
+	s := p.Simulator(t, l)
+	report, err := s.execute(ctx, s.newJob(trial.Spec{Discard: true}))
+	if err != nil {
+		return nil, err
+	}
+	run := report.Ordinary
+	names := TestsIn(string(run.Output))
+	switch {
+	case run.Hang != "":
+		return nil, errors.New("the set-up of the package hangs in a simulation")
+	case run.Exit != "":
+		line := excerpt.FirstLine(cmp.Or(panicIn(run.Output), strings.TrimSpace(string(run.Output))))
+		return nil, fmt.Errorf("the set-up of the package fails in a simulation: %s", cmp.Or(line, run.Exit))
+	case names == nil:
+		return nil, errors.New("the package lists no tests in a simulation")
+	}
+	return names, nil
+}

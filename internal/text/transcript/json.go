@@ -1,0 +1,129 @@
+package transcript
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/text/lazy"
+)
+
+// This file converts between transcripts and the events of go test -json.
+
+// An Event is a line of go test -json; see go doc cmd/test2json.
+type Event struct {
+	Time        time.Time `json:",omitzero"`
+	Action      string
+	Package     string   `json:",omitempty"`
+	Test        string   `json:",omitempty"`
+	Elapsed     *float64 `json:",omitempty"` // seconds
+	Output      string   `json:",omitempty"`
+	Key         string   `json:",omitempty"`
+	Value       string   `json:",omitempty"`
+	ImportPath  string   `json:",omitempty"`
+	FailedBuild string   `json:",omitempty"`
+}
+
+// A Package is what go test has done with one package.
+type Package struct {
+	Tests      []*Test
+	Output     string // of its build, and outside its tests, without go test's own conclusion
+	Verdict    Verdict
+	IsNotBuilt bool
+}
+
+// Test returns a top-level test, or nil if it has not begun.
+func (p *Package) Test(name string) *Test {
+	for _, t := range p.Tests {
+		if t.Name == name {
+			return t
+		}
+	}
+	return nil
+}
+
+var verdicts = map[string]Verdict{"pass": Pass, "fail": Fail, "skip": Skip}
+
+// conclusion matches the lines with which the test binary and go test end.
+var conclusion = lazy.Regexp(`^((PASS|FAIL)\n|(ok  |FAIL|\?   )\t|exit status \d+\n|coverage: |\t\S+\t\tcoverage: )`)
+
+// ParseJSON reads what go test -json has printed for one package. Lines that are no events count as output.
+func ParseJSON(output string) *Package {
+	p := new(Package)
+	tests := make(map[string]*Test)
+	unfinished := make(map[*Test]string) // long lines come in parts
+	var outside strings.Builder
+	for line := range strings.Lines(output) {
+		var e Event
+		if json.Unmarshal([]byte(line), &e) != nil {
+			e = Event{Output: line}
+		}
+		t := tests[e.Test]
+		switch {
+		case e.Action == "run":
+			tests[e.Test] = p.begin(tests, e.Test)
+		case t == nil && verdicts[e.Action] != "":
+			p.Verdict, p.IsNotBuilt = verdicts[e.Action], e.FailedBuild != ""
+		case t == nil:
+			if !conclusion().MatchString(e.Output) {
+				outside.WriteString(e.Output)
+			}
+		case e.Action == "attr":
+			t.Acts = append(t.Acts, Act{Key: e.Key, Value: e.Value})
+		case verdicts[e.Action] != "":
+			if t.Verdict = verdicts[e.Action]; e.Elapsed != nil {
+				t.Elapsed = time.Duration(*e.Elapsed * float64(time.Second))
+			}
+		case e.Action == "output":
+			text, isWhole := strings.CutSuffix(unfinished[t]+e.Output, "\n")
+			if unfinished[t] = ""; !isWhole {
+				unfinished[t] = text
+			} else if !framingLine().MatchString(text) {
+				t.Acts = append(t.Acts, Act{Line: strings.TrimPrefix(text, "    ")})
+			}
+		}
+	}
+	p.Output = outside.String()
+	return p
+}
+
+var framingLine = lazy.Regexp(`^(=== (RUN|PAUSE|CONT|NAME|ATTR) |\s*--- (PASS|FAIL|SKIP): )`)
+
+func (p *Package) begin(tests map[string]*Test, name string) *Test {
+	t := &Test{Name: name, HasBegun: true}
+	if parent := parentOf(tests, nil, name); parent != nil {
+		parent.Acts = append(parent.Acts, Act{Subtest: t})
+	} else {
+		p.Tests = append(p.Tests, t)
+	}
+	return t
+}
+
+// Events returns the events of go test -json for a test, without their time and package. Their Output is that of go test -v. A test
+// that has not ended counts as failed.
+func (t *Test) Events() []Event {
+	events := []Event{{Action: "run", Test: t.Name}, t.output("=== RUN   " + t.Name)}
+	for _, a := range t.Acts {
+		switch {
+		case a.Subtest != nil:
+			events = append(events, a.Subtest.Events()...)
+		case a.Key != "":
+			events = append(events, Event{Action: "attr", Test: t.Name, Key: a.Key, Value: a.Value})
+		default:
+			events = append(events, t.output("    "+a.Line))
+		}
+	}
+	end := Event{Action: strings.ToLower(string(cmp.Or(t.Verdict, Fail))), Test: t.Name, Elapsed: new(t.Elapsed.Round(10 * time.Millisecond).Seconds())}
+	return append(events, t.output(t.Headline()), end)
+}
+
+func (t *Test) output(line string) Event {
+	return Event{Action: "output", Test: t.Name, Output: line + "\n"}
+}
+
+// Headline returns a line such as "--- FAIL: TestX (0.12s)".
+func (t *Test) Headline() string {
+	return fmt.Sprintf("--- %s: %s (%.2fs)", cmp.Or(t.Verdict, Fail), t.Name, t.Elapsed.Seconds())
+}
