@@ -173,7 +173,7 @@ func cutFraming(line string, escapes bool) (text, framing string) {
 	for i := 0; i < len(text); i++ {
 		if escapes && line[i] == markEscape {
 			i++
-		} else if line[i] == markFraming {
+		} else if line[i] == markFraming && (escapes || isFraming(line[i+1:])) {
 			text, framing = line[:i], line[i+1:]
 		}
 	}
@@ -181,6 +181,12 @@ func cutFraming(line string, escapes bool) (text, framing string) {
 		text = string(unmark([]byte(text)))
 	}
 	return text, framing
+}
+
+// isFraming reports whether what follows a mark is from package testing. Before Go 1.27, a test's own text can have that byte too.
+func isFraming(rest string) bool {
+	word, _, _ := strings.Cut(strings.TrimLeft(rest, " "), " ")
+	return slices.Contains([]string{"===", "---", "PASS", "FAIL", "FAIL:", "testing:"}, word)
 }
 
 // unmark returns a line without the marks around errors, and with its escapes undone.
