@@ -82,5 +82,6 @@ func (t target) writeCounter(b []byte) (int, syscall.Errno) {
 	}
 	c.value += added
 	c.readable.Broadcast()
+	t.process.spin()
 	return counterSize, 0
 }

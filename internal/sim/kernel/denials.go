@@ -23,6 +23,14 @@ func (p *Process) deny(what string) { p.kernel.Denied(p.Host.Net.Name, what) }
 // hiddenDirs would differ from run to run, or from machine to machine. They have only what the kernel puts there.
 var hiddenDirs = []string{"/proc", "/sys", "/dev"}
 
+// sharedMemoryDir is an ordinary directory, which begins empty.
+const sharedMemoryDir = "/dev/shm"
+
+// isCompleteDir reports whether a directory below hiddenDirs lacks nothing that Linux would have there.
+func isCompleteDir(dir string) bool {
+	return strings.HasPrefix(dir+"/", sharedMemoryDir+"/") || path.Base(dir) == "fd"
+}
+
 // noteMissing follows each lookup of a path, which may be relative to a directory.
 func (p *Process) noteMissing(dir *memfs.Inode, name string, errno syscall.Errno) {
 	if errno != unix.ENOENT && errno != unix.EROFS {
@@ -30,6 +38,9 @@ func (p *Process) noteMissing(dir *memfs.Inode, name string, errno syscall.Errno
 	}
 	if !path.IsAbs(name) {
 		name = path.Join(dir.Path(), name)
+	}
+	if name = path.Clean(name); isCompleteDir(path.Dir(name)) {
+		return
 	}
 	if slices.ContainsFunc(hiddenDirs, func(hidden string) bool { return strings.HasPrefix(name, hidden+"/") }) {
 		p.deny("the file " + name)

@@ -17,17 +17,22 @@ import (
 
 // A description is an open file, a socket, one end of a pipe, a counter or an epoll. Duplicated descriptors share it.
 type description struct {
-	file      *memfs.File
-	socket    *netstack.Socket
-	counter   *counter
-	epoll     *epoll
-	isPipe    bool     // it is made of a socket, but is none
-	inotify   *inotify // nil for anything else
-	flags     int
-	hasPeeked bool // the program knows what has arrived, so a read must not be short
-	users     int
-	interests []*interest // of the epolls that watch it
+	file    *memfs.File
+	socket  *netstack.Socket
+	pipe    *pipeEnd
+	counter *counter
+	epoll   *epoll
+	inotify *inotify     // it is made of a socket, but is none
+	inode   *memfs.Inode // see inodeOf
+
+	flags      int
+	knowsInput bool // the program has been told what has arrived, so a read must not be short
+	isChannel  bool // see Connect
+	users      int
+	interests  []*interest // of the epolls that watch it
 }
+
+func (d *description) isSocket() bool { return d.socket != nil && d.inotify == nil }
 
 // isPath reports whether the description only names a file, and cannot be used to access it.
 func (d *description) isPath() bool { return d.flags&unix.O_PATH != 0 }
@@ -90,6 +95,8 @@ func (d *description) release() {
 	switch {
 	case d.file != nil:
 		d.file.Close()
+	case d.pipe != nil:
+		d.pipe.close()
 	case d.inotify != nil:
 		d.inotify.close()
 	case d.counter != nil:
@@ -140,7 +147,11 @@ func readv(t target, a Args) (int, syscall.Errno) {
 }
 
 func writev(t target, a Args) (int, syscall.Errno) {
-	return t.write(gather(array[unix.Iovec](a[1], a[2])))
+	b := gather(array[unix.Iovec](a[1], a[2]))
+	if len(b) == 0 && t.isSocket() { // unlike write, it sends no empty message
+		return 0, 0
+	}
+	return t.write(b)
 }
 
 func gather(vectors []unix.Iovec) (b []byte) {
@@ -160,6 +171,8 @@ func (t target) read(b []byte) (int, syscall.Errno) {
 	switch {
 	case t.flags&unix.O_ACCMODE == unix.O_WRONLY:
 		return 0, unix.EBADF
+	case t.pipe != nil:
+		return t.readPipe(b)
 	case t.inotify != nil:
 		return t.readEvents(b)
 	case t.socket != nil && len(b) == 0:
@@ -185,8 +198,8 @@ func (t target) write(b []byte) (int, syscall.Errno) {
 	switch {
 	case t.flags&unix.O_ACCMODE == unix.O_RDONLY:
 		return 0, unix.EBADF
-	case t.isPipe && len(b) == 0:
-		return 0, 0
+	case t.pipe != nil:
+		return t.writePipe(b)
 	case t.socket != nil:
 		return t.send(b, nil, 0)
 	case t.file == nil:
@@ -199,11 +212,16 @@ func (t target) write(b []byte) (int, syscall.Errno) {
 
 // retries reports whether a call has to be made again, after it has waited for a signal. flags are those of recv(2).
 func (t target) retries(errno syscall.Errno, flags int, s *sched.Signal) bool {
-	if errno != unix.EAGAIN || t.flags&unix.O_NONBLOCK != 0 || flags&unix.MSG_DONTWAIT != 0 {
+	if errno != unix.EAGAIN || !t.blocks(flags) {
 		return false
 	}
 	t.process.kernel.Queue.Await(s, sched.Never)
 	return true
+}
+
+// blocks reports whether a call with some flags of recv(2) may wait.
+func (d *description) blocks(flags int) bool {
+	return d.flags&unix.O_NONBLOCK == 0 && flags&unix.MSG_DONTWAIT == 0
 }
 
 func closeDescriptor(t target, a Args) (int, syscall.Errno) {
@@ -254,52 +272,45 @@ func fcntl(t target, a Args) (int, syscall.Errno) {
 		if t.isPath() {
 			return 0, unix.EBADF
 		}
-		t.flags = t.flags&^settable | value&settable
-		if t.file != nil {
-			t.file.Flags = t.flags
+		if value&unix.O_ASYNC != 0 || (t.pipe != nil && value&unix.O_DIRECT != 0) {
+			return 0, Unsupported
 		}
+		t.setFlags(t.flags&^settable | value&settable)
 	case unix.F_GETLK, unix.F_SETLK, unix.F_SETLKW:
 		return 0, t.lockRange(memfs.ProcessLock, command, at[unix.Flock_t](a[2]))
 	case unix.F_OFD_GETLK, unix.F_OFD_SETLK, unix.F_OFD_SETLKW:
 		return 0, t.lockRange(memfs.FileLock, command-unix.F_OFD_GETLK+unix.F_GETLK, at[unix.Flock_t](a[2]))
-	case unix.F_GETPIPE_SZ, unix.F_SETPIPE_SZ: // the users of splice probe these
-		return 0, unix.EINVAL
+	case unix.F_GETPIPE_SZ, unix.F_SETPIPE_SZ:
+		if t.pipe == nil {
+			return 0, unix.EBADF
+		}
+		if command == unix.F_SETPIPE_SZ {
+			return t.resizePipe(value)
+		}
+		return t.pipe.maxPages * pipePage, 0
 	default:
 		return 0, Unsupported
 	}
 	return 0, 0
 }
 
-// ioctl knows no device, so nothing is a terminal.
-func ioctl(t target, a Args) (int, syscall.Errno) {
-	if a[1].int() != unix.SIOCINQ || t.socket == nil {
-		return 0, unix.ENOTTY
+func (d *description) setFlags(flags int) {
+	d.flags = flags
+	if d.file != nil {
+		d.file.Flags = flags
 	}
-	t.hasPeeked = true
-	*at[int32](a[2]) = int32(t.socket.Unread())
-	return 0, 0
 }
 
-func fstat(t target, a Args) (int, syscall.Errno) {
-	if t.file != nil {
-		return 0, stat(t.process, t.file.Inode, a[1])
+// inodeOf returns the inode of any description. Few programs ask for that of a socket, so it is created on demand.
+func (p *Process) inodeOf(d *description) *memfs.Inode {
+	switch {
+	case d.file != nil:
+		return d.file.Inode
+	case d.inode != nil:
+	case d.isSocket():
+		d.inode = p.kernel.FS.NewAnonymous(unix.S_IFSOCK | 0o777)
+	default:
+		d.inode = p.kernel.FS.NewAnonymous(0o600)
 	}
-	st := unix.Stat_t{Mode: unix.S_IFSOCK | 0o777, Nlink: 1}
-	if t.isPipe {
-		st.Mode = unix.S_IFIFO | 0o600
-	} else if t.socket == nil {
-		st.Mode = 0o600
-	}
-	*at[unix.Stat_t](a[1]) = st
-	return 0, 0
-}
-
-func pipe2(p *Process, a Args) (int, syscall.Errno) {
-	r, w := netstack.Pair(p.Host.Net, p.Host.Net)
-	p.kernel.sizeBuffers(pipeCapacity, r, w)
-	*at[[2]int32](a[0]) = [2]int32{
-		int32(p.install(&description{socket: r, isPipe: true}, a[1].int()|unix.O_RDONLY)),
-		int32(p.install(&description{socket: w, isPipe: true}, a[1].int()|unix.O_WRONLY)),
-	}
-	return 0, 0
+	return d.inode
 }

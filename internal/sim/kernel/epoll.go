@@ -150,7 +150,7 @@ func (e *epoll) collect(results []unix.EpollEvent) (count int) {
 		in := e.queue[0]
 		e.queue = e.queue[1:]
 		in.isQueued = false
-		events := in.events()
+		events := in.watched.report(int16(in.request.Events))
 		if events == 0 {
 			continue
 		}
@@ -178,5 +178,5 @@ func epollWait(t target, a Args, timeout time.Duration) (int, syscall.Errno) {
 	}
 	t.users++ // the wait goes on if another goroutine closes the descriptor
 	defer t.release()
-	return t.process.awaitEvents(&t.epoll.readable, timeout, func() int { return t.epoll.collect(array[unix.EpollEvent](a[1], a[2])) })
+	return t.process.awaitEvents(&t.epoll.readable, timeout, a[4], func() int { return t.epoll.collect(array[unix.EpollEvent](a[1], a[2])) })
 }

@@ -21,21 +21,23 @@ import (
 // A fileProgram makes random calls below a directory. Its choices depend only on its seed and on their results.
 type fileProgram struct {
 	system
-	random *rand.Rand
-	root   result
-	fds    [4]result // negative if closed
-	paths  []string
-	flags  []int // of open(2), apart from the access mode
-	modes  []int // of fallocate(2)
-	onDisk bool  // avoid the calls after which the two disks may differ
+	random      *rand.Rand
+	root        result
+	fds         [4]result // negative if closed
+	paths       []string
+	flags       []int // of open(2), apart from the access mode
+	modes       []int // of fallocate(2)
+	permissions []int
+	onDisk      bool // avoid the calls after which the two disks may differ
 }
 
 func newFileProgram(s system, dir string, seed uint64) *fileProgram {
 	return &fileProgram{
 		system: s, random: rand.New(rand.NewPCG(seed, 0)), root: s.open(dir, unix.O_RDONLY), fds: [4]result{-1, -1, -1, -1},
-		paths: strings.Fields("a a a a b b b c d d d/a d/a d/d"),
-		flags: []int{0, 0, 0, 0, 0, 0, 0, 0, unix.O_TRUNC, unix.O_APPEND, unix.O_EXCL, unix.O_DSYNC, unix.O_SYNC},
-		modes: []int{0, unix.FALLOC_FL_KEEP_SIZE, unix.FALLOC_FL_KEEP_SIZE | unix.FALLOC_FL_PUNCH_HOLE},
+		paths:       strings.Fields("a a a a b b b c d d d/a d/a d/d"),
+		flags:       []int{0, 0, 0, 0, 0, 0, 0, 0, unix.O_TRUNC, unix.O_APPEND, unix.O_EXCL, unix.O_DSYNC, unix.O_SYNC},
+		modes:       []int{0, unix.FALLOC_FL_KEEP_SIZE, unix.FALLOC_FL_KEEP_SIZE | unix.FALLOC_FL_PUNCH_HOLE},
+		permissions: []int{0o700, 0o755},
 	}
 }
 
@@ -103,12 +105,15 @@ func (p *fileProgram) onName(verb string, slot int) []any {
 		b := make([]byte, r.IntN(5))
 		return []any{name, p.call(unix.SYS_READLINKAT, p.root, name, b), b}
 	case "chmod":
-		return []any{name, p.call(unix.SYS_FCHMODAT, p.root, name, oneOf(r, 0o700, 0o755))}
+		return []any{name, p.call(unix.SYS_FCHMODAT, p.root, name, oneOf(r, p.permissions...))}
 	case "chown":
 		return []any{name, p.call(unix.SYS_FCHOWNAT, p.root, name, os.Getuid(), -1, 0)}
 	case "stat":
 		st, flags := new(unix.Stat_t), oneOf(r, 0, unix.AT_SYMLINK_NOFOLLOW)
 		return []any{name, flags, p.call(unix.SYS_NEWFSTATAT, p.root, name, st, flags), describe(st)}
+	case "access":
+		mode := r.IntN(8)
+		return []any{name, mode, p.call(unix.SYS_FACCESSAT2, p.root, name, mode, unix.AT_EACCESS)}
 	case "syncdir":
 		return []any{p.call(unix.SYS_FSYNC, p.root)}
 	}

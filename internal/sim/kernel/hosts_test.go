@@ -286,5 +286,8 @@ func TestNameServer(t *testing.T) {
 	expect(t, "AAAA", lookup("b.", dnsmessage.TypeAAAA), l.ip("b/6"))
 	expect(t, "TXT", lookup("b.", dnsmessage.TypeTXT), "RCodeSuccess")
 	expect(t, "an unknown name", lookup("db.test.", dnsmessage.TypeA), "RCodeNameError")
+	for _, name := range []string{"_grpc_config.b.", "_grpclb._tcp.localhost.", "db.invalid."} {
+		expect(t, name, lookup(name, dnsmessage.TypeTXT), "RCodeNameError")
+	}
 	expect(t, "denials", l.denied, "the name db.test")
 }

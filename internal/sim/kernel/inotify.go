@@ -38,7 +38,7 @@ type watch struct {
 
 func inotifyInit(p *Process, a Args) (int, syscall.Errno) {
 	in := &inotify{queue: p.kernel.Queue, socket: p.Host.Net.NewSocket(unix.AF_UNIX, unix.SOCK_DGRAM)}
-	return p.install(&description{socket: in.socket, isPipe: true, inotify: in}, a[0].int()|unix.O_RDONLY), 0
+	return p.install(&description{socket: in.socket, inotify: in}, a[0].int()|unix.O_RDONLY), 0
 }
 
 func inotifyAddWatch(t target, a Args) (int, syscall.Errno) {
@@ -46,11 +46,14 @@ func inotifyAddWatch(t target, a Args) (int, syscall.Errno) {
 	in := t.inotify
 	mask := uint32(a[2].Word)
 	n, errno := p.view.Lookup(p.dir, a[1].string(), mask&unix.IN_DONT_FOLLOW == 0)
+	p.noteMissing(p.dir, a[1].string(), errno)
 	switch {
 	case in == nil:
 		return 0, unix.EINVAL
 	case errno != 0:
 		return 0, errno
+	case p.permit(n, unix.R_OK) != 0:
+		return 0, unix.EACCES
 	case mask&(unix.IN_ACCESS|unix.IN_CLOSE|unix.IN_ONESHOT) != 0:
 		return 0, Unsupported
 	}

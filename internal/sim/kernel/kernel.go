@@ -29,8 +29,9 @@ type Kernel struct {
 	pids       int
 	hosts      []*Host
 	clusters   int
-	starts     map[int64]bool  // the microseconds in which processes have started
-	logs       map[string]*log // by path
+	starts     map[int64]bool         // the microseconds in which processes have started
+	logs       map[string]*log        // by path
+	pipes      map[*memfs.Inode]*pipe // those that are open
 	lastLogged time.Duration
 }
 
@@ -39,8 +40,9 @@ func New(q *sched.Queue, bypass func(func())) *Kernel {
 	k := &Kernel{
 		Queue: q, FS: memfs.New(q, bypass), Net: netstack.New(q), Denied: func(string, string) {},
 		uid: syscall.Getuid(), gid: syscall.Getgid(), pids: 100, starts: make(map[int64]bool), logs: make(map[string]*log),
+		pipes: make(map[*memfs.Inode]*pipe),
 	}
-	for _, dir := range append(hiddenDirs, "/dev/shm") {
+	for _, dir := range append(hiddenDirs, sharedMemoryDir) {
 		k.FS.Install(dir, syscall.S_IFDIR|0o755, nil)
 	}
 	for _, name := range []string{"null", "zero", "random", "urandom"} {

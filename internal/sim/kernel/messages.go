@@ -15,8 +15,16 @@ import (
 
 // send sends with a header, or to the peer if that is nil. A blocking socket sends all of b.
 func (t target) send(b []byte, h *netstack.Header, flags int) (sent int, errno syscall.Errno) {
-	if flags&^(unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL|unix.MSG_MORE) != 0 {
+	protocol := t.socket.Protocol()
+	supported := unix.MSG_DONTWAIT | unix.MSG_NOSIGNAL | unix.MSG_EOR
+	if protocol != unix.IPPROTO_UDP { // it would join datagrams
+		supported |= unix.MSG_MORE
+	}
+	if flags&^supported != 0 {
 		return 0, Unsupported
+	}
+	if protocol != unix.IPPROTO_TCP && !t.isChannel { // those two have to wait for their buffers or their peers in the end
+		defer t.process.spin()
 	}
 	for {
 		n, errno := t.socket.Send(b[sent:], h)
@@ -29,6 +37,9 @@ func (t target) send(b []byte, h *netstack.Header, flags int) (sent int, errno s
 		case sent > 0:
 			return sent, 0
 		default:
+			if errno == unix.EPIPE && t.socket.Type == unix.SOCK_STREAM && flags&unix.MSG_NOSIGNAL == 0 {
+				t.process.breakPipe()
+			}
 			return 0, errno
 		}
 	}
@@ -36,46 +47,72 @@ func (t target) send(b []byte, h *netstack.Header, flags int) (sent int, errno s
 
 // sendWith is like send, for a struct sockaddr and control messages. Either may be empty.
 func (t target) sendWith(b, sockaddr, control []byte, flags int) (_ int, errno syscall.Errno) {
-	if len(control) > 0 && !t.socket.IsInternet() { // descriptors or credentials
+	s := t.socket
+	if len(control) > 0 && !s.IsInternet() { // descriptors or credentials
 		return 0, Unsupported
 	}
-	to, _ := t.socket.Peer()
-	if len(sockaddr) > 0 {
+	var to netstack.Addr
+	switch peer, peerErrno := s.Peer(); {
+	case len(sockaddr) > 0 && s.Type == unix.SOCK_DGRAM:
 		if to, errno = t.decodeAddr(sockaddr, false); errno != 0 {
 			return 0, errno
 		}
+		if s.IsInternet() && to.IP.Port() == 0 {
+			return 0, unix.EINVAL
+		}
+	case s.IsInternet():
+		to = peer
+	case len(sockaddr) == 0, s.Type == unix.SOCK_SEQPACKET:
+	case peerErrno == 0:
+		return 0, unix.EISCONN
+	default:
+		return 0, unix.EOPNOTSUPP
 	}
-	h := t.socket.HeaderTo(to)
+	h := s.HeaderTo(to)
 	if errno := decodeControl(control, &h); errno != 0 {
 		return 0, errno
 	}
 	return t.send(b, &h, flags)
 }
 
-// receive returns the whole size of a datagram, even if b is shorter. A stream has no header.
+// receive returns the whole size of a message, even if b is shorter. Only a datagram has a header.
 func (t target) receive(b []byte, flags int) (int, *netstack.Header, syscall.Errno) {
-	supported := unix.MSG_DONTWAIT | unix.MSG_PEEK | unix.MSG_CMSG_CLOEXEC
-	if t.socket.Type == unix.SOCK_DGRAM {
-		supported |= unix.MSG_TRUNC | unix.MSG_WAITALL
-	}
-	if flags&^supported != 0 {
-		return 0, nil, Unsupported
+	isStream := t.socket.Type == unix.SOCK_STREAM
+	supported := unix.MSG_DONTWAIT | unix.MSG_PEEK | unix.MSG_CMSG_CLOEXEC | unix.MSG_WAITALL | unix.MSG_NOSIGNAL
+	if !isStream {
+		supported |= unix.MSG_TRUNC
 	}
 	peek := flags&unix.MSG_PEEK != 0
-	t.hasPeeked = t.hasPeeked || peek
+	waitsForAll := isStream && flags&unix.MSG_WAITALL != 0
+	if flags&^supported != 0 || (waitsForAll && peek) {
+		return 0, nil, Unsupported
+	}
+	t.knowsInput = t.knowsInput || peek
+	n, h, errno := t.receiveSome(b, flags)
+	for waitsForAll && errno == 0 && n < len(b) && t.awaitMore(flags) {
+		more, _, _ := t.receiveSome(b[n:], flags)
+		n += more
+	}
+	return n, h, errno
+}
+
+func (t target) receiveSome(b []byte, flags int) (int, *netstack.Header, syscall.Errno) {
 	for {
-		n, h, errno := t.socket.Receive(t.shortened(b), peek)
+		n, h, errno := t.socket.Receive(t.shortened(b), flags&unix.MSG_PEEK != 0)
+		if errno == unix.EAGAIN && t.blocks(flags) && t.socket.IsReadShut() {
+			return 0, nil, 0
+		}
 		if !t.retries(errno, flags, &t.socket.Readable) {
 			return n, h, errno
 		}
 	}
 }
 
-func senderOf(h *netstack.Header) netstack.Addr {
-	if h == nil {
-		return netstack.Addr{}
+// awaitMore reports whether a stream has more data, after waiting if it may. It leaves an error for the next call.
+func (t target) awaitMore(flags int) bool {
+	for !t.socket.CanRead() && t.retries(unix.EAGAIN, flags, &t.socket.Readable) {
 	}
-	return h.From
+	return t.socket.Unread() > 0
 }
 
 // receivedSize returns the result of a call that has received something of a size into b.
@@ -94,7 +131,7 @@ func recvfrom(t target, a Args) (int, syscall.Errno) {
 	b := array[byte](a[1], a[2])
 	n, h, errno := t.receive(b, a[3].int())
 	if errno == 0 {
-		t.encodeAddr(senderOf(h), at[byte](a[4]), at[uint32](a[5]))
+		t.encodeSender(n, h, at[byte](a[4]), at[uint32](a[5]))
 	}
 	return receivedSize(n, b, a[3].int()), errno
 }
@@ -132,7 +169,7 @@ func (t target) receiveMessage(m *unix.Msghdr, flags int) (int, syscall.Errno) {
 		m.Flags = unix.MSG_TRUNC
 	}
 	scatter(vectors, b[:min(n, len(b))])
-	t.encodeAddr(senderOf(h), m.Name, &m.Namelen)
+	t.encodeSender(n, h, m.Name, &m.Namelen)
 	encodeControl(t.socket, h, m)
 	return receivedSize(n, b, flags), 0
 }

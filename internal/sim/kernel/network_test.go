@@ -85,10 +85,11 @@ func TestBuffersAreBounded(t *testing.T) {
 	expect(t, "first write", p.a.write(p.client, data), 2<<20)
 	p.Queue.Sleep(time.Second)
 	expect(t, "second write", p.a.write(p.client, data), failure(unix.EAGAIN))
-	p.Queue.At(5*time.Second, func() { p.b.read(p.server) })
+	p.Queue.At(3*time.Second, func() { p.b.read(p.server) })
+	p.Queue.At(5*time.Second, func() { p.b.must(unix.SYS_READ, p.server, make([]byte, 1<<20)) })
 	p.a.must(trapPollWait, p.client, 'w')
 	p.expectTime(t, 5*time.Second)
-	expect(t, "write after a read", p.a.write(p.client, data), 64<<10)
+	expect(t, "write after the reads", p.a.write(p.client, data), 64<<10+1<<20)
 }
 
 func TestCutHoldsAndDelivers(t *testing.T) {

@@ -93,13 +93,33 @@ func (p *Process) open(dir *memfs.Inode, name string, flags int, mode uint32) (i
 	if errno != 0 {
 		return 0, errno
 	}
+	if f.Inode.Is(unix.S_IFIFO) && flags&unix.O_PATH == 0 {
+		return p.openFIFO(f.Inode, flags)
+	}
 	return p.install(&description{file: f}, flags), 0
+}
+
+// mknodat cannot create devices.
+func mknodat(p *Process, a Args) (int, syscall.Errno) {
+	mode := uint32(a[2].Word)
+	kind := cmp.Or(mode&unix.S_IFMT, unix.S_IFREG)
+	if kind != unix.S_IFREG && kind != unix.S_IFIFO && kind != unix.S_IFSOCK {
+		return 0, Unsupported
+	}
+	e, errno := p.entry(a[0], a[1])
+	if errno == 0 {
+		_, errno = p.files.Create(e, kind|mode&0o7777&^p.umask, "")
+	}
+	return 0, errno
 }
 
 func mkdirat(p *Process, a Args) (int, syscall.Errno) {
 	e, errno := p.entry(a[0], a[1])
 	if errno == 0 {
 		_, errno = p.files.Create(e, unix.S_IFDIR|uint32(a[2].Word)&0o1777&^p.umask, "")
+	}
+	if errno == unix.EROFS { // a control group, most likely
+		p.deny("new directories in /proc and /sys")
 	}
 	return 0, errno
 }
@@ -204,10 +224,7 @@ func byPath(f inodeCall) call {
 
 func byDescriptor(f inodeCall) call {
 	return onDescriptor(func(t target, a Args) (int, syscall.Errno) {
-		if t.file == nil {
-			return 0, unix.EINVAL
-		}
-		return 0, f(t.process, t.file.Inode, a[1])
+		return 0, f(t.process, t.process.inodeOf(t.description), a[1])
 	})
 }
 
@@ -238,13 +255,6 @@ func statfs(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
 	return 0
 }
 
-func access(_ *Process, n *memfs.Inode, mode Arg) syscall.Errno {
-	if mode.int()&unix.X_OK != 0 && n.Mode&0o111 == 0 && !n.IsDir() {
-		return unix.EACCES
-	}
-	return 0
-}
-
 func chmod(p *Process, n *memfs.Inode, mode Arg) syscall.Errno {
 	return p.files.Chmod(n, uint32(mode.Word)&0o7777)
 }
@@ -270,6 +280,9 @@ func truncate(p *Process, n *memfs.Inode, size Arg) syscall.Errno {
 func chdir(p *Process, n *memfs.Inode, _ Arg) syscall.Errno {
 	if !n.IsDir() {
 		return unix.ENOTDIR
+	}
+	if errno := p.permit(n, unix.X_OK); errno != 0 {
+		return errno
 	}
 	p.dir = n
 	return 0

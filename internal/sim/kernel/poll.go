@@ -108,17 +108,31 @@ func pollReset(t target, a Args) (int, syscall.Errno) {
 	return pollReady, 0
 }
 
+// mayProceed reports whether a read or a write is worth another try. The events of a socket would not do: some last while its
+// calls still fail with EAGAIN, and Go's poller is edge-triggered.
+func (d *description) mayProceed(mode int) bool {
+	switch {
+	case d.socket != nil && mode == 'w':
+		return d.socket.CanWrite()
+	case d.socket != nil:
+		return d.socket.CanRead()
+	case mode == 'w':
+		return d.ready(unix.POLLOUT) != 0
+	}
+	return d.ready(unix.POLLIN) != 0
+}
+
 func pollWait(t target, a Args) (int, syscall.Errno) {
 	if t.file != nil { // dup2 has replaced it
 		return pollReady, 0
 	}
 	readable, writable := t.signals()
 	for mode := a[1].int(); ; {
-		signal, event := readable, int16(unix.POLLIN)
+		signal := readable
 		if mode == 'w' {
-			signal, event = writable, unix.POLLOUT
+			signal = writable
 		}
-		if result, _ := pollReset(t, a); result != pollReady || t.ready(event) != 0 {
+		if result, _ := pollReset(t, a); result != pollReady || t.mayProceed(mode) {
 			return result, 0
 		}
 		t.process.kernel.Queue.Await(signal, t.deadline(mode))

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/sim/kernel/unix"
 
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
+	"github.com/distkit/dist/internal/sim/kernel/netstack"
 )
 
 // This file has the files of /proc, /sys and /etc that describe a host to libraries for metrics. Computing takes no virtual time,
@@ -20,7 +21,7 @@ import (
 
 // mountGenerated gives a new process its view of the files.
 func (p *Process) mountGenerated() {
-	p.view = p.kernel.FS.NewView()
+	p.view = p.kernel.FS.NewView(p.permit)
 	p.view.Mount("/proc", p.procDir())
 	p.view.Mount("/sys", lazily(sysFiles))
 	p.view.Mount("/dev/fd", memfs.Symlink("/proc/self/fd"))
@@ -98,12 +99,32 @@ func (p *Process) procFiles() memfs.Tree {
 }
 
 func (p *Process) sysctls() memfs.Tree {
+	firstPort, lastPort := netstack.EphemeralPorts()
 	return memfs.Tree{
-		"fs":     memfs.Tree{"file-max": line(math.MaxInt64), "nr_open": line(maxDescriptors)},
-		"kernel": memfs.Tree{"hostname": line(p.Host.Net.Hostname), "osrelease": line(release), "ostype": line("Linux"), "pid_max": line(1 << 22)},
-		"net":    memfs.Tree{"core": memfs.Tree{"somaxconn": line(4096)}},
-		"vm":     memfs.Tree{"max_map_count": line(65530), "overcommit_memory": line(0)},
+		"fs": memfs.Tree{"file-max": line(math.MaxInt64), "nr_open": line(maxDescriptors), "pipe-max-size": line(maxPipeCapacity)},
+		"kernel": memfs.Tree{
+			"hostname": line(p.Host.Net.Hostname), "osrelease": line(release), "ostype": line("Linux"), "pid_max": line(1 << 22),
+			"random": memfs.Tree{"boot_id": line(bootID), "entropy_avail": line(256), "uuid": memfs.Text(p.newUUID)},
+		},
+		"net": memfs.Tree{
+			"core": memfs.Tree{"somaxconn": line(netstack.MaxBacklog), "rmem_max": line(netstack.MaxBuffer), "wmem_max": line(netstack.MaxBuffer)},
+			"ipv4": memfs.Tree{"ip_local_port_range": fixed(fmt.Sprintf("%d\t%d\n", firstPort, lastPort))},
+			"ipv6": memfs.Tree{"bindv6only": line(0), "conf": memfs.Tree{"all": memfs.Tree{"disable_ipv6": line(0)}}},
+			"unix": memfs.Tree{"max_dgram_qlen": line(p.kernel.Net.MaxQueue())},
+		},
+		"vm": memfs.Tree{"max_map_count": line(65530), "overcommit_memory": line(0)},
 	}
+}
+
+// bootID is the same for all hosts and all their lives, as it is for real nodes, which share a machine.
+const bootID = "01234567-89ab-4def-8123-456789abcdef"
+
+func (p *Process) newUUID() string {
+	b := make([]byte, 16)
+	p.readEntropy(b)
+	b[6] = b[6]&0x0f | 0x40 // version 4
+	b[8] = b[8]&0x3f | 0x80 // the variant of RFC 9562
+	return fmt.Sprintf("%x-%x-%x-%x-%x\n", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
 func cpuInfo() (text string) {
@@ -139,15 +160,6 @@ func (h *Host) statistics() string {
 		text += fmt.Sprintf(format, cpu, idle)
 	}
 	return text + fmt.Sprintf("intr 0\nctxt 0\nbtime %d\nprocesses %d\nprocs_running 1\nprocs_blocked 0\n", h.clock.Wall/time.Second, h.kernel.pids)
-}
-
-func netFiles() memfs.Tree {
-	return memfs.Tree{
-		"dev": fixed("Inter-| Receive | Transmit\n" +
-			" face |bytes packets errs drop fifo frame compressed multicast|bytes packets errs drop fifo colls carrier compressed\n" +
-			"    lo: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n"),
-		"netstat": fixed("IpExt: InOctets OutOctets\nIpExt: 0 0\n"),
-	}
 }
 
 // sysFiles is /sys. Its control group is like that of a container without limits.

@@ -23,24 +23,31 @@ func (p *Process) ownFiles() memfs.Tree {
 
 func (p *Process) threadFiles() memfs.Tree {
 	return memfs.Tree{
-		"cgroup":    line("0::/"),
-		"cmdline":   nulTerminated(p.command.Args),
-		"comm":      line(p.name()),
-		"cwd":       linkTo(p.dir),
-		"environ":   nulTerminated(p.command.Env),
-		"exe":       memfs.Symlink(cmp.Or(p.command.Executable, deleted)),
-		"fd":        memfs.Dir{Names: p.descriptorNames, Child: p.descriptorLink},
-		"io":        zeros("%s: %d\n", "rchar wchar syscr syscw read_bytes write_bytes cancelled_write_bytes"),
-		"limits":    memfs.Text(limits),
-		"mountinfo": memfs.Text(mountInfo),
-		"mounts":    memfs.Text(mountTable),
-		"net":       lazily(netFiles),
-		"root":      memfs.Symlink("/"),
-		"stat":      memfs.Text(p.statistics),
-		"statm":     memfs.Text(memoryPages),
-		"status":    memfs.Text(p.status),
+		"cgroup":        line("0::/"),
+		"cmdline":       nulTerminated(p.command.Args),
+		"comm":          line(p.name()),
+		"cpuset":        line("/"),
+		"cwd":           linkTo(p.dir),
+		"environ":       nulTerminated(p.command.Env),
+		"exe":           memfs.Symlink(cmp.Or(p.command.Executable, deleted)),
+		"fd":            memfs.Dir{Names: p.descriptorNames, Child: p.descriptorLink},
+		"gid_map":       line(identityMap),
+		"io":            zeros("%s: %d\n", "rchar wchar syscr syscw read_bytes write_bytes cancelled_write_bytes"),
+		"limits":        memfs.Text(limits),
+		"mountinfo":     memfs.Text(mountInfo),
+		"mounts":        memfs.Text(mountTable),
+		"net":           lazily(p.Host.netFiles),
+		"oom_score_adj": line(0),
+		"root":          memfs.Symlink("/"),
+		"stat":          memfs.Text(p.statistics),
+		"statm":         memfs.Text(memoryPages),
+		"status":        memfs.Text(p.status),
+		"uid_map":       line(identityMap),
 	}
 }
+
+// identityMap says that the process is not in a user namespace.
+const identityMap = "         0          0 4294967295"
 
 func nulTerminated(words []string) memfs.Text {
 	return func() (text string) {
@@ -51,10 +58,15 @@ func nulTerminated(words []string) memfs.Text {
 	}
 }
 
-// deleted is the target of a link to a file without a name.
+// deleted ends the target of a link to a file without a name.
 const deleted = "(deleted)"
 
-func linkTo(n *memfs.Inode) memfs.Symlink { return memfs.Symlink(cmp.Or(n.Path(), deleted)) }
+func linkTo(n *memfs.Inode) memfs.MagicLink {
+	if n.Links() == 0 {
+		return memfs.MagicLink{Target: n.LastPath() + " " + deleted, To: n}
+	}
+	return memfs.MagicLink{Target: n.Path(), To: n}
+}
 
 func (p *Process) descriptorNames() (names []string) {
 	for fd, d := range p.descriptors {
@@ -67,23 +79,29 @@ func (p *Process) descriptorNames() (names []string) {
 
 func (p *Process) descriptorLink(name string) memfs.Generated {
 	fd, err := strconv.Atoi(name)
-	switch d := p.descriptor(fd); {
-	case err != nil, d == nil:
+	d := p.descriptor(fd)
+	if err != nil || d == nil {
 		return nil
-	case d.file != nil:
-		return linkTo(d.file.Inode)
-	case d.epoll != nil:
-		return memfs.Symlink("anon_inode:[eventpoll]")
-	case d.counter != nil && d.counter.timer != nil:
-		return memfs.Symlink("anon_inode:[timerfd]")
-	case d.counter != nil:
-		return memfs.Symlink("anon_inode:[eventfd]")
-	case d.inotify != nil:
-		return memfs.Symlink("anon_inode:inotify")
-	case d.isPipe:
-		return memfs.Symlink("pipe:[0]") // the inode number that fstat reports
 	}
-	return memfs.Symlink("socket:[0]")
+	n := p.inodeOf(d.description)
+	var target string
+	switch {
+	case !n.IsAnonymous():
+		return linkTo(n)
+	case n.Is(unix.S_IFIFO):
+		target = fmt.Sprintf("pipe:[%d]", n.Number)
+	case n.Is(unix.S_IFSOCK):
+		target = fmt.Sprintf("socket:[%d]", n.Number)
+	case d.epoll != nil:
+		target = "anon_inode:[eventpoll]"
+	case d.inotify != nil:
+		target = "anon_inode:inotify"
+	case d.counter != nil && d.counter.timer != nil:
+		target = "anon_inode:[timerfd]"
+	default:
+		target = "anon_inode:[eventfd]"
+	}
+	return memfs.MagicLink{Target: target, To: n}
 }
 
 func (p *Process) name() string {

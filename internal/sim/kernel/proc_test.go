@@ -5,6 +5,8 @@ package kernel
 import (
 	"fmt"
 	"path"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -50,6 +52,82 @@ func TestProcAgainstLinux(t *testing.T) {
 		for _, fd := range []result{file, s.must(unix.SYS_EPOLL_CREATE1, 0), s.must(unix.SYS_EVENTFD2, 0, 0)} {
 			name := fmt.Sprint("/proc/self/fd/", fd)
 			log(path.Base(s.readLink(name)), s.call(unix.SYS_CLOSE, fd), s.call(unix.SYS_FACCESSAT, unix.AT_FDCWD, name, 0))
+		}
+	})
+}
+
+func TestDescriptorsReopenAgainstLinux(t *testing.T) {
+	likeLinux(t, func(s system, dir string, log func(...any)) {
+		file := s.open(dir+"/a", unix.O_CREAT|unix.O_WRONLY)
+		s.remove(dir + "/a")
+		w, r := piped(s, channelKind{})
+		a, b := paired(s, channelKind{family: unix.AF_UNIX, kind: unix.SOCK_STREAM})
+		s.write(file, "deleted")
+		s.write(w, "piped")
+		log(path.Base(s.readLink(fmt.Sprint("/proc/self/fd/", file))))
+		inodes := make(map[uint64]bool)
+		for _, fd := range []result{file, r, w, a, b, s.must(unix.SYS_EVENTFD2, 0, 0)} {
+			defer s.must(unix.SYS_CLOSE, fd)
+			name := fmt.Sprint("/proc/self/fd/", fd)
+			var byName, direct unix.Stat_t
+			s.must(unix.SYS_NEWFSTATAT, unix.AT_FDCWD, name, &byName, 0)
+			s.must(unix.SYS_FSTAT, fd, &direct)
+			inodes[direct.Ino] = true
+			log(byName.Ino == direct.Ino, len(inodes), strings.Contains(s.readLink(name), fmt.Sprintf(":[%d]", direct.Ino)))
+			if again := s.call(unix.SYS_OPENAT, unix.AT_FDCWD, name, unix.O_NONBLOCK); again >= 0 {
+				log(s.read(again), s.call(unix.SYS_CLOSE, again))
+			} else {
+				log(direct.Mode&unix.S_IFMT == unix.S_IFSOCK && again == failure(unix.ENXIO)) // releases differ for an eventfd
+			}
+		}
+	})
+}
+
+// row returns the fields of a socket's line in a table of /proc/net.
+func (s system) row(table string, fd result) []string {
+	st := new(unix.Stat_t)
+	s.must(unix.SYS_FSTAT, fd, st)
+	file := s.open("/proc/net/"+table, 0)
+	defer s.must(unix.SYS_CLOSE, file)
+	var text strings.Builder
+	for more := s.read(file); more != ""; more = s.read(file) {
+		text.WriteString(more)
+	}
+	for line := range strings.Lines(text.String()) {
+		if fields := strings.Fields(line); slices.Contains(fields[6:], fmt.Sprint(st.Ino)) {
+			return fields
+		}
+	}
+	return nil
+}
+
+func TestSocketTablesAgainstLinux(t *testing.T) {
+	needIPv6(t)
+	t.Chdir(t.TempDir())
+	likeLinux(t, func(s system, _ string, log func(...any)) {
+		for _, c := range []struct {
+			table        string
+			family, kind int
+		}{
+			{"tcp", unix.AF_INET, unix.SOCK_STREAM}, {"tcp6", unix.AF_INET6, unix.SOCK_STREAM},
+			{"udp", unix.AF_INET, unix.SOCK_DGRAM}, {"udp6", unix.AF_INET6, unix.SOCK_DGRAM}, {"unix", unix.AF_UNIX, unix.SOCK_STREAM},
+		} {
+			fd, addr := s.bound(c.family, c.kind, "listener")
+			s.call(unix.SYS_LISTEN, fd, 1)
+			var row []string
+			for i := 0; row == nil && i < 10; i++ { // Linux may skip a line when other processes close sockets
+				row = s.row(c.table, fd)
+			}
+			if c.family == unix.AF_UNIX {
+				log(row[1:6], row[7:])
+			} else {
+				port := fmt.Sprintf(":%X", addr[2:4])
+				log(c.table, strings.TrimSuffix(row[1], port), row[2:5], row[7])
+			}
+			s.must(unix.SYS_CLOSE, fd)
+		}
+		for _, name := range []string{"kernel/random/boot_id", "kernel/random/uuid", "net/ipv4/ip_local_port_range"} {
+			log(regexp.MustCompile(`[0-9a-f]+`).ReplaceAllString(s.readFile("/proc/sys/"+name), "0"))
 		}
 	})
 }

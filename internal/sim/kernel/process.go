@@ -70,7 +70,7 @@ func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Proces
 		Host: h, Done: make(chan struct{}), kernel: k, command: c, started: h.monotonic(), umask: 0o022,
 		entropy: k.Queue.Stream(fmt.Sprint("process ", h.lives, " of ", h.Net.Name)),
 	}
-	p.files = memfs.Caller{PID: k.pids, Disk: h.disk, Memory: k.FS.NewMemory(), Kill: func() { p.Signal(syscall.SIGKILL) }}
+	p.files = memfs.Caller{PID: k.pids, Disk: h.disk, Memory: k.FS.NewMemory(), Kill: func() { p.Signal(syscall.SIGKILL) }, Guard: p.permit}
 	p.mountGenerated()
 	if h.disk != nil {
 		h.disk.Remount()
@@ -99,10 +99,13 @@ func (p *Process) PID() int { return p.files.PID }
 // Exited reports whether Done is closed.
 func (p *Process) Exited() bool { return p.exited }
 
-// Connect gives two processes the ends of a Unix socket, and returns their descriptors.
+// Connect gives two processes the ends of a netstack.Channel, and returns their descriptors.
 func Connect(a, b *Process) (int, int) {
-	ours, theirs := netstack.Pair(a.Host.Net, b.Host.Net)
-	return a.install(&description{socket: ours}, syscall.O_RDWR), b.install(&description{socket: theirs}, syscall.O_RDWR)
+	ours, theirs := netstack.Channel(a.Host.Net, b.Host.Net)
+	install := func(p *Process, s *netstack.Socket) int {
+		return p.install(&description{socket: s, isChannel: true}, syscall.O_RDWR)
+	}
+	return install(a, ours), install(b, theirs)
 }
 
 // Print writes to the process's standard error, if that cannot block.

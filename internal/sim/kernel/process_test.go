@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/distkit/dist/internal/search/vary"
 )
 
 func (s system) clock(id int) time.Duration {
@@ -91,11 +89,16 @@ func TestSignalsToAStoppedProcess(t *testing.T) {
 func TestUnsupported(t *testing.T) {
 	p := newPair()
 	for what, got := range map[string]result{
-		"execve":      p.a.call(unix.SYS_EXECVE),
-		"call 9999":   p.a.call(9999),
-		"raw socket":  p.a.call(unix.SYS_SOCKET, unix.AF_INET, unix.SOCK_RAW),
-		"urgent data": p.a.call(unix.SYS_SENDTO, p.client, []byte("x"), unix.MSG_OOB),
-		"lease":       p.a.call(unix.SYS_FCNTL, 0, unix.F_SETLEASE),
+		"execve":            p.a.call(unix.SYS_EXECVE),
+		"call 9999":         p.a.call(9999),
+		"raw socket":        p.a.call(unix.SYS_SOCKET, unix.AF_INET, unix.SOCK_RAW),
+		"urgent data":       p.a.call(unix.SYS_SENDTO, p.client, []byte("x"), unix.MSG_OOB),
+		"a device":          p.a.call(unix.SYS_MKNODAT, unix.AT_FDCWD, "a", unix.S_IFCHR),
+		"packets in a pipe": p.a.call(unix.SYS_PIPE2, new([2]int32), unix.O_DIRECT),
+		"a corked datagram": p.a.call(unix.SYS_SENDTO, p.a.socket(unix.AF_INET, unix.SOCK_DGRAM), []byte("x"), unix.MSG_MORE),
+		"a disconnect":      p.a.call(unix.SYS_CONNECT, p.client, make([]byte, unix.SizeofSockaddrInet4)),
+		"SIGIO":             p.a.call(unix.SYS_FCNTL, p.client, unix.F_SETFL, unix.O_ASYNC),
+		"lease":             p.a.call(unix.SYS_FCNTL, 0, unix.F_SETLEASE),
 	} {
 		expect(t, what, got, failure(Unsupported))
 	}
@@ -150,40 +153,44 @@ func TestDenials(t *testing.T) {
 	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/kallsyms; a: netlink; b: the socket option 3 of level 6")
 }
 
-func TestVariationsKeepPromises(t *testing.T) {
-	p := newPair()
-	p.Queue.Vary(vary.Odds{vary.ShortRead: 1, vary.SmallBuffer: 1})
-	var pipe [2]int32
-	p.a.must(unix.SYS_PIPE2, &pipe, unix.O_NONBLOCK)
-	page := strings.Repeat("x", 4096)
-	p.a.write(result(pipe[1]), strings.Repeat("x", pipeCapacity-1))
-	expect(t, "an atomic write to a pipe", int(p.a.write(result(pipe[1]), page)), len(page))
-	expect(t, "a write to a full one", p.a.write(result(pipe[1]), page), failure(unix.EAGAIN))
-	p.Queue.Sleep(time.Second)
-	expect(t, "a read of it", len(p.a.read(result(pipe[0]))), pipeCapacity)
-
-	p.a.write(p.client, page)
-	first := p.b.receive(p.server)
-	peeked := p.b.must(unix.SYS_RECVFROM, p.server, []byte(page), unix.MSG_PEEK)
-	expect(t, "the rest after a short read", int(peeked), len(page)-len(first))
-	expect(t, "a read after a peek", len(p.b.read(p.server)), int(peeked))
-}
-
-func TestSmallBuffersLoseABurstOfDatagrams(t *testing.T) {
-	const burst = 1000
-	for _, odds := range []vary.Odds{nil, {vary.SmallBuffer: 1}} {
+func TestWhatTheModelLacksIsNamed(t *testing.T) {
+	listen := func(p *pair, backlog int) result {
+		fd := p.a.socket(unix.AF_INET, unix.SOCK_STREAM)
+		p.a.setOption(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)
+		p.a.must(unix.SYS_BIND, fd, sockaddr("127.0.0.1", 80))
+		return p.a.must(unix.SYS_LISTEN, fd, backlog)
+	}
+	for want, ask := range map[string]func(p *pair){
+		"": func(p *pair) { // Linux would answer the same
+			p.a.call(unix.SYS_OPENAT, unix.AT_FDCWD, "/proc/self/fd/99", 0)
+			p.a.call(unix.SYS_OPENAT, unix.AT_FDCWD, "/dev/shm/missing", 0)
+			p.a.call(unix.SYS_IOCTL, 1, unix.TIOCGWINSZ, new(unix.Winsize))
+			p.a.call(unix.SYS_FCHOWN, 1, p.uid, -1)
+		},
+		"the file /proc/self/maps":          func(p *pair) { p.a.call(unix.SYS_OPENAT, unix.AT_FDCWD, "//proc/self/maps", 0) },
+		"new directories in /proc and /sys": func(p *pair) { p.a.call(unix.SYS_MKDIRAT, unix.AT_FDCWD, "/sys/fs/cgroup/a", 0) },
+		"the ioctl 0x8912":                  func(p *pair) { p.a.call(unix.SYS_IOCTL, p.client, unix.SIOCGIFCONF) },
+		"the owners of files":               func(p *pair) { p.a.call(unix.SYS_FCHOWN, 1, -1, p.gid+1) },
+		"the socket option 2 of level 6": func(p *pair) {
+			p.a.call(unix.SYS_GETSOCKOPT, p.client, unix.IPPROTO_TCP, unix.TCP_MAXSEG, new(int32), new(uint32(4)))
+		},
+		"the socket option 18 of level 1": func(p *pair) { p.a.setOption(p.client, unix.SOL_SOCKET, unix.SO_RCVLOWAT, 2) },
+		"load balancing with SO_REUSEPORT": func(p *pair) {
+			listen(p, 1)
+			listen(p, 1)
+		},
+		"the limit of a listener's backlog": func(p *pair) {
+			listen(p, 1)
+			p.addr = sockaddr("127.0.0.1", 80)
+			for range 3 {
+				p.dial(p.a)
+			}
+		},
+	} {
 		p := newPair()
-		p.Queue.Vary(odds)
-		receiver, addr := p.b.bound(unix.AF_INET, unix.SOCK_DGRAM, "")
-		sender := p.a.socket(unix.AF_INET, unix.SOCK_DGRAM)
-		for range burst {
-			p.a.must(unix.SYS_SENDTO, sender, []byte("x"), 0, addr)
-		}
-		p.Queue.Sleep(time.Second)
-		arrived := 0
-		for p.b.read(receiver) == "x" {
-			arrived++
-		}
-		expect(t, fmt.Sprint("all arrive with ", odds), arrived == burst, odds == nil)
+		var denied string
+		p.Denied = func(_, what string) { denied += what }
+		ask(p)
+		expect(t, "denied", denied, want)
 	}
 }

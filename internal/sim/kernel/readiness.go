@@ -19,35 +19,51 @@ func (d *description) signals() (readable, writable *sched.Signal) {
 	switch {
 	case d.socket != nil:
 		return &d.socket.Readable, &d.socket.Writable
+	case d.pipe != nil:
+		return d.pipe.signals()
 	case d.counter != nil:
 		return &d.counter.readable, &d.counter.writable
 	}
 	return &d.epoll.readable, &d.epoll.writable
 }
 
+// The events of poll(2) that have another name for ordinary data.
+const (
+	readEvents  = unix.POLLIN | unix.EPOLLRDNORM
+	writeEvents = unix.POLLOUT | unix.EPOLLWRNORM
+)
+
 // ready returns those of some events of poll(2) that have occurred. Errors and hangups are always included.
 func (d *description) ready(events int16) int16 {
+	ready := int16(unix.POLLIN | unix.POLLOUT)
 	switch {
-	case d.socket != nil:
 	case d.counter != nil:
 		return events & d.counter.events()
 	case d.epoll != nil:
-		return events & d.epoll.events()
-	default:
-		return events & (unix.POLLIN | unix.POLLOUT)
+		ready = d.epoll.events()
+	case d.inotify != nil:
+		ready = d.socket.Events() & unix.POLLIN
+	case d.socket != nil:
+		ready = d.socket.Events()
+	case d.pipe != nil:
+		ready = d.pipe.events()
 	}
-	ready := d.socket.Events()
-	switch {
-	case !d.isPipe:
-	case d.flags&unix.O_ACCMODE == unix.O_RDONLY:
-		ready &= unix.POLLHUP
-		if d.socket.Unread() > 0 {
-			ready |= unix.POLLIN
-		}
-	case ready&unix.POLLHUP != 0: // the reader is gone
-		ready = unix.POLLOUT | unix.POLLERR
+	if ready&unix.POLLIN != 0 {
+		ready |= readEvents
+	}
+	if ready&unix.POLLOUT != 0 {
+		ready |= writeEvents
 	}
 	return ready & (events | unix.POLLERR | unix.POLLHUP)
+}
+
+// report is ready for a result that the program gets. After a hangup, it knows that no input is still on its way.
+func (d *description) report(events int16) int16 {
+	ready := d.ready(events)
+	if ready&(unix.POLLRDHUP|unix.POLLHUP|unix.POLLERR) != 0 && d.socket != nil && d.socket.Unread() > 0 {
+		d.knowsInput = true
+	}
+	return ready
 }
 
 // observe calls f whenever one of some events occurs, even if it has occurred before. Files have no such moments.
@@ -63,8 +79,8 @@ func (d *description) observe(events int16, f func()) (stop func()) {
 		}
 	}
 	readable, writable := d.signals()
-	stopReads := readable.Observe(on(events &^ unix.POLLOUT))
-	stopWrites := writable.Observe(on(events & unix.POLLOUT))
+	stopReads := readable.Observe(on(events &^ writeEvents))
+	stopWrites := writable.Observe(on(events & writeEvents))
 	return func() {
 		stopReads()
 		stopWrites()
@@ -77,7 +93,8 @@ type spins struct {
 	count int
 }
 
-// spin lets time pass for a loop that never blocks. The runtime does the same, but only for system calls that fail.
+// spin lets time pass for a loop that never blocks, because it polls, or reads back what it has just written. The runtime does
+// the same, but only for system calls that fail.
 func (p *Process) spin() {
 	const maxSpins = 500
 	q := p.kernel.Queue
@@ -89,8 +106,12 @@ func (p *Process) spin() {
 	}
 }
 
-// awaitEvents calls collect after each signal, until that finds events or a timeout has passed on the host's clock.
-func (p *Process) awaitEvents(s *sched.Signal, timeout time.Duration, collect func() int) (int, syscall.Errno) {
+// noMask is the signal mask of a wait that has none.
+var noMask Arg
+
+// awaitEvents calls collect after each signal, until that finds events or a timeout has passed on the host's clock. A wait with a
+// signal mask is never interrupted, because the mask may block every signal.
+func (p *Process) awaitEvents(s *sched.Signal, timeout time.Duration, mask Arg, collect func() int) (int, syscall.Errno) {
 	if timeout < 0 {
 		return 0, unix.EINVAL
 	}
@@ -100,7 +121,7 @@ func (p *Process) awaitEvents(s *sched.Signal, timeout time.Duration, collect fu
 		switch count := collect(); {
 		case count > 0, p.Host.monotonic() >= deadline:
 			return count, 0
-		case first && p.kernel.isInterrupted():
+		case first && mask.isNil() && p.kernel.isInterrupted():
 			return 0, unix.EINTR
 		case timeout == sched.Never:
 			p.kernel.Queue.Await(s, sched.Never)
@@ -130,21 +151,21 @@ func milliseconds(a Arg) time.Duration {
 }
 
 func ppoll(p *Process, a Args) (int, syscall.Errno) {
-	return p.poll(array[unix.PollFd](a[0], a[1]), duration(at[unix.Timespec](a[2])))
+	return p.poll(array[unix.PollFd](a[0], a[1]), duration(at[unix.Timespec](a[2])), a[3])
 }
 
-func (p *Process) poll(fds []unix.PollFd, timeout time.Duration) (int, syscall.Errno) {
+func (p *Process) poll(fds []unix.PollFd, timeout time.Duration, mask Arg) (int, syscall.Errno) {
 	for _, fd := range fds {
 		if d := p.descriptor(int(fd.Fd)); d != nil && timeout > 0 {
 			defer d.observe(fd.Events, p.polled.Wake)()
 		}
 	}
-	return p.awaitEvents(&p.polled, timeout, func() (count int) {
+	return p.awaitEvents(&p.polled, timeout, mask, func() (count int) {
 		for i := range fds {
 			fd := &fds[i]
 			fd.Revents = 0
 			if d := p.descriptor(int(fd.Fd)); d != nil {
-				fd.Revents = d.ready(fd.Events)
+				fd.Revents = d.report(fd.Events)
 			} else if fd.Fd >= 0 {
 				fd.Revents = unix.POLLNVAL
 			}
@@ -185,7 +206,7 @@ func pselect(p *Process, a Args) (int, syscall.Errno) {
 	isIdle := func(m member) bool { return m.ready(selectEvents[m.set])&selectEvents[m.set] == 0 }
 	began := p.Host.monotonic()
 	timeout := at[unix.Timespec](a[4])
-	count, errno := p.awaitEvents(&p.polled, duration(timeout), func() int { return len(slices.DeleteFunc(slices.Clone(members), isIdle)) })
+	count, errno := p.awaitEvents(&p.polled, duration(timeout), a[5], func() int { return len(slices.DeleteFunc(slices.Clone(members), isIdle)) })
 	if errno != 0 {
 		return 0, errno
 	}

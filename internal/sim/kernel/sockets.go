@@ -39,7 +39,7 @@ var socketCalls = table{
 
 func onSocket(f func(target, Args) (int, syscall.Errno)) call {
 	return onDescriptor(func(t target, a Args) (int, syscall.Errno) {
-		if t.socket == nil || t.isPipe {
+		if !t.isSocket() {
 			return 0, unix.ENOTSOCK
 		}
 		return f(t, a)
@@ -63,27 +63,37 @@ func socket(p *Process, a Args) (int, syscall.Errno) {
 		return 0, unix.EAFNOSUPPORT
 	case protocol == unix.IPPROTO_MPTCP:
 		return 0, unix.EPROTONOSUPPORT
-	case family != unix.AF_INET && family != unix.AF_INET6 && family != unix.AF_UNIX,
-		kind != unix.SOCK_STREAM && kind != unix.SOCK_DGRAM,
-		protocol != 0 && protocol != unix.IPPROTO_TCP && protocol != unix.IPPROTO_UDP:
+	case !hasSockets(family, kind), protocol != 0 && protocol != unix.IPPROTO_TCP && protocol != unix.IPPROTO_UDP:
 		return 0, Unsupported
-	default:
-		s := p.Host.Net.NewSocket(family, kind)
-		capacity := socketCapacity
-		if s.IsInternet() && kind == unix.SOCK_STREAM {
-			capacity = tcpCapacity
-		}
-		p.kernel.sizeBuffers(capacity, s)
-		return p.installSocket(s, a[1]), 0
 	}
+	s := p.Host.Net.NewSocket(family, kind)
+	if protocol != 0 && protocol != s.Protocol() {
+		return 0, unix.EPROTONOSUPPORT
+	}
+	p.kernel.sizeBuffers(s)
+	return p.installSocket(s, a[1]), 0
+}
+
+// hasSockets reports whether the model has sockets of a family and a type.
+func hasSockets(family, kind int) bool {
+	switch kind {
+	case unix.SOCK_STREAM, unix.SOCK_DGRAM:
+		return family == unix.AF_INET || family == unix.AF_INET6 || family == unix.AF_UNIX
+	case unix.SOCK_SEQPACKET:
+		return family == unix.AF_UNIX
+	}
+	return false
 }
 
 func socketpair(p *Process, a Args) (int, syscall.Errno) {
-	if a[0].int() != unix.AF_UNIX || a[1].int()&^socketFlags != unix.SOCK_STREAM {
+	family, kind := a[0].int(), a[1].int()&^socketFlags
+	switch {
+	case !hasSockets(family, kind):
 		return 0, Unsupported
+	case family != unix.AF_UNIX:
+		return 0, unix.EOPNOTSUPP
 	}
-	first, second := netstack.Pair(p.Host.Net, p.Host.Net)
-	p.kernel.sizeBuffers(socketCapacity, first, second)
+	first, second := p.Host.Net.Pair(kind)
 	*at[[2]int32](a[3]) = [2]int32{int32(p.installSocket(first, a[1])), int32(p.installSocket(second, a[1]))}
 	return 0, 0
 }
@@ -93,6 +103,8 @@ func (t target) decodeAddr(b []byte, binds bool) (a netstack.Addr, errno syscall
 	switch {
 	case len(b) == 2 && binds && t.socket.Family == unix.AF_UNIX: // Bind chooses a name
 		return a, 0
+	case len(b) >= 2 && !binds && binary.LittleEndian.Uint16(b) == unix.AF_UNSPEC: // it would disconnect
+		return a, Unsupported
 	case len(b) < 3:
 		return a, unix.EINVAL
 	case t.socket.IsInternet():
@@ -102,13 +114,13 @@ func (t target) decodeAddr(b []byte, binds bool) (a netstack.Addr, errno syscall
 		}
 		return a, errno
 	case binary.LittleEndian.Uint16(b) != unix.AF_UNIX:
-		return a, unix.EAFNOSUPPORT
+		return a, unix.EINVAL
 	case b[2] == 0:
 		return netstack.Addr{Name: "@" + string(b[3:])}, 0
 	}
 	p := t.process
 	a.Name, _, _ = strings.Cut(string(b[2:]), "\x00")
-	e, errno := p.kernel.FS.Resolve(p.dir, a.Name, !binds)
+	e, errno := p.view.Resolve(p.dir, a.Name, !binds)
 	if errno == 0 && binds {
 		_, errno = p.files.Create(e, unix.S_IFSOCK|0o777&^p.umask, "")
 	}
@@ -119,6 +131,8 @@ func (t target) decodeAddr(b []byte, binds bool) (a netstack.Addr, errno syscall
 		return a, errno
 	case e.Inode() == nil:
 		return a, unix.ENOENT
+	case !binds && p.permit(e.Inode(), unix.W_OK) != 0:
+		return a, unix.EACCES
 	}
 	a.Inode = e.Inode().Number
 	return a, 0
@@ -158,8 +172,6 @@ func (t target) encodeAddr(a netstack.Addr, to *byte, length *uint32) {
 		*(*[16]byte)(b[8:]) = a.IP.Addr().As16()
 	case a.IP.IsValid():
 		b = append(binary.BigEndian.AppendUint16(b, a.IP.Port()), a.IP.Addr().AsSlice()...)[:unix.SizeofSockaddrInet4]
-	case t.socket.IsInternet(): // the source of a read from a stream
-		b = nil
 	case a.Inode != 0:
 		b = append(b, a.Name+"\x00"...)
 	case a.Name != "":
@@ -167,6 +179,21 @@ func (t target) encodeAddr(a netstack.Addr, to *byte, length *uint32) {
 	}
 	copy(unsafe.Slice(to, *length), b)
 	*length = uint32(len(b))
+}
+
+// encodeSender is encodeAddr for the source of n bytes that have been received. Neither TCP nor a Unix socket without a name has one.
+func (t target) encodeSender(n int, h *netstack.Header, to *byte, length *uint32) {
+	var from netstack.Addr
+	if h != nil {
+		from = h.From
+	} else if n > 0 && !t.socket.IsInternet() {
+		from = t.socket.Remote()
+	}
+	if from != (netstack.Addr{}) {
+		t.encodeAddr(from, to, length)
+	} else if to != nil {
+		*length = 0
+	}
 }
 
 func bind(t target, a Args) (int, syscall.Errno) {
@@ -181,7 +208,7 @@ func bind(t target, a Args) (int, syscall.Errno) {
 	return 0, errno
 }
 
-func listen(t target, _ Args) (int, syscall.Errno)   { return 0, t.socket.Listen() }
+func listen(t target, a Args) (int, syscall.Errno)   { return 0, t.socket.Listen(a[1].int()) }
 func shutdown(t target, a Args) (int, syscall.Errno) { return 0, t.socket.Shutdown(a[1].int()) }
 
 func accept(t target, a Args) (int, syscall.Errno) { return accept4(t, Args{a[0], a[1], a[2]}) }
@@ -192,6 +219,9 @@ func accept4(t target, a Args) (int, syscall.Errno) {
 		if errno == 0 {
 			t.encodeAddr(from, at[byte](a[1]), at[uint32](a[2]))
 			return t.process.installSocket(s, a[3]), 0
+		}
+		if errno == unix.EAGAIN && t.blocks(0) && t.socket.IsReadShut() {
+			return 0, unix.EINVAL
 		}
 		if !t.retries(errno, 0, &t.socket.Readable) {
 			return 0, errno

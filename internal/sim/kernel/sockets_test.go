@@ -63,27 +63,28 @@ func (s system) readiness(fd result) (r readiness) {
 // A socketProgram makes random calls on a few sockets. It sends only to addresses that it still holds.
 type socketProgram struct {
 	system
-	random *rand.Rand
-	fds    [3]result // negative if closed. For streams: the dialer, the accepted socket and the listener.
-	addrs  [3][]byte
-	verbs  []string
+	random  *rand.Rand
+	fds     [3]result // negative if closed. For streams: the dialer, the accepted socket and the listener.
+	addrs   [3][]byte
+	verbs   []string
+	minSize int // of a write
 }
 
 func newSocketProgram(s system, family, kind int, seed uint64) *socketProgram {
 	p := &socketProgram{system: s, random: rand.New(rand.NewPCG(seed, 0)), fds: [3]result{-1, -1, -1}}
 	switch kind {
-	case unix.SOCK_STREAM:
+	case unix.SOCK_STREAM, unix.SOCK_SEQPACKET:
 		p.verbs = strings.Fields("write write write sendmsg read read recvmsg peek shutdown shutdown linger close error peer")
+		if kind == unix.SOCK_SEQPACKET { // releases of Linux differ on whether an empty message is unread data
+			p.minSize = 1
+		}
 		p.fds[0] = s.socket(family, kind)
 		p.fds[2], p.addrs[2] = s.bound(family, kind, "listener")
 		if p.random.IntN(8) > 0 {
 			s.must(unix.SYS_LISTEN, p.fds[2], 8)
 		}
 	case unix.SOCK_DGRAM:
-		p.verbs = strings.Fields("write sendto sendto read recvmsg recvmsg peek error peer")
-		if family != unix.AF_UNIX {
-			p.verbs = append(p.verbs, "connect")
-		}
+		p.verbs = strings.Fields("write sendto sendto read recvmsg recvmsg peek error peer connect")
 		for i := range p.fds {
 			p.fds[i], p.addrs[i] = s.bound(family, kind, fmt.Sprint(i))
 		}
@@ -113,7 +114,7 @@ func (p *socketProgram) step(isFirst bool) string {
 
 func (p *socketProgram) do(verb string, slot, to int) []any {
 	r, fd := p.random, p.fds[slot]
-	b, from := randomBytes(r, r.IntN(8)), make([]byte, unix.SizeofSockaddrAny)
+	b, from := randomBytes(r, p.minSize+r.IntN(8)), make([]byte, unix.SizeofSockaddrAny)
 	message := &unix.Msghdr{Iov: &vectors(b)[0], Iovlen: 2}
 	slotOf := func(addr []byte) int {
 		return slices.IndexFunc(p.addrs[:], func(a []byte) bool { return a != nil && bytes.Equal(a, addr) })
@@ -159,9 +160,12 @@ func (p *socketProgram) do(verb string, slot, to int) []any {
 	panic("unknown verb " + verb)
 }
 
+// patience is how long Linux may take to do what the model has predicted.
+const patience = 30 * time.Second
+
 // await waits for Linux to reach a state, and returns the last one that it has seen.
 func await(fd result, want readiness) readiness {
-	s, deadline := system(linux), time.Now().Add(30*time.Second)
+	s, deadline := system(linux), time.Now().Add(patience)
 	got := s.readiness(fd)
 	for ; got != want && time.Now().Before(deadline); got = s.readiness(fd) {
 		s.poll(fd, want.events&^got.events, 10*time.Millisecond) // more bytes are not an event
@@ -181,6 +185,7 @@ func TestSocketsAgainstLinux(t *testing.T) {
 		{"udp6", unix.AF_INET6, unix.SOCK_DGRAM, 10},
 		{"unix", unix.AF_UNIX, unix.SOCK_STREAM, 80},
 		{"unixgram", unix.AF_UNIX, unix.SOCK_DGRAM, 20},
+		{"unixpacket", unix.AF_UNIX, unix.SOCK_SEQPACKET, 20},
 		{"pipe", 0, 0, 20},
 	} {
 		t.Run(c.name, func(t *testing.T) {

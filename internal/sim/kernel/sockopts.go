@@ -22,13 +22,28 @@ func isOffload(o netstack.Option) bool {
 	return o.Level == unix.IPPROTO_UDP && (o.Name == unix.UDP_SEGMENT || o.Name == unix.UDP_GRO)
 }
 
+// hasLevel reports whether the socket has the protocol that an option belongs to.
+func (t target) hasLevel(o netstack.Option) bool {
+	switch o.Level {
+	case unix.SOL_SOCKET:
+		return true
+	case unix.IPPROTO_IP:
+		return t.socket.IsInternet()
+	case unix.IPPROTO_IPV6:
+		return t.socket.Family == unix.AF_INET6
+	}
+	return o.Level == t.socket.Protocol()
+}
+
 // setsockopt stores any option that is an integer. Most only tune what is not simulated.
 func setsockopt(t target, a Args) (int, syscall.Errno) {
 	o := option(a[1].int(), a[2].int())
 	var value int
 	switch size := a[4].int(); {
-	case o.Level == unix.IPPROTO_IPV6 && t.socket.Family != unix.AF_INET6:
+	case !t.hasLevel(o) && t.socket.IsInternet():
 		return 0, unix.ENOPROTOOPT
+	case !t.hasLevel(o):
+		return 0, unix.EOPNOTSUPP
 	case isOffload(o):
 		t.process.denyOption(o)
 		return 0, unix.ENOPROTOOPT
@@ -50,11 +65,11 @@ func setsockopt(t target, a Args) (int, syscall.Errno) {
 	default:
 		return 0, Unsupported
 	}
-	t.socket.SetOption(o, value)
-	if t.socket.Ignores(o) {
+	errno := t.socket.SetOption(o, value)
+	if errno == 0 && t.socket.Ignores(o) {
 		t.process.denyOption(o)
 	}
-	return 0, 0
+	return 0, errno
 }
 
 // bindToDevice has nothing to restrict, because there is one interface.
@@ -68,12 +83,14 @@ func (t target) bindToDevice(name string) syscall.Errno {
 
 func getsockopt(t target, a Args) (int, syscall.Errno) {
 	switch o := option(a[1].int(), a[2].int()); {
-	case o.Level == unix.IPPROTO_IPV6 && t.socket.Family != unix.AF_INET6:
+	case !t.hasLevel(o) && t.socket.Family == unix.AF_INET6:
+		return 0, unix.ENOPROTOOPT
+	case !t.hasLevel(o):
 		return 0, unix.EOPNOTSUPP
 	case o == linger:
 		seconds := int32(t.socket.Option(o))
 		*at[unix.Linger](a[3]) = unix.Linger{Onoff: min(seconds+1, 1), Linger: max(seconds, 0)}
-	case *at[uint32](a[4]) == 4 && !isOffload(o):
+	case *at[uint32](a[4]) == 4 && t.socket.Knows(o):
 		*at[int32](a[3]) = int32(t.socket.Option(o))
 	default: // mostly statistics, which libraries probe
 		t.process.denyOption(o)

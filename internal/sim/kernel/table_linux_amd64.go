@@ -24,6 +24,7 @@ var legacyCalls = table{
 	unix.SYS_LSTAT:        adapt(unix.SYS_NEWFSTATAT, func(a Args) Args { return Args{cwd, a[0], a[1], noFollow} }),
 	unix.SYS_ACCESS:       adapt(unix.SYS_FACCESSAT, func(a Args) Args { return Args{cwd, a[0], a[1]} }),
 	unix.SYS_MKDIR:        adapt(unix.SYS_MKDIRAT, func(a Args) Args { return Args{cwd, a[0], a[1]} }),
+	unix.SYS_MKNOD:        adapt(unix.SYS_MKNODAT, func(a Args) Args { return Args{cwd, a[0], a[1]} }),
 	unix.SYS_RMDIR:        adapt(unix.SYS_UNLINKAT, func(a Args) Args { return Args{cwd, a[0], {Word: unix.AT_REMOVEDIR}} }),
 	unix.SYS_UNLINK:       adapt(unix.SYS_UNLINKAT, func(a Args) Args { return Args{cwd, a[0]} }),
 	unix.SYS_RENAME:       adapt(unix.SYS_RENAMEAT, func(a Args) Args { return Args{cwd, a[0], cwd, a[1]} }),
@@ -39,14 +40,14 @@ var legacyCalls = table{
 	unix.SYS_PIPE:         adapt(unix.SYS_PIPE2, func(a Args) Args { return Args{a[0]} }),
 	unix.SYS_EVENTFD:      adapt(unix.SYS_EVENTFD2, func(a Args) Args { return Args{a[0]} }),
 	unix.SYS_EPOLL_CREATE: adapt(unix.SYS_EPOLL_CREATE1, func(Args) Args { return Args{} }),
+	unix.SYS_EPOLL_WAIT:   adapt(unix.SYS_EPOLL_PWAIT, func(a Args) Args { return Args{a[0], a[1], a[2], a[3]} }),
 	unix.SYS_INOTIFY_INIT: adapt(unix.SYS_INOTIFY_INIT1, func(Args) Args { return Args{} }),
 
-	unix.SYS_DUP2:       onDescriptor(dup2),
-	unix.SYS_EPOLL_WAIT: onDescriptor(epollPwait),
-	unix.SYS_POLL:       legacyPoll,
-	unix.SYS_SELECT:     legacySelect,
-	unix.SYS_TIME:       legacyTime,
-	unix.SYS_GETPGRP:    getpid,
+	unix.SYS_DUP2:    onDescriptor(dup2),
+	unix.SYS_POLL:    legacyPoll,
+	unix.SYS_SELECT:  legacySelect,
+	unix.SYS_TIME:    legacyTime,
+	unix.SYS_GETPGRP: getpid,
 }
 
 var noFollow = Arg{Word: unix.AT_SYMLINK_NOFOLLOW}
@@ -71,10 +72,11 @@ func fromTimevals(a Arg) Arg {
 }
 
 func legacyPoll(p *Process, a Args) (int, syscall.Errno) {
-	return p.poll(array[unix.PollFd](a[0], a[1]), milliseconds(a[2]))
+	return p.poll(array[unix.PollFd](a[0], a[1]), milliseconds(a[2]), noMask)
 }
 
 func legacySelect(p *Process, a Args) (int, syscall.Errno) {
+	a[5] = noMask
 	timeout := at[unix.Timeval](a[4])
 	if timeout == nil {
 		return pselect(p, a)

@@ -65,7 +65,7 @@ func times(p *Process, a Args) (int, syscall.Errno) {
 
 func nanosleep(p *Process, a Args) (int, syscall.Errno) {
 	request := at[unix.Timespec](a[0])
-	_, errno := p.poll(nil, duration(request))
+	_, errno := p.poll(nil, duration(request), noMask)
 	if remaining := at[unix.Timespec](a[1]); remaining != nil && errno == unix.EINTR {
 		*remaining = *request
 	}
@@ -79,7 +79,7 @@ func clockNanosleep(p *Process, a Args) (int, syscall.Errno) {
 	end := duration(at[unix.Timespec](a[2]))
 	for { // the wall clock may be set back meanwhile
 		left := end - p.Host.clock.read(a[0].int(), p.kernel.Queue.Now())
-		if _, errno := p.poll(nil, max(left, 0)); errno != 0 || left <= 0 {
+		if _, errno := p.poll(nil, max(left, 0), noMask); errno != 0 || left <= 0 {
 			return 0, errno
 		}
 	}

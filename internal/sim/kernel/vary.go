@@ -18,36 +18,33 @@ import (
 // shortened returns the part of a buffer that a read of TCP fills, as if the rest of the data were still on its way. What is
 // written to a pipe or a Unix socket has no way to go.
 func (t target) shortened(b []byte) []byte {
-	isTCP := t.socket.IsInternet() && t.socket.Type == unix.SOCK_STREAM
 	cuts := min(len(b), t.socket.Unread()) - 1
-	if !isTCP || t.hasPeeked || cuts <= 0 {
+	if t.socket.Protocol() != unix.IPPROTO_TCP || t.knowsInput || cuts <= 0 {
 		return b
 	}
-	if r, ok := t.process.kernel.Queue.VariesNow(vary.ShortRead); ok {
-		// Each order of magnitude is as likely as the next, so that headers are cut too.
-		limit := cuts >> r.IntN(bits.Len(uint(cuts)))
-		return b[:1+r.IntN(limit)]
+	r, ok := t.process.kernel.Queue.VariesNow(vary.ShortRead)
+	if !ok {
+		return b
 	}
-	return b
+	// epoll(7) lets a program take a short read for the end of the input, so the arrival of the rest is another edge.
+	t.socket.Readable.Broadcast()
+	// Each order of magnitude is as likely as the next, so that headers are cut too.
+	limit := cuts >> r.IntN(bits.Len(uint(cuts)))
+	return b[:1+r.IntN(limit)]
 }
 
-// What Linux buffers in one direction by default, in bytes.
-const (
-	pipeCapacity   = 64 << 10
-	tcpCapacity    = (16 + 128) << 10 // tcp_wmem and tcp_rmem, until they have grown
-	socketCapacity = 208 << 10        // wmem_default and rmem_default, for all other sockets
-)
-
-// sizeBuffers gives new sockets a capacity, if the trial has small buffers.
-func (k *Kernel) sizeBuffers(capacity int, sockets ...*netstack.Socket) {
-	const send = 16 << 10
-	if _, small := k.Queue.Varies(vary.SmallBuffer); !small {
+// sizeBuffers gives a new socket of TCP or UDP the buffers that it has at first on Linux, if the trial has small buffers.
+func (k *Kernel) sizeBuffers(s *netstack.Socket) {
+	if _, small := k.Queue.Varies(vary.SmallBuffer); !small || !s.IsInternet() {
 		return
 	}
-	for _, s := range sockets { // these options are doubled: see socket(7)
-		s.SetOption(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_SNDBUF}, send/2)
-		s.SetOption(netstack.Option{Level: unix.SOL_SOCKET, Name: unix.SO_RCVBUF}, (capacity-send)/2)
+	send, receive := netstack.DefaultBuffer, netstack.DefaultBuffer
+	if s.Type == unix.SOCK_STREAM {
+		send, receive = 16<<10, 128<<10 // tcp_wmem and tcp_rmem
 	}
+	// These options are doubled: see socket(7).
+	s.SetOption(option(unix.SOL_SOCKET, unix.SO_SNDBUF), send/2)
+	s.SetOption(option(unix.SOL_SOCKET, unix.SO_RCVBUF), receive/2)
 }
 
 // isInterrupted draws whether a signal arrives just as a wait begins.

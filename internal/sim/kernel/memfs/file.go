@@ -56,10 +56,14 @@ func (c *Caller) open(e Entry, flags int, permissions uint32) (*File, syscall.Er
 		return f, 0
 	case f.Inode.Is(syscall.S_IFLNK):
 		return nil, syscall.ELOOP
-	case f.Inode.Is(syscall.S_IFSOCK):
-		return nil, syscall.ENXIO
 	case f.Inode.IsDir() && flags&(syscall.O_ACCMODE|syscall.O_CREAT|syscall.O_TRUNC) != 0:
 		return nil, syscall.EISDIR
+	}
+	switch errno := c.Guard.check(f.Inode, f.access()); {
+	case errno != 0:
+		return nil, errno
+	case f.Inode.Is(syscall.S_IFSOCK), f.Inode.Is(0):
+		return nil, syscall.ENXIO
 	case !f.Inode.Is(syscall.S_IFREG):
 		return f, 0
 	case f.Inode.IsGenerated() && f.writable():
@@ -72,6 +76,17 @@ func (c *Caller) open(e Entry, flags int, permissions uint32) (*File, syscall.Er
 
 func (f *File) readable() bool { return f.Flags&(syscall.O_WRONLY|unix.O_PATH) == 0 }
 func (f *File) writable() bool { return f.Flags&syscall.O_ACCMODE != syscall.O_RDONLY }
+
+// access returns the permissions that opening the file takes.
+func (f *File) access() (access uint32) {
+	if f.readable() {
+		access |= unix.R_OK
+	}
+	if f.writable() || f.Flags&syscall.O_TRUNC != 0 {
+		access |= unix.W_OK
+	}
+	return access
+}
 
 // Close releases the locks that belong to the open file.
 func (f *File) Close() {
@@ -200,7 +215,12 @@ func (f *File) store(b []byte, off int64) {
 }
 
 // Truncate is truncate(2).
-func (c *Caller) Truncate(n *Inode, size int64) syscall.Errno { return c.truncate(n, size, false) }
+func (c *Caller) Truncate(n *Inode, size int64) syscall.Errno {
+	if errno := c.Guard.check(n, unix.W_OK); errno != 0 && n.Is(syscall.S_IFREG) {
+		return errno
+	}
+	return c.truncate(n, size, false)
+}
 
 // Truncate is ftruncate(2).
 func (f *File) Truncate(size int64) syscall.Errno {

@@ -3,7 +3,7 @@
 // Package memfs is the file system of a simulation: one tree in memory, which all processes share.
 //
 // The tree begins as a lazy copy of the machine's, so processes can read real files, and change only the copy. A [Disk] covers
-// the directory of a node, and has its faults and its power failures. Permissions are stored, but not enforced.
+// the directory of a node, and has its faults and its power failures. A [Guard] enforces permissions.
 //
 // Methods return errors as Linux does, and 0 for success. None keeps a slice that it is given.
 package memfs
@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/disk/durable"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
@@ -28,6 +30,7 @@ type FS struct {
 	queue       *sched.Queue
 	bypass      func(func())
 	inodes      uint64          // how many the simulation has created
+	anonymous   uint64          // how many of NewAnonymous
 	realNumbers map[uint64]bool // see realNumber
 	mapped      uintptr         // how many bytes have ever been mapped; see firstAddress
 }
@@ -38,20 +41,23 @@ func New(q *sched.Queue, bypass func(func())) *FS {
 	fs.View = View{fs: fs}
 	fs.Root = fs.newInode(syscall.S_IFDIR | 0o755)
 	fs.Root.origin = "/"
+	bypass(func() { fs.Root.Withheld = withheld("/") })
 	return fs
 }
 
-// An Inode is a file, a directory, a symbolic link, a device or the name of a socket.
+// An Inode is a file, a directory, a symbolic link, a device, a FIFO or the name of a socket.
 type Inode struct {
 	Number   uint64
 	Mode     uint32
 	Modified time.Duration // since the start of the simulation
 	Target   string        // of a symbolic link; the name of a device
+	Withheld uint32        // what Linux would not let the user do with a real file of another user: bits such as R_OK
 
-	fs      *FS
-	origin  string            // the real file whose contents or entries have not been read yet; "" if there is none
-	entries map[string]*Inode // a nil entry hides that of origin
-	links   []link
+	fs       *FS
+	origin   string            // the real file whose contents or entries have not been read yet; "" if there is none
+	entries  map[string]*Inode // a nil entry hides that of origin
+	links    []link
+	lastLink link // the name that was removed last
 	contents
 	locks    locks
 	watchers []Watcher
@@ -76,6 +82,18 @@ func (fs *FS) newInode(mode uint32) *Inode {
 	return fs.numberedInode(fs.inodes, mode)
 }
 
+// firstAnonymous keeps pipes and sockets from changing the numbers of files.
+const firstAnonymous = 3 << 32
+
+// NewAnonymous returns an inode that never has a name, such as that of a pipe.
+func (fs *FS) NewAnonymous(mode uint32) *Inode {
+	fs.anonymous++
+	return fs.numberedInode(firstAnonymous+fs.anonymous, mode)
+}
+
+// IsAnonymous reports whether the inode is from NewAnonymous.
+func (n *Inode) IsAnonymous() bool { return n.Number > firstAnonymous }
+
 func (fs *FS) numberedInode(number uint64, mode uint32) *Inode {
 	n := &Inode{Number: number, Mode: mode, Modified: fs.Now(), fs: fs}
 	if n.IsDir() {
@@ -92,7 +110,7 @@ func (n *Inode) IsDir() bool { return n.Is(syscall.S_IFDIR) }
 
 // Links returns the number of its names. As on Btrfs, subdirectories do not count.
 func (n *Inode) Links() int {
-	if n == n.fs.Root {
+	if n == n.fs.Root || n.IsAnonymous() {
 		return 1
 	}
 	return len(n.links)
@@ -104,6 +122,14 @@ func (n *Inode) Path() string {
 		return path.Join("/", below)
 	}
 	return ""
+}
+
+// LastPath is like Path, but returns the last path of an inode that has been removed.
+func (n *Inode) LastPath() string {
+	if name := n.Path(); name != "" || n.lastLink.dir == nil {
+		return name
+	}
+	return path.Join(n.lastLink.dir.Path(), n.lastLink.name)
 }
 
 // pathFrom returns a path of the inode relative to a directory, or "" if it is not below that.
@@ -158,6 +184,7 @@ func (n *Inode) Names() []string {
 func (l link) set(n *Inode) {
 	if old := l.dir.entries[l.name]; old != nil {
 		old.links = slices.DeleteFunc(old.links, func(other link) bool { return other == l })
+		old.lastLink = l
 	}
 	l.dir.entries[l.name] = n
 	if n != nil {
@@ -228,14 +255,23 @@ func (v View) Resolve(dir *Inode, name string, follow bool) (Entry, syscall.Errn
 		if !dir.IsDir() {
 			return Entry{}, syscall.ENOTDIR
 		}
+		if errno := v.Guard.check(dir, unix.X_OK); errno != 0 {
+			return Entry{}, errno
+		}
 		if len(first) > maxName {
 			return Entry{}, syscall.ENAMETOOLONG
 		}
 		e := v.entry(dir, first)
 		n := e.Inode()
 		isSymlink := n != nil && n.Is(syscall.S_IFLNK)
+		follows := isSymlink && (follow || rest != "")
+		if follows {
+			if magic, ok := n.generated.(MagicLink); ok {
+				e.mounted, n, follows = magic.To, magic.To, false
+			}
+		}
 		switch {
-		case isSymlink && (follow || rest != ""):
+		case follows:
 			if followed++; followed > maxSymlinks {
 				return Entry{}, syscall.ELOOP
 			}

@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// A Generated is a file that is computed on demand, like those of /proc: a [Text], a [Symlink], a [Tree] or a [Dir]. It cannot
-// be changed.
+// A Generated is a file that is computed on demand, like those of /proc: a [Text], a [Symlink], a [MagicLink], a [Tree] or a
+// [Dir]. It cannot be changed.
 type Generated interface{ mode() uint32 }
 
 // A Text is a regular file. It is called for each read from the start.
@@ -19,6 +19,12 @@ type Text func() string
 
 // A Symlink is a symbolic link, and has its target.
 type Symlink string
+
+// A MagicLink is a symbolic link that leads to an inode, whatever its target says; see symlink(7).
+type MagicLink struct {
+	Target string
+	To     *Inode
+}
 
 // A Tree is a directory with fixed entries.
 type Tree map[string]Generated
@@ -29,22 +35,25 @@ type Dir struct {
 	Child func(name string) Generated // nil if there is none
 }
 
-func (Text) mode() uint32    { return syscall.S_IFREG | 0o444 }
-func (Symlink) mode() uint32 { return syscall.S_IFLNK | 0o777 }
-func (Tree) mode() uint32    { return syscall.S_IFDIR | 0o555 }
-func (Dir) mode() uint32     { return syscall.S_IFDIR | 0o555 }
+func (Text) mode() uint32      { return syscall.S_IFREG | 0o444 }
+func (Symlink) mode() uint32   { return syscall.S_IFLNK | 0o777 }
+func (MagicLink) mode() uint32 { return syscall.S_IFLNK | 0o777 }
+func (Tree) mode() uint32      { return syscall.S_IFDIR | 0o555 }
+func (Dir) mode() uint32       { return syscall.S_IFDIR | 0o555 }
 
 // Names returns the entries, in any order.
 func (t Tree) Names() []string { return slices.Collect(maps.Keys(t)) }
 
 // A View is the tree as one process sees it, with generated files in place of some names.
 type View struct {
+	Guard Guard
+
 	fs     *FS
 	mounts map[link]Generated
 }
 
 // NewView returns a view that has no files of its own.
-func (fs *FS) NewView() View { return View{fs, make(map[link]Generated)} }
+func (fs *FS) NewView(g Guard) View { return View{g, fs, make(map[link]Generated)} }
 
 // Mount puts a file at an absolute path, if its directory exists. The listing of that directory does not change.
 func (v View) Mount(name string, g Generated) {
@@ -73,6 +82,8 @@ func (l link) generate(g Generated) *Inode {
 	switch g := g.(type) {
 	case Symlink:
 		n.Target = string(g)
+	case MagicLink:
+		n.Target = g.Target
 	case Tree:
 		n.generated = Dir{g.Names, func(name string) Generated { return g[name] }}
 	}

@@ -3,6 +3,7 @@
 package memfs
 
 import (
+	"cmp"
 	"slices"
 	"syscall"
 
@@ -14,12 +15,23 @@ import (
 
 // This file changes names and attributes.
 
+// A Guard returns an error unless a process has some kinds of access to an inode, such as R_OK. A nil Guard allows everything.
+type Guard func(n *Inode, access uint32) syscall.Errno
+
+func (g Guard) check(n *Inode, access uint32) syscall.Errno {
+	if g == nil {
+		return 0
+	}
+	return g(n, access)
+}
+
 // A Caller is a process that uses the file system.
 type Caller struct {
 	PID    int
 	Disk   *Disk  // its own, whose faults it meets; may be nil. Its changes to any other disk count as synced.
 	Kill   func() // ends the process, for a trigger
 	Memory *Memory
+	Guard  Guard
 
 	points point.Namer
 }
@@ -89,19 +101,19 @@ func (c *Caller) rebind(verb string, bindings ...binding) {
 }
 
 // vacant returns an error unless a name can be created.
-func (e Entry) vacant(isDir bool) syscall.Errno {
+func (c *Caller) vacant(e Entry, isDir bool) syscall.Errno {
 	switch {
 	case e.Inode() != nil:
 		return syscall.EEXIST
 	case e.dir.Links() == 0, e.mustBeDir && !isDir:
 		return syscall.ENOENT
 	}
-	return 0
+	return c.Guard.check(e.dir, unix.W_OK)
 }
 
 // Create creates an inode of any type. target is that of a symbolic link.
 func (c *Caller) Create(e Entry, mode uint32, target string) (*Inode, syscall.Errno) {
-	if errno := c.prepare("create", func() syscall.Errno { return e.vacant(mode&syscall.S_IFMT == syscall.S_IFDIR) }, e); errno != 0 {
+	if errno := c.prepare("create", func() syscall.Errno { return c.vacant(e, mode&syscall.S_IFMT == syscall.S_IFDIR) }, e); errno != 0 {
 		return nil, errno
 	}
 	n := e.dir.fs.newInode(mode)
@@ -114,10 +126,10 @@ func (c *Caller) Create(e Entry, mode uint32, target string) (*Inode, syscall.Er
 // Link gives an inode another name.
 func (c *Caller) Link(n *Inode, e Entry) syscall.Errno {
 	errno := c.prepare("link", func() syscall.Errno {
-		switch errno := e.vacant(false); {
+		switch errno := c.vacant(e, false); {
 		case errno != 0:
 			return errno
-		case n.disk != e.dir.disk, n.IsGenerated():
+		case n.disk != e.dir.disk, n.IsGenerated(), n.IsAnonymous():
 			return syscall.EXDEV
 		case n.IsDir():
 			return syscall.EPERM
@@ -158,8 +170,10 @@ func (c *Caller) Remove(e Entry, isDir bool) syscall.Errno {
 			return syscall.EINVAL
 		case isDir && c.owns(n) && n == c.Disk.root: // a mount point
 			return syscall.EBUSY
+		case !isDir && n.IsDir() && (e.mustBeDir || e.isDots()):
+			return syscall.EISDIR
 		default:
-			return n.replaceable(isDir)
+			return cmp.Or(c.Guard.check(e.dir, unix.W_OK), n.replaceable(isDir))
 		}
 	}, e)
 	if errno == 0 {
@@ -185,17 +199,18 @@ func (c *Caller) Rename(from, to Entry, flags int) syscall.Errno {
 	return 0
 }
 
+func (e Entry) isDots() bool { return e.name == "." || e.name == ".." }
+
 func (c *Caller) checkRename(from, to Entry, flags int) syscall.Errno {
-	isDots := func(e Entry) bool { return e.name == "." || e.name == ".." }
 	exchange, old := flags == unix.RENAME_EXCHANGE, to.Inode()
 	switch n := from.Inode(); {
 	case flags != 0 && flags != unix.RENAME_NOREPLACE && !exchange:
 		return syscall.EINVAL
 	case c.owns(from.dir) != c.owns(to.dir):
 		return syscall.EXDEV
-	case isDots(from), isDots(to) && flags != unix.RENAME_NOREPLACE:
+	case from.isDots(), to.isDots() && flags != unix.RENAME_NOREPLACE:
 		return syscall.EBUSY
-	case n == nil && !isDots(to):
+	case n == nil && !to.isDots():
 		return syscall.ENOENT
 	case old != nil && flags == unix.RENAME_NOREPLACE:
 		return syscall.EEXIST
@@ -207,13 +222,32 @@ func (c *Caller) checkRename(from, to Entry, flags int) syscall.Errno {
 		return syscall.ENOTDIR
 	case to.dir.pathFrom(n) != "", exchange && from.dir.pathFrom(old) != "":
 		return syscall.EINVAL
-	case old == nil, old == n, exchange:
+	case old == n:
 		return 0
-	case from.dir.pathFrom(old) != "":
+	case old != nil && from.dir.pathFrom(old) != "":
 		return syscall.ENOTEMPTY
-	default:
-		return old.replaceable(n.IsDir())
 	}
+	if errno := cmp.Or(c.Guard.check(from.dir, unix.W_OK), c.Guard.check(to.dir, unix.W_OK)); errno != 0 {
+		return errno
+	}
+	switch n := from.Inode(); {
+	case old == nil:
+		return c.checkMove(n, to.dir)
+	case exchange:
+		return cmp.Or(c.checkMove(n, to.dir), c.checkMove(old, from.dir))
+	case old.IsDir() != n.IsDir():
+		return old.replaceable(n.IsDir())
+	default:
+		return cmp.Or(c.checkMove(n, to.dir), old.replaceable(n.IsDir()))
+	}
+}
+
+// checkMove returns an error if a move to another directory would change a ".." that the caller cannot write.
+func (c *Caller) checkMove(n, to *Inode) syscall.Errno {
+	if !n.IsDir() || n.Child("..") == to {
+		return 0
+	}
+	return c.Guard.check(n, unix.W_OK)
 }
 
 // Chmod sets the permissions of an inode.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // This file reads the machine's files. It uses package syscall, since package os has variables of the calling process.
@@ -25,6 +27,9 @@ func (fs *FS) copyReal(name string) (n *Inode) {
 		}
 		n = fs.numberedInode(fs.realNumber(name), st.Mode)
 		n.Modified = -realAge
+		if int(st.Uid) != syscall.Getuid() && !n.Is(syscall.S_IFLNK) {
+			n.Withheld = withheld(name)
+		}
 		switch {
 		case n.IsDir():
 			n.origin = name
@@ -40,6 +45,16 @@ func (fs *FS) copyReal(name string) (n *Inode) {
 		}
 	})
 	return n
+}
+
+// withheld asks Linux what the user may not do with a real file.
+func withheld(name string) (access uint32) {
+	for _, bit := range [...]uint32{unix.R_OK, unix.W_OK, unix.X_OK} {
+		if syscall.Access(name, bit) != nil {
+			access |= bit
+		}
+	}
+	return access
 }
 
 // realNumber returns an inode number for a real file. It follows from the last element of the path, so that no number depends on

@@ -23,9 +23,9 @@ type binding struct {
 
 func (s *Socket) bindingOf(a Addr) binding {
 	if a.Inode != 0 {
-		a.Name = ""
+		return binding{inode: a.Inode}
 	}
-	return binding{s.Type, a.IP.Port(), a.Name, a.Inode}
+	return binding{kind: s.Type, port: a.IP.Port(), name: a.Name}
 }
 
 // An endpoint is an address of TCP or UDP, by which the Net remembers who has bound it.
@@ -54,6 +54,9 @@ const (
 	ports     = 28232
 )
 
+// EphemeralPorts returns ip_local_port_range.
+func EphemeralPorts() (first, last int) { return firstPort, firstPort + ports - 1 }
+
 // Bind is bind(2).
 func (s *Socket) Bind(a Addr) syscall.Errno {
 	ip := a.IP.Addr()
@@ -76,6 +79,9 @@ func (s *Socket) Bind(a Addr) syscall.Errno {
 	if !isFree {
 		return syscall.EADDRINUSE
 	}
+	if s.option(unix.SO_REUSEPORT) != 0 && s.Type == syscall.SOCK_DGRAM {
+		s.noteSharing(a)
+	}
 	s.Local = a
 	s.isBound = true
 	s.isFixed = isFixed
@@ -85,6 +91,13 @@ func (s *Socket) Bind(a Addr) syscall.Errno {
 		s.recordBind()
 	}
 	return 0
+}
+
+// noteSharing is called before a socket begins to receive at an address. Of several there, the first gets everything.
+func (s *Socket) noteSharing(a Addr) {
+	if other := s.receiverAt(s.host, a); other != nil && other != s && other.Local == a {
+		s.host.net.Denied(s.host, "load balancing with SO_REUSEPORT")
+	}
 }
 
 func (h *Host) canBind(ip netip.Addr) bool {
@@ -176,6 +189,14 @@ func (s *Socket) conflicts(a Addr) bool {
 			return isLeased && ours == theirs && !s.mayShare(other)
 		}
 		return (s.covers(ours, theirs) || other.covers(theirs, ours)) && !s.mayShare(other)
+	})
+}
+
+// hasTwin reports whether another socket of the host has a connection from a local address to a remote one.
+func (s *Socket) hasTwin(local, remote netip.AddrPort) bool {
+	return slices.ContainsFunc(s.host.net.bound[s.bindingOf(s.Local)], func(other *Socket) bool {
+		isOpen := other.state == connecting || other.isConnected()
+		return isOpen && other.host == s.host && other.Local.IP == local && other.remote.IP == remote
 	})
 }
 

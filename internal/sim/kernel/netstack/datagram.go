@@ -19,7 +19,8 @@ const (
 
 type datagrams struct {
 	queue []*datagram
-	used  int                     // of the buffer
+	used  int // of the buffer
+	drops int
 	flows map[netip.AddrPort]flow // by the address of the peer
 
 	hasHeaderOptions bool // few sockets do, and the others need not look them up
@@ -36,6 +37,7 @@ type datagram struct {
 	Header
 	data   []byte
 	effect *sched.Effect // may be nil
+	sender *Socket       // whose buffer it counts against; nil for UDP
 }
 
 // A Header is what a datagram carries besides its data.
@@ -62,12 +64,8 @@ func (s *Socket) sendDatagram(b []byte, h *Header) syscall.Errno {
 	if h == nil {
 		h = new(s.HeaderTo(s.remote))
 	}
-	switch {
-	case h.To != Addr{}:
-	case s.IsInternet():
+	if h.To == (Addr{}) {
 		return syscall.EDESTADDRREQ
-	default:
-		return syscall.ENOTCONN
 	}
 	if errno := s.autobind(); errno != 0 {
 		return errno
@@ -84,8 +82,10 @@ func (s *Socket) sendDatagram(b []byte, h *Header) syscall.Errno {
 		return syscall.EMSGSIZE
 	case h.From.IP.IsValid() && !s.host.canBind(h.From.IP.Addr()):
 		return syscall.EINVAL
-	case !s.IsInternet() && !s.receiverAt(p.host, p.to).accepts(s.Local):
-		return syscall.EPERM
+	case s.err != 0:
+		return s.takeError()
+	case s.writeShut:
+		return syscall.EPIPE
 	case p.dialed == NameServer && s.host.net.owners[s.endpointOf(NameServer)] == nil:
 		if reply := s.host.answer(b); reply != nil {
 			s.queueDatagram(&datagram{Header: Header{From: p.to, To: s.source(&p), Hops: defaultHops}, data: reply})
@@ -106,13 +106,19 @@ func (s *Socket) sendDatagram(b []byte, h *Header) syscall.Errno {
 		p.exposeToFaults(s.host)
 	}
 	s.transmitDatagram(d, &p)
+	s.Writable.Broadcast() // it has left the send buffer
 	return 0
+}
+
+// recordDatagram adds a datagram to the trace. The result may be nil.
+func (s *Socket) recordDatagram(to *Host, b []byte) *sched.Effect {
+	return s.host.net.queue.Record(s.host.Name, sched.SendsDatagram, to.Name, b)
 }
 
 func (s *Socket) transmitDatagram(d *datagram, p *path) {
 	n := s.host.net
 	l := p.there
-	d.effect = n.queue.Record(s.host.Name, sched.SendsDatagram, p.host.Name, d.data)
+	d.effect = s.recordDatagram(p.host, d.data)
 	if p.meetsFaults() {
 		n.carriesDatagrams = true
 		if p.isRouted() || p.host.declared[p.dialed.Port()].IsValid() || s.isToFixedPort(p) {
@@ -131,7 +137,7 @@ func (s *Socket) transmitDatagram(d *datagram, p *path) {
 			s.stray(datagram{Header: d.Header, data: d.data}, *p, Duplicated)
 		}
 		if !l.isSlow() { // do not queue behind what an earlier fault has delayed
-			l.lastDatagram = min(l.lastDatagram, n.queue.Now()+2*n.latency)
+			l.lastDatagram = min(l.lastDatagram, n.queue.Now()+2*l.latency)
 		}
 		l.lastDatagram = l.arrival(len(d.data), l.lastDatagram, nil)
 		s.deliverAt(l.lastDatagram, d, *p)
@@ -159,8 +165,7 @@ func (s *Socket) stray(d datagram, p path, e Effect) {
 
 // accepts reports whether the socket takes datagrams from an address.
 func (s *Socket) accepts(from Addr) bool {
-	sameFile := from.Inode != 0 && s.remote.Inode == from.Inode
-	return s.state != connected || s.remote == from || sameFile
+	return s.state != connected || s.remote == from
 }
 
 func (s *Socket) deliverDatagram(d *datagram, p path) {
@@ -182,6 +187,8 @@ func (s *Socket) deliverDatagram(d *datagram, p path) {
 		r.trackFlow(d.From.IP, &p, s.host)
 		r.queueDatagram(d)
 		s.host.net.queue.Arrive(d.effect)
+	default:
+		r.datagrams.drops++
 	}
 }
 
@@ -189,7 +196,6 @@ func (s *Socket) deliverDatagram(d *datagram, p path) {
 func (s *Socket) trackFlow(peer netip.AddrPort, p *path, from *Host) {
 	isPlainLoopback := from == s.host && p.dialed.Addr() != from.public
 	switch {
-	case !s.IsInternet():
 	case !p.isByName() && (s.isLeased || isPlainLoopback): // replies have the source that Linux would choose
 		delete(s.datagrams.flows, peer)
 	default:
@@ -213,16 +219,30 @@ func (s *Socket) receiveDatagram(b []byte, peek bool) (int, *Header, syscall.Err
 	switch {
 	case s.err != 0:
 		return 0, nil, s.takeError()
-	case len(s.datagrams.queue) == 0 && s.readShut:
-		return 0, nil, 0
 	case len(s.datagrams.queue) == 0:
 		return 0, nil, syscall.EAGAIN
 	}
 	d := s.datagrams.queue[0]
 	if !peek {
-		s.datagrams.queue = s.datagrams.queue[1:]
-		s.datagrams.used -= len(d.data) + datagramOverhead
+		s.dropDatagram()
 	}
 	copy(b, d.data)
 	return len(d.data), &d.Header, 0
+}
+
+// dropDatagram removes the first datagram from the queue.
+func (s *Socket) dropDatagram() {
+	d := s.datagrams.queue[0]
+	s.datagrams.queue = s.datagrams.queue[1:]
+	s.datagrams.used -= len(d.data) + datagramOverhead
+	if d.sender != nil {
+		d.sender.refund(len(d.data))
+		s.wakeRefused()
+	}
+}
+
+func (s *Socket) dropDatagrams() {
+	for len(s.datagrams.queue) > 0 {
+		s.dropDatagram()
+	}
 }

@@ -61,7 +61,9 @@ func (h *Host) answer(query []byte) []byte {
 	flags := uint16(dnsReplyFlags)
 	switch v4, v6, isKnown := h.net.Lookup(q.name); {
 	case !isKnown:
-		h.net.Denied(h, "the name "+q.name)
+		if h.net.mayExist(q.name) {
+			h.net.Denied(h, "the name "+q.name)
+		}
 		flags |= dnsNameError
 	case q.kind == dnsTypeA:
 		address = v4.AsSlice()
@@ -75,6 +77,17 @@ func (h *Host) answer(query []byte) []byte {
 		reply = appendWords(reply, dnsFirstName, q.kind, dnsClassINET, 0, 0, uint16(len(address))) // the zeros are its TTL
 	}
 	return append(reply, address...)
+}
+
+// mayExist reports whether a real name server might know a name that is not a host's. None has the reserved domain "invalid", nor
+// records for the services of a node or of localhost, such as _grpc_config.node-2.
+func (n *Net) mayExist(name string) bool {
+	name = strings.ToLower(name)
+	for strings.HasPrefix(name, "_") {
+		_, name, _ = strings.Cut(name, ".")
+	}
+	_, _, isHost := n.Lookup(name)
+	return !isHost && name != "localhost" && !strings.HasSuffix("."+name, ".invalid")
 }
 
 func appendWords(b []byte, words ...uint16) []byte {

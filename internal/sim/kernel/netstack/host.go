@@ -26,7 +26,8 @@ type Host struct {
 	declared  map[uint16]netip.AddrPort // the addresses that it listens on, by the port that others dial
 	port      uint16                    // the last ephemeral one
 	links     map[*Host]*Link
-	own       *Link // for traffic that no fault affects
+	own       *Link // to other hosts, for traffic that no fault affects
+	loopback  *Link // to itself
 }
 
 // NewHost adds a host. A client has the host name localhost, and only some of its traffic meets faults, so that its probes do not.
@@ -50,6 +51,8 @@ func (n *Net) NewHost(name string, isClient bool) *Host {
 		h.Name = fmt.Sprintf("%s#%d", name, len(namesakes))
 	}
 	h.own = n.newLink(h.Name)
+	h.loopback = n.newLink(h.Name + " to itself")
+	h.loopback.latency = loopbackLatency
 	h.port = uint16(firstPort + h.own.random.IntN(ports))
 	return h
 }

@@ -43,7 +43,7 @@ func (s *Socket) hasKeepAlives() bool {
 func (s *Socket) sendsProbes() bool { return s.hasKeepAlives() && !s.awaitsAck() }
 
 func (s *Socket) seconds(option int) time.Duration {
-	return time.Duration(max(s.tcpOption(option), 1)) * time.Second
+	return time.Duration(s.tcpOption(option)) * time.Second
 }
 
 // watchPeer schedules the next probe, if that may fail.

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
@@ -25,6 +26,7 @@ type Net struct {
 
 	queue   *sched.Queue
 	latency time.Duration // the least between two hosts
+	direct  *Link         // of all Unix sockets; it has no latency
 	conns   []*Conn       // of TCP, the oldest first
 	dials   uint32
 	pruneAt int // a length of conns
@@ -46,6 +48,7 @@ type Net struct {
 // New returns a Net without hosts.
 func New(q *sched.Queue) *Net {
 	return &Net{
+		direct:      new(Link),
 		Denied:      func(*Host, string) {},
 		queue:       q,
 		latency:     sched.Between(q.Stream("latency"), 200*time.Microsecond, 800*time.Microsecond),
@@ -59,6 +62,18 @@ func New(q *sched.Queue) *Net {
 		owners:      make(map[endpoint]*Host),
 		fixed:       make(map[endpoint][]*Host),
 	}
+}
+
+// loopbackLatency is the least time in which a host reaches itself over TCP or UDP.
+const loopbackLatency = 10 * time.Microsecond
+
+// MaxQueue returns max_dgram_qlen: a Unix socket that has more datagrams than this makes their senders wait.
+func (n *Net) MaxQueue() int {
+	const linuxDefault = 10
+	if _, small := n.queue.Varies(vary.SmallBuffer); small {
+		return linuxDefault
+	}
+	return defaultMaxQueue
 }
 
 // CarriesDatagrams reports whether UDP is in use where a fault can affect it.
@@ -111,13 +126,14 @@ type Link struct {
 	Gate func(*Socket)
 
 	net          *Net
-	from, to     *Host // nil for a host's own link
+	from, to     *Host         // nil for a link that no fault affects
+	latency      time.Duration // the least
 	random       *rand.Rand
 	lastDatagram time.Duration // when it arrives
 }
 
 func (n *Net) newLink(name string) *Link {
-	return &Link{net: n, random: n.queue.Stream("link " + name)}
+	return &Link{net: n, latency: n.latency, random: n.queue.Stream("link " + name)}
 }
 
 // To returns the link to another host.
@@ -144,8 +160,7 @@ func (l *Link) dialed() {
 
 // arrival returns when something of a size arrives that is sent now, behind something that arrives at previous.
 func (l *Link) arrival(size int, previous time.Duration, c *Conn) time.Duration {
-	n := l.net
-	when := max(previous, n.queue.Now()+l.Delay+sched.Between(l.random, n.latency, 2*n.latency+l.Jitter))
+	when := max(previous, l.net.queue.Now()+l.Delay+sched.Between(l.random, l.latency, 2*l.latency+l.Jitter))
 	if l.Bandwidth > 0 {
 		when += time.Duration(int64(size) * int64(time.Second) / l.Bandwidth)
 	}

@@ -34,11 +34,7 @@ func (p *path) exposeToFaults(from *Host) {
 
 func (s *Socket) pathTo(a Addr) (path, syscall.Errno) {
 	if !s.IsInternet() {
-		receiver := s.receiverAt(nil, a)
-		if receiver == nil {
-			return path{}, syscall.ECONNREFUSED
-		}
-		return path{to: a, host: receiver.host, there: s.host.own, back: receiver.host.own}, 0
+		return s.unixPathTo(a)
 	}
 	dialed, errno := s.destination(a.IP)
 	if errno != 0 {
@@ -47,6 +43,9 @@ func (s *Socket) pathTo(a Addr) (path, syscall.Errno) {
 	p := path{dialed: dialed}
 	p.host, p.to.IP = s.resolve(dialed)
 	p.there, p.back = s.host.own, p.host.own
+	if p.host == s.host {
+		p.there, p.back = s.host.loopback, s.host.loopback
+	}
 	if !p.host.isClient && (!s.host.isClient || s.isPublic(&p)) {
 		p.exposeToFaults(s.host)
 	}
@@ -222,7 +221,7 @@ func (s *Socket) match(ip netip.Addr) match {
 	local := s.Local.IP.Addr()
 	sameVersion := local.Is4() == ip.Is4()
 	switch {
-	case s.Type == syscall.SOCK_STREAM && s.state != listening:
+	case s.Type != syscall.SOCK_DGRAM && s.state != listening:
 		return noMatch
 	case local == ip:
 		return matchesExactly

@@ -19,7 +19,8 @@ type Addr struct {
 	Inode uint64         // of that path
 }
 
-// A Socket is a socket of AF_INET, AF_INET6 or AF_UNIX, and of SOCK_STREAM or SOCK_DGRAM.
+// A Socket is a socket of AF_INET, AF_INET6 or AF_UNIX, and of SOCK_STREAM or SOCK_DGRAM. A Unix socket may also be
+// of SOCK_SEQPACKET.
 type Socket struct {
 	Family, Type       int
 	Local              Addr
@@ -38,7 +39,9 @@ type Socket struct {
 
 	readShut, writeShut bool
 	backlog             []*Socket
+	maxBacklog          int
 	stream
+	unixState
 	datagrams datagrams
 }
 
@@ -77,6 +80,12 @@ func (s *Socket) takeError() syscall.Errno {
 // Connect is connect(2). A TCP socket becomes writable when EINPROGRESS is over.
 func (s *Socket) Connect(a Addr) syscall.Errno {
 	switch {
+	case s.isUnixDatagram():
+		r, errno := s.receiverFor(a)
+		if errno == 0 {
+			s.setTarget(r)
+		}
+		return errno
 	case s.Type == syscall.SOCK_DGRAM:
 	case s.state == connecting:
 		return syscall.EALREADY
@@ -92,11 +101,14 @@ func (s *Socket) Connect(a Addr) syscall.Errno {
 	if errno != 0 {
 		return errno
 	}
-	s.remote = a
-	s.remote.IP = p.dialed
-	if s.Local.IP.Addr().IsUnspecified() {
-		s.Local = s.source(&p)
+	local := s.Local
+	if local.IP.Addr().IsUnspecified() {
+		local = s.source(&p)
 	}
+	if s.isTCP() && s.hasTwin(local.IP, p.dialed) {
+		return syscall.EADDRNOTAVAIL
+	}
+	s.Local, s.remote = local, Addr{IP: p.dialed}
 	if s.Type == syscall.SOCK_DGRAM {
 		s.state = connected
 		return 0
@@ -121,26 +133,40 @@ func (s *Socket) Peer() (Addr, syscall.Errno) {
 // Send sends some of b. A stream ignores h, and a datagram without it goes to the socket's peer.
 func (s *Socket) Send(b []byte, h *Header) (int, syscall.Errno) {
 	switch {
+	case s.Protocol() == syscall.IPPROTO_UDP:
+		return len(b), s.sendDatagram(b, h)
 	case s.isUnixStream() && s.conn == nil:
 		return 0, syscall.ENOTCONN
-	case s.err != 0 && !s.isUnixStream():
+	case s.err != 0 && (s.IsInternet() || s.Type != syscall.SOCK_STREAM):
 		return 0, s.takeError()
 	case s.cannotSend():
 		return 0, syscall.EPIPE
-	case s.Type == syscall.SOCK_DGRAM:
-		return len(b), s.sendDatagram(b, h)
+	case s.isUnixDatagram():
+		var to Addr
+		if h != nil {
+			to = h.To
+		}
+		return len(b), s.sendUnixDatagram(b, to)
 	}
 	return s.write(b)
 }
 
-// Receive receives into b. For a datagram, n is its whole size; otherwise h is nil. With peek, the data stays.
+// Receive receives into b. For a message, n is its whole size. h is nil except for a datagram. With peek, the data stays.
 func (s *Socket) Receive(b []byte, peek bool) (n int, h *Header, errno syscall.Errno) {
-	if s.Type == syscall.SOCK_DGRAM {
+	switch s.Type {
+	case syscall.SOCK_DGRAM:
 		return s.receiveDatagram(b, peek)
+	case syscall.SOCK_SEQPACKET:
+		n, errno = s.readPacket(b, peek)
+	default:
+		n, errno = s.read(b, peek)
 	}
-	n, errno = s.read(b, peek)
 	return n, nil, errno
 }
+
+// IsReadShut reports whether the socket has been shut down for reading. A blocking call then ends, even where Receive or Accept
+// returns EAGAIN.
+func (s *Socket) IsReadShut() bool { return s.readShut }
 
 // Unread returns how many bytes the next Receive can get.
 func (s *Socket) Unread() int {
@@ -150,39 +176,60 @@ func (s *Socket) Unread() int {
 	return s.in.Len()
 }
 
-// CanRead reports whether Receive or Accept would return something other than EAGAIN.
-func (s *Socket) CanRead() bool {
-	idle := s.Type == syscall.SOCK_STREAM && (s.state == unconnected || s.state == ended)
-	hasInput := s.in.Len()+len(s.backlog)+len(s.datagrams.queue) > 0
-	atEnd := s.eof || s.readShut || idle
-	return hasInput || atEnd || s.err != 0
+func (s *Socket) hasInput() bool {
+	return s.in.Len()+len(s.pieces)+len(s.backlog)+len(s.datagrams.queue) > 0
 }
 
-// CanWrite reports whether Send would return something other than EAGAIN.
+// CanRead reports whether Receive or Accept would return something other than EAGAIN.
+func (s *Socket) CanRead() bool {
+	if s.Type == syscall.SOCK_DGRAM || s.state == listening {
+		return s.hasInput() || s.err != 0
+	}
+	atEnd := s.eof || s.readShut || s.state == unconnected || s.state == ended
+	return s.hasInput() || atEnd || s.err != 0
+}
+
+// CanWrite reports whether a Send that has returned EAGAIN should be tried again.
 func (s *Socket) CanWrite() bool {
-	if s.Type == syscall.SOCK_STREAM && s.state == connected {
-		return s.cannotSend() || s.window() > 0
+	if s.cannotSend() || s.err != 0 {
+		return true
+	}
+	isRefused := s.refusedBy != nil && s.refusedBy.refuses(s)
+	if isRefused {
+		s.refusedBy.awaitRoom(s)
+	}
+	return s.isWritable() && !isRefused
+}
+
+// isWritable reports whether the socket has POLLOUT.
+func (s *Socket) isWritable() bool {
+	switch {
+	case s.isUnixDatagram(), s.isDirect():
+		return s.hasSendSpace() && !s.targetIsFull()
+	case s.Type == syscall.SOCK_STREAM && s.state == connected:
+		return s.cannotSend() || s.window() > s.sendCapacity()/3 // see sk_stream_min_wspace in Linux
 	}
 	return s.state != connecting && s.state != listening
 }
 
 // Events returns the events of poll(2) that have occurred.
 func (s *Socket) Events() (events int16) {
-	atEnd := s.eof || s.readShut || s.state == ended
-	if s.Unread()+len(s.backlog)+len(s.datagrams.queue) > 0 {
+	hasFIN := s.eof && (s.isDirect() || !s.peer.hasZeroWindow()) // it cannot overtake data
+	atEnd := hasFIN || s.readShut || s.state == ended
+	if s.hasInput() {
 		events |= unix.POLLIN
 	}
 	if atEnd {
 		events |= unix.POLLIN | unix.POLLRDHUP
 	}
-	if s.CanWrite() {
+	if s.isWritable() {
 		events |= unix.POLLOUT
 	}
 	if s.err != 0 {
 		events |= unix.POLLERR
 	}
 	bothShut := atEnd && s.cannotSend()
-	neverConnected := s.Type == syscall.SOCK_STREAM && s.state == unconnected
+	neverConnected := s.Type != syscall.SOCK_DGRAM && s.state == unconnected
 	if bothShut || neverConnected || s.state == ended {
 		events |= unix.POLLHUP
 	}
@@ -195,9 +242,12 @@ func (s *Socket) cannotSend() bool {
 	return s.writeShut || (s.isUnixStream() && peerStoppedReading)
 }
 
-func (s *Socket) isUnixStream() bool {
-	return s.Family == syscall.AF_UNIX && s.Type == syscall.SOCK_STREAM
-}
+// isUnixStream includes SOCK_SEQPACKET.
+func (s *Socket) isUnixStream() bool { return !s.IsInternet() && s.Type != syscall.SOCK_DGRAM }
+
+func (s *Socket) isUnixDatagram() bool { return !s.IsInternet() && s.Type == syscall.SOCK_DGRAM }
+
+func (s *Socket) isTCP() bool { return s.IsInternet() && s.Type == syscall.SOCK_STREAM }
 
 func (s *Socket) wake() {
 	s.Readable.Broadcast()
@@ -209,7 +259,19 @@ func (s *Socket) Shutdown(how int) syscall.Errno {
 	switch {
 	case how < syscall.SHUT_RD || how > syscall.SHUT_RDWR:
 		return syscall.EINVAL
-	case s.IsInternet() && !s.isConnected():
+	case s.isTCP() && s.state == listening:
+		if how != syscall.SHUT_WR {
+			s.state = unconnected
+			s.resetBacklog()
+			s.wake()
+		}
+		return 0
+	case s.isTCP() && s.state == connecting:
+		s.hangUp()
+		s.err = syscall.ECONNRESET
+		s.wake()
+		return 0
+	case s.isTCP() && !s.isConnected():
 		return syscall.ENOTCONN
 	}
 	s.readShut = s.readShut || how != syscall.SHUT_WR
@@ -221,7 +283,10 @@ func (s *Socket) Shutdown(how int) syscall.Errno {
 	}
 	s.wake()
 	if s.isUnixStream() && s.conn != nil {
-		s.peer.Writable.Broadcast()
+		s.peer.wake()
+	}
+	if s.IsInternet() && s.state == unconnected { // UDP has shut down nonetheless
+		return syscall.ENOTCONN
 	}
 	return 0
 }
@@ -237,10 +302,8 @@ func (s *Socket) Close() {
 		}
 	}
 	s.closed = true
-	for _, waiting := range s.backlog {
-		waiting.closed = true
-		waiting.abort()
-	}
+	s.resetBacklog()
+	s.dropDatagrams()
 	if s.conn != nil {
 		s.hangUp()
 	}

@@ -15,9 +15,10 @@ import (
 
 // Sizes in bytes.
 const (
-	bufferSize           = 1 << 20 // the default for each of a socket's two buffers
+	// MaxBuffer is wmem_max and rmem_max, and what each buffer of TCP and UDP has by default.
+	MaxBuffer = 1 << 20
+
 	segmentSize          = 64 << 10
-	pipeBuf              = 4096      // see pipe(7)
 	initialReceiveBuffer = 128 << 10 // the default of tcp_rmem
 )
 
@@ -64,24 +65,41 @@ const (
 	rst
 )
 
-// Listen is listen(2). The backlog has no limit.
-func (s *Socket) Listen() syscall.Errno {
+// MaxBacklog is somaxconn.
+const MaxBacklog = 4096
+
+// Listen is listen(2). A backlog beyond its limit is only reported.
+func (s *Socket) Listen(backlog int) syscall.Errno {
+	if s.Type == syscall.SOCK_DGRAM {
+		return syscall.EOPNOTSUPP
+	}
 	errno := s.autobind()
 	switch {
-	case s.Type != syscall.SOCK_STREAM:
-		return syscall.EOPNOTSUPP
 	case s.conn != nil, errno == 0 && !s.isBound:
 		return syscall.EINVAL
 	case errno != 0, s.conflicts(s.Local):
 		return syscall.EADDRINUSE
 	}
+	s.noteSharing(s.Local)
 	s.state = listening
+	s.maxBacklog = int(min(uint(backlog), MaxBacklog))
 	return 0
+}
+
+// resetBacklog resets the connections that have not been accepted.
+func (s *Socket) resetBacklog() {
+	for _, waiting := range s.backlog {
+		waiting.closed = true
+		waiting.abort()
+	}
+	s.backlog = nil
 }
 
 // Accept is accept(2).
 func (s *Socket) Accept() (*Socket, Addr, syscall.Errno) {
 	switch {
+	case s.Type == syscall.SOCK_DGRAM:
+		return nil, Addr{}, syscall.EOPNOTSUPP
 	case s.state != listening:
 		return nil, Addr{}, syscall.EINVAL
 	case len(s.backlog) == 0:
@@ -92,17 +110,11 @@ func (s *Socket) Accept() (*Socket, Addr, syscall.Errno) {
 	return accepted, accepted.remote, 0
 }
 
-// Pair returns two connected Unix sockets, on two hosts or on one.
-func Pair(a, b *Host) (*Socket, *Socket) {
-	s := a.NewSocket(syscall.AF_UNIX, syscall.SOCK_STREAM)
-	s.pair(path{host: b, there: a.own, back: b.own})
-	s.state, s.peer.state = connected, connected
-	return s, s.peer
-}
-
 // pair creates the other end of a connection.
-func (s *Socket) pair(p path) {
-	peer := p.host.NewSocket(s.Family, s.Type)
+func (s *Socket) pair(p path) { s.join(p.host.NewSocket(s.Family, s.Type), p) }
+
+// join makes a new socket the other end of a connection.
+func (s *Socket) join(peer *Socket, p path) {
 	c := &Conn{ends: [2]*Socket{s, peer}}
 	s.stream = stream{conn: c, peer: peer, link: p.there}
 	s.state = connecting
@@ -113,8 +125,12 @@ func (s *Socket) pair(p path) {
 
 func (s *Socket) dial(p path) syscall.Errno {
 	s.pair(p)
+	if l := s.receiverAt(p.host, p.to); l != nil && len(l.backlog) > l.maxBacklog {
+		s.host.net.Denied(s.host, "the limit of a listener's backlog")
+	}
 	if s.Family == syscall.AF_UNIX {
 		s.state = connected
+		s.remote = p.to
 		s.peer.enqueue()
 		return 0
 	}
@@ -141,7 +157,9 @@ func (s *Socket) enqueue() bool {
 	s.host = listener.host
 	s.Family = listener.Family
 	s.Local = listener.localFor(s.Local)
-	s.options = maps.Clone(listener.options)
+	if s.IsInternet() {
+		s.options = maps.Clone(listener.options)
+	}
 	listener.backlog = append(listener.backlog, s)
 	listener.Readable.Broadcast()
 	return true
@@ -149,7 +167,15 @@ func (s *Socket) enqueue() bool {
 
 // window returns how many more bytes the buffers of both ends can take.
 func (s *Socket) window() int {
-	return s.option(syscall.SO_SNDBUF) + s.peer.option(syscall.SO_RCVBUF) - s.inFlight - s.peer.in.Len()
+	return s.sendCapacity() + s.peer.receiveCapacity() - s.inFlight - s.peer.in.Len()
+}
+
+// sendCapacity returns how many bytes TCP holds that the peer has not accepted. Linux enlarges the buffer unless its size is set.
+func (s *Socket) sendCapacity() int {
+	if size, ok := s.options[Option{syscall.SOL_SOCKET, syscall.SO_SNDBUF}]; ok {
+		return size
+	}
+	return 2*MaxBuffer - initialReceiveBuffer
 }
 
 // receiveCapacity returns how many unread bytes TCP accepts. What s.in has beyond that would still be in the sender's buffer on
@@ -189,15 +215,14 @@ func (s *Socket) write(b []byte) (int, syscall.Errno) {
 		return 0, syscall.EAGAIN
 	case s.state != connected:
 		return 0, syscall.EPIPE
+	case s.isDirect():
+		return s.writeDirectly(b)
 	case len(b) == 0:
 		return 0, 0
-	}
-	if s.window() <= 0 {
+	case s.window() <= 0:
 		return 0, syscall.EAGAIN
 	}
-	if isAtomic := s.isUnixStream() && len(b) <= pipeBuf; !isAtomic {
-		b = b[:min(len(b), s.window())]
-	}
+	b = b[:min(len(b), s.window())]
 	effect := s.record(b)
 	gate := s.conn.ends[0].link.Gate
 	size := segmentSize
@@ -235,11 +260,13 @@ func (s *Socket) read(b []byte, peek bool) (int, syscall.Errno) {
 		return 0, syscall.ENOTCONN
 	case s.in.Len() > 0 && peek:
 		return copy(b, s.in.Bytes()), 0
-	case s.in.Len() > 0:
+	case s.in.Len() > 0 && s.isDirect():
 		n := copy(b, s.in.Next(len(b)))
-		s.peer.windowOpened()
+		s.consume(n)
 		return n, 0
-	case s.eof && !s.isUnixStream(), len(b) == 0:
+	case s.in.Len() > 0:
+		return s.take(b), 0
+	case s.eof && !s.isUnixStream():
 		return 0, 0
 	case s.eof, s.err != 0, s.state == ended, s.readShut:
 		return 0, s.takeError()
@@ -247,8 +274,26 @@ func (s *Socket) read(b []byte, peek bool) (int, syscall.Errno) {
 	return 0, syscall.EAGAIN
 }
 
+// take moves input to b, and signals what the room that this makes has changed.
+func (s *Socket) take(b []byte) int {
+	wasWritable, wasHeldUp := s.peer.isWritable(), s.peer.hasZeroWindow()
+	n := copy(b, s.in.Next(len(b)))
+	if !wasWritable && s.peer.isWritable() {
+		s.peer.Writable.Broadcast()
+	}
+	if wasHeldUp { // on Linux, more would arrive only now
+		s.Readable.Broadcast()
+	}
+	s.peer.windowOpened()
+	return n
+}
+
 // transmit sends a segment behind the others.
 func (s *Socket) transmit(seg segment) {
+	if s.isDirect() {
+		s.peer.receive(seg)
+		return
+	}
 	var previous time.Duration
 	if len(s.out) > 0 {
 		previous = s.out[len(s.out)-1].due
@@ -380,6 +425,7 @@ func (s *Socket) reset() {
 	case s.isUnixStream(): // it stays connected
 		s.eof = true
 		s.err = syscall.ECONNRESET
+		s.charged = 0
 		s.discard()
 		s.wake()
 	case s.state == connecting:
@@ -410,13 +456,16 @@ func (s *Socket) hangUp() {
 		s.end(0)
 		s.peer.end(0)
 	case s.state == connected && !s.isConnected(): // both ends have sent their FIN
-	case s.state == connecting, s.in.Len() > 0, zeroLinger:
+	case s.state == connecting, s.hasInput(), zeroLinger:
 		s.abort()
 	case !s.writeShut:
 		s.transmit(segment{kind: fin})
 	}
+	wasWritable := s.peer.isWritable()
 	s.in = bytes.Buffer{}
-	s.peer.Writable.Broadcast()
+	if !wasWritable || s.isUnixStream() {
+		s.peer.Writable.Broadcast()
+	}
 }
 
 func (s *Socket) isFinished() bool { return (s.closed || s.state == ended) && len(s.out) == 0 }

@@ -57,7 +57,7 @@ func (s *Socket) awaitsAck() bool {
 
 // userTimeout returns TCP_USER_TIMEOUT, or 0 if it is off.
 func (s *Socket) userTimeout() time.Duration {
-	return time.Duration(max(s.tcpOption(unix.TCP_USER_TIMEOUT), 0)) * time.Millisecond
+	return time.Duration(s.tcpOption(unix.TCP_USER_TIMEOUT)) * time.Millisecond
 }
 
 func (s *Socket) isStalled() bool {
@@ -76,7 +76,7 @@ func (s *Socket) isStalled() bool {
 func (s *Socket) stallLimit() time.Duration {
 	user := s.userTimeout()
 	if s.state == connecting {
-		limit := backoff(initialRTO, min(s.tcpOption(syscall.TCP_SYNCNT), maxSynRetries))
+		limit := backoff(initialRTO, s.tcpOption(syscall.TCP_SYNCNT))
 		if user > 0 {
 			return min(limit, user)
 		}
@@ -116,7 +116,6 @@ func (s *Socket) watchProgress() {
 
 // windowOpened follows a read of the peer, which counts as progress if the socket can hear of it.
 func (s *Socket) windowOpened() {
-	s.Writable.Broadcast()
 	if !s.stall.timeout.Pending() {
 		return
 	}

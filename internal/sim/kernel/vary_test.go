@@ -1,0 +1,101 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/search/vary"
+)
+
+// A variation may do what Linux may do, but has to keep what Linux has told the program.
+func TestShortReadsKeepPromises(t *testing.T) {
+	const size = 4096
+	for name, read := range map[string]func(p *pair, ep result) (total int){
+		"an edge follows each short read": func(p *pair, ep result) (total int) {
+			for p.b.nextEvent(ep, 1000) > 0 {
+				total += len(p.b.read(p.server))
+			}
+			return total
+		},
+		"a read gets what was peeked": func(p *pair, _ result) int {
+			p.b.must(unix.SYS_RECVFROM, p.server, make([]byte, size), unix.MSG_PEEK)
+			return len(p.b.read(p.server))
+		},
+		"a read gets what FIONREAD has counted": func(p *pair, _ result) int {
+			p.b.must(unix.SYS_IOCTL, p.server, unix.SIOCINQ, new(int32))
+			return len(p.b.read(p.server))
+		},
+		"nothing is on its way after EPOLLRDHUP": func(p *pair, ep result) int {
+			p.a.must(unix.SYS_CLOSE, p.client)
+			p.Queue.Sleep(time.Second)
+			p.b.nextEvent(ep, 0)
+			return len(p.b.read(p.server))
+		},
+		"nor after POLLRDHUP": func(p *pair, _ result) int {
+			p.a.must(unix.SYS_CLOSE, p.client)
+			p.b.poll(p.server, unix.POLLRDHUP, time.Second)
+			return len(p.b.read(p.server))
+		},
+		"MSG_WAITALL waits for all": func(p *pair, _ result) int {
+			p.b.must(unix.SYS_FCNTL, p.server, unix.F_SETFL, 0)
+			p.Queue.At(time.Minute, func() { p.a.write(p.client, "more") })
+			return int(p.b.must(unix.SYS_RECVFROM, p.server, make([]byte, size+2), unix.MSG_WAITALL)) - 2
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPair()
+			p.Queue.Vary(vary.Odds{vary.ShortRead: 1})
+			ep := p.b.must(unix.SYS_EPOLL_CREATE1, 0)
+			p.b.watch(ep, p.server, unix.EPOLLIN|unix.EPOLLRDHUP|unix.EPOLLET)
+			p.a.write(p.client, strings.Repeat("x", size))
+			p.Queue.Sleep(time.Second)
+			expect(t, "bytes", read(p, ep), size)
+		})
+	}
+}
+
+func TestOnlyTCPHasShortReads(t *testing.T) {
+	for _, kind := range channelKinds {
+		k := newKernel(1)
+		k.Queue.Vary(vary.Odds{vary.ShortRead: 1, vary.SmallBuffer: 1})
+		n := start(k.NewHost("a", false))
+		a, b := kind.open(n.system, kind)
+		n.write(a, "whole")
+		n.awaitInput(b)
+		expect(t, kind.name, n.read(b) != "whole", kind.isTCP())
+	}
+}
+
+func TestMaskedWaitsAreNotInterrupted(t *testing.T) {
+	p := newPair()
+	p.Queue.Vary(vary.Odds{vary.Interrupt: 1})
+	ep, mask, timeout := p.a.must(unix.SYS_EPOLL_CREATE1, 0), new(int64(-1)), &unix.Timespec{Sec: 1}
+	expect(t, "epoll_pwait", p.a.call(unix.SYS_EPOLL_PWAIT, ep, make([]unix.EpollEvent, 1), 1000, mask, 8), 0)
+	expect(t, "ppoll", p.a.call(unix.SYS_PPOLL, 0, 0, timeout, mask, 8), 0)
+	expect(t, "ppoll without a mask", p.a.call(unix.SYS_PPOLL, 0, 0, timeout), failure(unix.EINTR))
+}
+
+func TestSmallBuffersLoseABurstOfDatagrams(t *testing.T) {
+	const burst = 1000
+	for _, odds := range []vary.Odds{nil, {vary.SmallBuffer: 1}} {
+		p := newPair()
+		p.Queue.Vary(odds)
+		receiver, addr := p.b.bound(unix.AF_INET, unix.SOCK_DGRAM, "")
+		sender := p.a.socket(unix.AF_INET, unix.SOCK_DGRAM)
+		for range burst {
+			p.a.must(unix.SYS_SENDTO, sender, []byte("x"), 0, addr)
+		}
+		p.Queue.Sleep(time.Second)
+		arrived := 0
+		for p.b.read(receiver) == "x" {
+			arrived++
+		}
+		expect(t, fmt.Sprint("all arrive with ", odds), arrived == burst, odds == nil)
+	}
+}
