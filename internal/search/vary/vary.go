@@ -61,8 +61,8 @@ var Table = []Row{
 		Quote:  "The receive calls normally return any data available, up to the requested amount, rather than waiting for receipt of the full amount requested.",
 	},
 	{
-		Kind: SmallBuffer, Need: "a write that fills the buffer of a socket or a pipe", odds: []int{0, 1},
-		Effect: "Buffers have their first size on Linux, instead of 1 or 2 MiB: 144 KiB for TCP, about 200 KiB for other sockets, and 64 KiB for pipes. Beyond that a write blocks, or a datagram is lost.",
+		Kind: SmallBuffer, Need: "a write that fills the buffer of a socket", odds: []int{0, 1},
+		Effect: "Buffers have their first size on Linux, instead of 1 or 2 MiB: 144 KiB for TCP, and 208 KiB for UDP. A Unix socket queues about 10 datagrams, instead of 512. Beyond that a write blocks, or a UDP datagram is lost.",
 		Source: "tcp(7)",
 		Quote:  "TCP dynamically adjusts the size of the send buffer … depending on memory available.",
 	},

@@ -7,7 +7,7 @@ import (
 	"io"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // The requests of ioctl(2) that any descriptor takes. Package unix lacks their names.

@@ -5,7 +5,7 @@ package kernel
 import (
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 )

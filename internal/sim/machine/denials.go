@@ -30,7 +30,7 @@ var denials []denial
 // and do without it.
 var probes = []string{
 	"net.maxListenerBacklog", "net.(*ipStackCapabilities).probe", "net.initMPTCPavailable", "net.srcAddrs", "syscall.init.0",
-	"github.com/hanwen/go-fuse/v2/splice.",
+	"github.com/hanwen/go-fuse/v2/splice.", "internal/poll.SendFile", "internal/poll.Splice",
 }
 
 // noteDenial is called on the goroutine that has made the system call.

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 
 	"github.com/distkit/dist/internal/disk/durable"
 	"github.com/distkit/dist/internal/sim/kernel/sched"

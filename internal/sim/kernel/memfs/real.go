@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file reads the machine's files. It uses package syscall, since package os has variables of the calling process.
