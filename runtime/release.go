@@ -13,7 +13,6 @@ import (
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/result"
-	"github.com/distkit/dist/internal/text/shellword"
 )
 
 // release ends the lease when its test ends.
@@ -78,7 +77,7 @@ func (h *Held) release() {
 		attribute(t, attrArtifacts, h.recording().Dir())
 		t.Log(h.recording().Note())
 		if dir := h.recording().Dir(); dir != "" && h.tenant.FailedInSweep.Load() {
-			t.Log(result.Item{Label: result.Report, Text: rerun.Distkit() + " report " + shellword.QuoteIfNeeded(dir)})
+			t.Log(result.Item{Label: result.Report, Text: rerun.Report(rerun.Distkit(), dir)})
 		}
 	}
 	h.mu.Lock()

@@ -80,7 +80,8 @@ func (r *series) wantsMore(ctx context.Context) bool {
 	case r.started < max(t.goal.Least, 1):
 		return true
 	case t.goal.Tries > 0:
-		return r.started < t.goal.Tries && !r.hasEnough()
+		t.EndedEarly = r.started < t.goal.Tries && r.hasEnough()
+		return r.started < t.goal.Tries && !t.EndedEarly
 	case time.Since(r.began) >= t.goal.For+t.Earliest.Setup:
 		return false
 	case t.Trials() >= giveUpAfter && t.With(judge.Passed)+t.With(judge.Known) == 0:
@@ -99,10 +100,10 @@ func (r *series) hasEnough() bool {
 	if !isLate || t.Earliest.NewChoices > 1 { // nothing says that the plan has passed with those
 		return false
 	}
-	t.EndedEarly = true // so that the missing tries do not count against it
-	verdict, _ := t.Verdict()
-	t.EndedEarly = verdict == judge.Passed
-	return t.EndedEarly
+	ended := *t
+	ended.EndedEarly = true
+	verdict, _ := ended.Verdict()
+	return verdict == judge.Passed
 }
 
 // untilSuspect runs trials until one ends the series, or times out under an unknown load. After such a timeout it lets the

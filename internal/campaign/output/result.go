@@ -12,11 +12,11 @@ import (
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/replay"
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/result"
 	"github.com/distkit/dist/internal/text/secret"
-	"github.com/distkit/dist/internal/text/shellword"
 )
 
 // Result returns the two parts of a result that is not a skip, safe to print. details may be "".
@@ -179,7 +179,7 @@ func (p *Printer) reportItem(label, artifacts string) result.Item {
 	if info, err := os.Stat(filepath.Join(artifacts, events.FileName)); err != nil || info.Size() == 0 {
 		return result.Item{Label: "files", Text: artifacts + " (no report, because its events could not be written: is the disk full?)"}
 	}
-	return result.Item{Label: label, Text: p.Distkit + " report " + shellword.QuoteIfNeeded(artifacts)}
+	return result.Item{Label: label, Text: rerun.Report(p.Distkit, artifacts)}
 }
 
 func appendItem(lines []string, item result.Item) []string {

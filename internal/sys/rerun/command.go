@@ -113,6 +113,9 @@ const distkitPath = "github.com/distkit/dist/cmd/distkit"
 // Distkit returns the command that starts distkit in the directory of this binary's package.
 func Distkit() string { return distkitIn(workdir.Start()) }
 
+// Report returns the command with which a distkit renders the artifacts in a directory.
+func Report(distkit, dir string) string { return distkit + " report " + shellword.QuoteIfNeeded(dir) }
+
 // distkitIn prefers go tool, which works only if the module, or another of its workspace, lists the tool.
 func distkitIn(dir string) string {
 	isInModule := false
