@@ -22,7 +22,7 @@ func simulationLines() []line {
 	if support.Platform(runtime.GOOS, runtime.GOARCH, runtime.Version()) != nil {
 		return nil
 	}
-	return []line{{
+	return append([]line{{
 		name:    "simulated_cpu",
 		doc:     "CPU time for 1,000 operations of a simulated search of the zoo, in all processes",
 		floor:   "the same search on real processes",
@@ -60,7 +60,7 @@ func simulationLines() []line {
 		bytes:   true,
 		measure: inRing(func(c trialCost) float64 { return float64(c.memory) }),
 		rounds:  1,
-	}}
+	}}, unchangedLines...)
 }
 
 func measureSimulatedCPU(ctx context.Context, z zoo) (sample, error) {
