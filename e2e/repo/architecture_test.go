@@ -39,8 +39,11 @@ func readLayers(t *testing.T, file, list, parent string) layers {
 
 // row returns the row of the innermost folder that contains the package in dir.
 func (l layers) row(dir string) (row int, ok bool) {
-	if dir == "." {
+	switch dir { // these folders contain all the others
+	case ".":
 		dir = "dist"
+	case "internal":
+		dir = "internal/source.go"
 	}
 	for ; dir != "." && !ok; dir = path.Dir(dir) {
 		row, ok = l[dir]

@@ -24,6 +24,8 @@ func TestVerdictOnOrdinaryRun(t *testing.T) {
 		{output: begun + passed, hang: "in TestMain", want: judge.Failed, text: "in TestMain"},
 		{output: begun + "--- PASS: TestX (0.00s)\n", want: judge.Failed, text: "exit status 0 during TestX"},
 		{output: begun + "^--- FAIL: TestX (0.00s)\n", want: judge.Failed, text: "TestX failed"}, // TestMain has dropped the status
+		{output: begun + "    a.go:7: lost\n^=== FAILING TestX\n^--- FAIL: TestX (0.00s)\n", want: judge.Failed, text: "a.go:7: lost"},
+		{output: begun + "panic: boom\n\ngoroutine 7 [running]:\nkv.put()\n\t/src/kv.go:9 +0x1\n", exit: "exit status 2", want: judge.Failed, text: "kv.go:9: panic: boom"},
 		{output: begun + "^=== RUN   TestX/a\n^--- PASS: TestX/a (0s)\n^=== RUN   TestX/a/b\n", exit: "exit status 2", want: judge.Failed, text: "during TestX/a/b"},
 	} {
 		output := strings.ReplaceAll(test.output, "^", "\x16")

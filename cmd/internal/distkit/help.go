@@ -58,6 +58,9 @@ func runHelp(_ context.Context, args []string, s streams) error {
 // helpOn returns the help text for a topic, or "" if there is none.
 func helpOn(topic string) string {
 	if c := lookup(topic); c != nil {
+		if w, isWordToo := requirement.Lookup(topic); isWordToo {
+			return c.long + "\nIt is also a word of directives:\n\n" + wordHelp(w)
+		}
 		return c.long
 	}
 	if topic == "directive" {
@@ -146,7 +149,9 @@ func helpTopics() []string {
 		topics = append(topics, o.name)
 	}
 	for _, w := range requirement.Words {
-		topics = append(topics, w.Name)
+		if lookup(w.Name) == nil {
+			topics = append(topics, w.Name)
+		}
 	}
 	for _, c := range diagnostics.Codes() {
 		topics = append(topics, string(c))

@@ -84,7 +84,7 @@ func TestHelpFromTables(t *testing.T) {
 func TestCommonCommandsComeFirst(t *testing.T) {
 	var b strings.Builder
 	listCommands(&b)
-	want := regexp.MustCompile(`\n\n  test .*\n  search .*\n  report .*\n  doctor .*\n\nMore commands:\n(?s:.*)\n  env .*\n  faults .*\n  gaps `)
+	want := regexp.MustCompile(`\n\n  simulate .*\n  test .*\n  search .*\n  report .*\n  doctor .*\n\nMore commands:\n(?s:.*)\n  env .*\n  faults .*\n  gaps `)
 	if !want.MatchString(b.String()) {
 		t.Errorf("got:\n%s", &b)
 	}

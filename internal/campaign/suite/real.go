@@ -172,6 +172,9 @@ func (r *run) goTest(ctx context.Context, p *Package, flags ...string) (*transcr
 	cmd := r.goCommand(ctx, slices.Concat(own, r.BuildFlags, r.TestFlags, r.RealFlags, flags, []string{"-args"}, r.Args)...)
 	if p.built.UsesDist {
 		cmd.Env = append(cmd.Env, r.distEnv()...)
+		if r.For > 0 || r.Leaks {
+			r.Progress(p.Path + " imports dist, so -for and -leaks do not apply: it takes DIST_EXPLORE, and leaks in distributed.toml")
+		}
 	}
 	var output strings.Builder
 	cmd.Stdout, cmd.Stderr = &output, &output

@@ -222,6 +222,10 @@ type build struct {
 
 	overlay goflags.Overlay // the user's
 	variant *variant        // nil for an ordinary build
+
+	// toolchain stands for all that decides the archives of a carried module, apart from the flags. With "", only the go command can
+	// tell that they are up to date.
+	toolchain string
 }
 
 // A variant changes a build just before the go command runs. The result is cached like any other.

@@ -146,6 +146,9 @@ func suitePackage(root *listed, graph map[string]*listed) *SuitePackage {
 
 // compile sets the Executable or the Err of each package.
 func (s Suite) compile(ctx context.Context, b *build, env *goEnv, packages []*SuitePackage) error {
+	if !b.isOpaque() && len(b.overlay) == 0 {
+		b.toolchain = env.text
+	}
 	flags := &b.o.Flags
 	flags.Args = withDebugInfo(goflags.Without(flags.Args, "buildmode"), s.Debug)
 	if err := b.editToolchain(ctx, env, s.Tool); err != nil {

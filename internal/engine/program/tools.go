@@ -2,10 +2,13 @@ package program
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/distkit/dist/config"
@@ -77,10 +80,36 @@ func (b *build) buildTool(ctx context.Context, env *goEnv, tool string, module m
 // the lines of an importcfg for the package, which comes last, and for its dependencies.
 func (b *build) archives(ctx context.Context, module *build, pkg string) ([]byte, error) {
 	module.o.Flags = b.in("", "", "off", "readonly").o.Flags
+	saved := filepath.Join(module.o.Dir, fmt.Sprintf("importcfg-%.8x", sha256.Sum256(fmt.Append(nil, b.toolchain, pkg, module.o.Flags.Args))))
+	if archives, err := os.ReadFile(saved); err == nil && allExist(archives) { // which spares a fifth of a small build
+		return archives, nil
+	}
 	const format = "-f={{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
 	archives, err := module.command(ctx, slices.Concat([]string{"list", "-export", "-deps", format}, module.o.Flags.Args, []string{pkg})...).Output()
 	if err != nil {
 		return nil, b.buildError(said(err), err)
 	}
+	if b.toolchain != "" {
+		saveWhole(saved, archives)
+	}
 	return archives, nil
+}
+
+// allExist reports whether Go's cache still has the archives of an importcfg.
+func allExist(importcfg []byte) bool {
+	for line := range strings.Lines(string(importcfg)) {
+		_, archive, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
+		if _, err := os.Stat(archive); err != nil {
+			return false
+		}
+	}
+	return len(importcfg) > 0
+}
+
+// saveWhole writes a file that other processes may be reading. It is only a cache, so a failure does not matter.
+func saveWhole(name string, text []byte) {
+	temp := fmt.Sprint(name, ".", os.Getpid())
+	if os.WriteFile(temp, text, 0o600) != nil || os.Rename(temp, name) != nil {
+		os.Remove(temp)
+	}
 }
