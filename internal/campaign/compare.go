@@ -63,7 +63,7 @@ func (c *Campaign) suspectModel(ctx context.Context, f *Failure) (calm search.Ou
 	if always {
 		c.test.Observe(NeedsNoFault{f})
 		f.OnReal = c.tryOnReal(ctx, f, calm.Plan, calm, suspectTries)
-		unconfirmed := f.OnReal.Tries() == 0 && calm.Simulation.Denied != nil
+		unconfirmed := f.OnReal.Tries() == 0 && calm.Simulation.Denials() != nil
 		f.Suspect = f.OnReal.AllPassed() || unconfirmed
 	}
 	return calm, always

@@ -6,6 +6,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
@@ -26,6 +27,10 @@ func owedBy(r trial.Result) owed.List {
 	}
 	for _, action := range r.Space.Actions {
 		items = append(items, owed.Hit.Unmet(action, "never called")) // Items adds the hits
+	}
+	for _, request := range r.Simulation.Faked {
+		thing, asker := facts.CutRequest(request)
+		items = append(items, owed.Faked.Unmet(thing, "faked in a simulation, but asked for by "+asker))
 	}
 	return append(items, drawnBy(r)...)
 }

@@ -25,6 +25,9 @@ func init() {
 			{Name: "TestGamble", Requirement: requirement.Requirement{Nodes: 3, Simulate: true}},
 			{Name: "TestLongLease", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestSpeeds", Requirement: requirement.Requirement{Nodes: 8, Simulate: true}, Disks: true},
+			{Name: "TestPolls", Requirement: requirement.Requirement{SimulateOnly: true}, Simulated: true},
+			{Name: "TestHotLoops", Requirement: requirement.Requirement{SimulateOnly: true}, Simulated: true},
+			{Name: "TestFacility", Requirement: requirement.Requirement{Simulate: true}, Simulated: true},
 			{Name: "TestMisbehave", Requirement: requirement.Requirement{Nodes: 2, Simulate: true}},
 			{Name: "TestProgramPanics", Requirement: requirement.Requirement{Nodes: 1, Program: "server", Simulate: true}},
 			{Name: "TestRare", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}, Faults: true, Disks: true},
@@ -68,7 +71,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "31d0dac8fdc29332",
+		Digest: "3dd84ba40e205952",
 	})
 	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate

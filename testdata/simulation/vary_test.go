@@ -151,7 +151,12 @@ func writeMapTwice(context.Context) error {
 	return nil
 }
 
-var started = time.Now()
+var started = func() (now time.Time) {
+	if os.Getenv("NO_CLOCK") == "" { // a package that reads the clock makes all its tests depend on the seed
+		now = time.Now()
+	}
+	return now
+}()
 
 func startTime(context.Context, struct{}) (time.Time, error) { return started, nil }
 

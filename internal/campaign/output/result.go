@@ -136,7 +136,11 @@ func (p *Printer) coverage(r campaign.Result) string {
 	}
 	lines := []string{first}
 	for _, o := range r.Passes {
-		lines = append(lines, fmt.Sprintf("%s: %v of virtual time, fingerprint %s", p.seed(o.Plan.Seed), o.Simulation.Length.Round(time.Millisecond), o.Simulation.Fingerprint))
+		line := fmt.Sprintf("%s: %v of virtual time, fingerprint %s", p.seed(o.Plan.Seed), o.Simulation.Length.Round(time.Millisecond), o.Simulation.Fingerprint)
+		if o.Simulation.Unvaried {
+			line += "; any other seed would run alike"
+		}
+		lines = append(lines, line)
 	}
 	if isPlainSearch := p.For == 0 && !p.Ordinary; isPlainSearch && t.End == nil {
 		lines = append(lines, stepLines(t.Earliest.Plan.Nodes, t.Earliest.Plan.Steps, t.Earliest.Steps)...)

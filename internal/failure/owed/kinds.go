@@ -59,6 +59,11 @@ var (
 		Missed: "A test with `simulate` in its directive [has to run on real processes, or is skipped](simulation.md#what-cannot-be-simulated).",
 		Remedy: "or set DIST_SIMULATE=off",
 	}
+	Faked = &Kind{
+		Name: "faked", Advisory: true,
+		Missed: "A simulated test passes, but uses [something that the model fakes](simulation.md#what-the-runtime-fakes), such as the count of allocations.",
+		Remedy: "check that in a test that is not simulated",
+	}
 	Outage = &Kind{
 		Name:   "outage",
 		Missed: "No outage can outlast the `explore.Lease`: the allowed faults cause no outage, or the lease is too long to wait for on real processes.",
@@ -267,7 +272,7 @@ var (
 // Table has all kinds, in the order of docs/reference/verdicts.md, whose table is generated from it.
 var Table = []*Kind{
 	Begun, Action, Method,
-	Option, Search, Plan, Step, Schedule, Simulation, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,
+	Option, Search, Plan, Step, Schedule, Simulation, Faked, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
 	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Retries, Way, Order, Sender, Stray,
 	Tear, Subsector, Recovery, Verify, Ack, DiskError, Restart,

@@ -5,6 +5,8 @@
 package facts
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/search/vary"
@@ -17,17 +19,28 @@ type Simulation struct {
 	Date        string         // on which the trial began: "2030-01-01"
 	Length      time.Duration  // in virtual time
 	Yielded     []vary.Yielded // the lines at which goroutines have yielded
-	Denied      []string       // what the kernel has denied or ignored only because it is a model
-	Faked       []string
-	Unvaried    bool
+	Denied      []string       // what the model has denied, ignored or faked, which may explain a failure; each is a [Request]
+	Faked       []string       // like Denied, for what the test has asked for itself, so that even a pass is no evidence
+	Unvaried    bool           // it is a run of an ordinary test that no other seed could have changed
 
 	// Diverged says why a failure is not known to repeat exactly; "" if it is. The simulator sets it after a second run.
 	Diverged string
 }
 
-// Denials returns a line for each entry of Denied.
+const askedForBy = ", asked for by "
+
+// Request words an entry of Denied or Faked: "memory statistics, asked for by node-1 at cache.go:17".
+func Request(thing, asker string) string { return thing + askedForBy + asker }
+
+// CutRequest returns the arguments of [Request].
+func CutRequest(request string) (thing, asker string) {
+	thing, asker, _ = strings.Cut(request, askedForBy)
+	return thing, asker
+}
+
+// Denials returns a line for each entry of Faked and Denied.
 func (s Simulation) Denials() (lines []string) {
-	for _, denial := range s.Denied {
+	for _, denial := range slices.Concat(s.Faked, s.Denied) {
 		lines = append(lines, "not simulated: "+inert.Line(denial))
 	}
 	return lines

@@ -3,21 +3,17 @@
 package machine
 
 import (
-	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/facts"
 )
 
 // This file collects what the kernel has denied to the user's code.
 
 // maxDenials is how many are kept. The last ones are the nearest to a failure.
 const maxDenials = 6
-
-// notablePolling is the virtual time from which polling, which is far quicker on a real processor, may explain a timeout.
-const notablePolling = 50 * time.Millisecond
 
 type denial struct {
 	what  string
@@ -57,13 +53,12 @@ func noteDenial(host, what string) {
 	denials = denials[max(len(denials)-maxDenials, 0):]
 }
 
-// denied describes the denials so far.
-func denied() (lines []string) {
-	for _, d := range denials {
-		lines = append(lines, d.what+", asked for by "+d.asker)
-	}
-	if cost := polledFor(); cost >= notablePolling {
-		lines = append(lines, fmt.Sprintf("the speed of loops that call time.Now or select without blocking; they were charged %v", cost))
+// denied describes the denials so far, after the uses of the runtime that may explain a failure as well.
+func denied() []string { return describe(slices.Concat(used, denials)) }
+
+func describe(list []denial) (lines []string) {
+	for _, d := range list {
+		lines = append(lines, facts.Request(d.what, d.asker))
 	}
 	return lines
 }

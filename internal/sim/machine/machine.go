@@ -69,6 +69,7 @@ func run() (r job.Report) {
 	artifactsDir = Kernel.FS.Install(job.ArtifactsDir, syscall.S_IFDIR|0o700, nil)
 	summaryDir = Kernel.FS.Install(job.SummaryDir, syscall.S_IFDIR|0o700, nil)
 	setKernel((*body).call)
+	setAnswer((*body).answer, Job.Ordinary)
 	setLimits(job.MaxTurn, job.MaxCPU, job.MaxMemory, checkers)
 	spawnBare(runEvents)
 	if f := Job.Fork; f != nil {
@@ -111,6 +112,8 @@ func factsSoFar() facts.Simulation {
 		Length:      now(),
 		Yielded:     yielded(),
 		Denied:      denied(),
+		Faked:       describe(faked),
+		Unvaried:    isUnvaried() && !hasOtherProcesses,
 	}
 }
 
@@ -146,6 +149,7 @@ func (b *body) call(trap uintptr, args kernel.Args) (int, syscall.Errno) {
 		}
 	}()
 	b.flush()
+	noteCall(trap, &args)
 	result, errno := b.process.Call(trap, args)
 	if errno == kernel.Unsupported {
 		Refuse(fmt.Sprintf("unsupported: %s %s", b.process.Host.Net.Name, kernel.Refusal(trap)))
@@ -159,6 +163,7 @@ func IsLinked(program string) bool { return findProgram(program) >= 0 }
 // Start starts a program that is linked in. It first runs when the caller blocks.
 func Start(h *kernel.Host, program string, c kernel.Command, args, env []string) (*kernel.Process, error) {
 	c.Args, c.Env = args, env
+	hasOtherProcesses = Test != nil
 	return h.Start(c, func(p *kernel.Process, seed uint64) kernel.Body {
 		b := &body{process: p, budget: yield.Budget{Quantum: h.Quantum}}
 		b.handle = spawn(h.Net.Name, findProgram(program), slices.Clone(args), slices.Clone(env), seed, h.Quantum, b)

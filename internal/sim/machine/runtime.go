@@ -19,8 +19,17 @@ type handle unsafe.Pointer
 //go:linkname now runtime.simNow
 func now() time.Duration
 
-//go:linkname polledFor runtime.simPolledFor
-func polledFor() time.Duration
+//go:linkname setAnswer runtime.simSetAnswer
+func setAnswer(f func(b *body, q question, thing string, callers []uintptr) bool, watchSeed bool)
+
+//go:linkname noteUse runtime.simUse
+func noteUse(thing string)
+
+//go:linkname noteVaries runtime.simVaries
+func noteVaries()
+
+//go:linkname isUnvaried runtime.simIsUnvaried
+func isUnvaried() bool
 
 //go:linkname setAlarm runtime.simSetAlarm
 func setAlarm(when time.Duration)

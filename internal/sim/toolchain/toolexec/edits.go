@@ -52,6 +52,8 @@ var edits = map[string][]edit{
 		replace("cover.mode = mode", ""),
 		// Failures are told apart by their lines.
 		onEntry("(c *common) Fail()", "c.simNoteFailure()"),
+		// A benchmark would never reach its time.
+		replace("if b.run1() {\n\t\tb.run()\n\t}\n\treturn b.result", "finish := simBenchmark(b); if b.run1() {\n\t\tb.run()\n\t}\n\tfinish(); return b.result"),
 	},
 
 	// All processes share the counters of -cover, but each registers its packages again.

@@ -19,6 +19,9 @@ var schedulerEdits = []edit{
 	onEntry("selectgo(cas0 *scase, order0 *uint16, pc0 *uintptr, nsends, nrecvs int, block bool) (int, bool)", "simPoll()"),
 	onEntry("selectnbrecv(elem unsafe.Pointer, c *hchan) (selected, received bool)", "simPoll()"),
 	onEntry("selectnbsend(c *hchan, elem unsafe.Pointer) (selected bool)", "simPoll()"),
+	// So may a loop around anything that another goroutine can change. The offers of yields count all other such operations.
+	before("\tgcAssistBytes int64", "simTab simTab"),
+	onEntry("chanlen(c *hchan) int", "simWork(simSyncPrice)"),
 	// iter.Pull switches goroutines without the scheduler, so the turn has to follow.
 	after("setGNoWB(&mp.curg, gnext)", "; if bubble != nil { sim.turn.set(gnext) }"),
 	// Go's preemption is the only chance to notice a goroutine that spins.
@@ -34,14 +37,14 @@ var schedulerEdits = []edit{
 // threadEdits hide the machine's threads and processors.
 var threadEdits = []edit{
 	// Programs size their pools by these, and the simulator needs exactly one real processor.
-	onEntry("GOMAXPROCS(n int) int", "if simSelf() != nil { return simCPUs }"),
+	onEntry("GOMAXPROCS(n int) int", "if p := simSelf(); p != nil { return p.settings.setProcs(n) }"),
 	onEntry("NumCPU() int", "if simSelf() != nil { return simCPUs }"),
-	onEntry("SetDefaultGOMAXPROCS()", "if simSelf() != nil { return }"),
+	onEntry("SetDefaultGOMAXPROCS()", "if p := simSelf(); p != nil { p.settings.setProcs(simCPUs); return }"),
 	// A locked thread would make each turn a switch of threads, and would outlive its process.
 	onEntry("LockOSThread()", "if simSelf() != nil { return }"),
 	// Both sample the real process in real time.
-	onEntry("SetCPUProfileRate(hz int)", `if simEnabled { throw("unsupported: a CPU profile of a simulated process") }`),
-	onEntry("StartTrace() error", `if simEnabled { throw("unsupported: an execution trace of a simulated process") }`),
+	onEntry("SetCPUProfileRate(hz int)", `if simEnabled { simRefuse("a CPU profile of a simulated process") }`),
+	onEntry("StartTrace() error", `if simEnabled { simRefuse("an execution trace of a simulated process") }`),
 }
 
 // bubbleEdits switch most of testing/synctest off. A process is a bubble only so that goroutines and timers inherit it.
@@ -49,7 +52,7 @@ var bubbleEdits = []edit{
 	// synctest's count of blocked goroutines would wake a root goroutine, which these bubbles lack.
 	onEntry("(bubble *synctestBubble) changegstatus(gp *g, oldval, newval uint32)", "if simEnabled { return }"),
 	// Bubbles do not nest. Go's panic would look like a failure of the program.
-	onEntry("synctestRun(f func())", `if simEnabled { throw("unsupported: testing/synctest inside a simulated process") }`),
+	onEntry("synctestRun(f func())", `if simEnabled { simRefuse("testing/synctest inside a simulated process") }`),
 	// A WaitGroup or a channel would be tied to one bubble, but the kernel wakes goroutines of all.
 	onEntry("synctest_isInBubble() bool", "if simEnabled { return false }"),
 	after("if b := getg().bubble; b != nil", " && !simEnabled"),
@@ -78,7 +81,7 @@ var processEdits = []edit{
 	onEntry("gdestroy(gp *g)", "simRemoveGoroutine(gp)"),
 	replace("forEachGRace(func(gp *g) {\n\t\tif gp == me", "simForEachPeer(me, func(gp *g) {\n\t\tif gp == me"),
 	// Checks for leaks must not count the goroutines of other processes.
-	onEntry("NumGoroutine() int", "if p := simSelf(); p != nil { return len(p.goroutines) }"),
+	onEntry("NumGoroutine() int", "if p := simSelf(); p != nil { simWork(simSyncPrice); return len(p.goroutines) }"),
 	// An exit, a panic or a fatal error ends one process, and not the simulation.
 	onEntry("syscall_Exit(code int)", "if simGuest() != nil { simExit(code) }"),
 	onEntry("fatalpanic(msgs *_panic)", "simMayCrash(msgs, \"\", sys.GetCallerPC(), sys.GetCallerSP())"),
@@ -117,6 +120,8 @@ var statisticEdits = []edit{
 	onEntry("readGCStats(pauses *[]uint64)", "if p := simSelf(); p != nil { *pauses = append((*pauses)[:0], 0, uint64(p.collections), 0); return }"),
 	after("copyFn func(profilerecord.MemProfileRecord)) (n int, ok bool) {", " if simEnabled { return 0, true };"),
 	onEntry("threadCreateProfileInternal(size int, copyFn func(profilerecord.StackRecord)) (n int, ok bool)", "if simEnabled { return 0, true }"),
+	// The dump would also be written to the real descriptor of that number.
+	onEntry("runtime_debug_WriteHeapDump(fd uintptr)", "if simEnabled { return }"),
 	// A profile has the goroutines of one process. Only the older implementation has a filter.
 	replace("return goroutineProfileWithLabelsConcurrent(", "return goroutineProfileWithLabelsSync("),
 	after("isOK := func(gp1 *g) bool {", " if simHides(gp, gp1) { return false };"),
@@ -167,7 +172,7 @@ var randomEdits = []edit{
 // memoryEdits run the collector at fixed sizes of the heap, and keep programs from observing it.
 var memoryEdits = []edit{
 	// A forced collection would cost as much as the heaps of all processes.
-	onEntry("GC()", "if p := simSelf(); p != nil { p.collections++; return }"),
+	onEntry("GC()", "if p := simSelf(); p != nil { p.collections++; simWork(simGCPrice); return }"),
 	// Go's pacer decides by real time.
 	after("trigger, _ := gcController.trigger()", "; trigger = simHeapGoal()"),
 	// Pools would be emptied, and finalizers would run, at moments that depend on the other processes.

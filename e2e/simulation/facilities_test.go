@@ -1,0 +1,43 @@
+//go:build linux && (amd64 || arm64)
+
+package simulation
+
+import "testing"
+
+func TestPollingLetsTimePass(t *testing.T) {
+	p := newProject(t, searches)
+	p.run("TestPolls", "DIST_SEED=1", 0, `--- PASS: TestPolls/Since`)
+	p.run("TestHotLoops", "DIST_SEED=2 DIST_SIMULATE=twice", 0, `--- PASS`)
+}
+
+func TestFakedFacilitiesAreNamed(t *testing.T) {
+	p := newProject(t, searches)
+	const asker = `asked for by the test at facilities_test.go:\d+`
+	for way, want := range map[string][]string{
+		"allocations": {`not covered: TestFacility: the count of allocations: .*` + asker, `!memory statistics`},
+		"benchmark":   {`\[faked:the results of benchmarks\]`},
+		"measures":    {`faked:memory statistics`, `faked:the metrics`, `faked:profiles`, `faked:finalizers`, `faked:the clearing of weak`, `faked:CPU time`},
+		"computes":    {`faked:the time that computing takes`},
+		"collects":    {`faked:garbage collection`},
+		"library":     {`!not covered`},
+		"procs":       {`!not covered`},
+	} {
+		p.run("TestFacility", "DIST_SEED=1 DIST_STRICT=1 WAY="+way, 0, want...)
+	}
+	p.run("TestFacility", "DIST_SEED=1 WAY=profile", 1, `unsupported: a CPU profile`, `facilities_test.go:\d+`, `DIST_SIMULATE=off runs`)
+	p.run("TestFacility", "DIST_SEED=1 WAY=fails", 1, `not simulated: the count of allocations, `+asker,
+		`not simulated: memory statistics, asked for by the test at library.go`, `SetGCPercent, `+asker, `LockOSThread, `+asker, `GOMAXPROCS on the scheduler, `+asker)
+}
+
+func TestUnvaried(t *testing.T) {
+	p := newProject(t, searches)
+	const unvaried = `any other seed would run alike`
+	p.run("TestFacility", "NO_CLOCK=1 WAY=plain", 0, `(?s)(`+unvaried+`.*){5}`)
+	p.run("TestFacility", "DIST_SEED=1 WAY=plain", 0, `of virtual time`, `!`+unvaried)
+	for _, way := range []string{
+		"goroutine", "parallel", "timer", "sleep", "clock", "rand", "crypto", "urandom", "maphash", "pool", "tempdir", "directory", "pipe",
+		"variable", "map", "sync.Map", "select",
+	} {
+		p.run("TestFacility", "NO_CLOCK=1 DIST_SEED=1 WAY="+way, 0, `of virtual time`, `!`+unvaried)
+	}
+}
