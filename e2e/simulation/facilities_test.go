@@ -6,7 +6,7 @@ import "testing"
 
 func TestPollingLetsTimePass(t *testing.T) {
 	p := newProject(t, searches)
-	p.run("TestPolls", "DIST_SEED=1", 0, `--- PASS: TestPolls/Since`)
+	p.run("TestPolls", "DIST_SEED=1", 0, `--- PASS: TestPolls/Since`, `!not covered`)
 	p.run("TestHotLoops", "DIST_SEED=2 DIST_SIMULATE=twice", 0, `--- PASS`)
 }
 
@@ -36,7 +36,7 @@ func TestUnvaried(t *testing.T) {
 	p.run("TestFacility", "DIST_SEED=1 WAY=plain", 0, `of virtual time`, `!`+unvaried)
 	for _, way := range []string{
 		"goroutine", "parallel", "timer", "sleep", "clock", "rand", "crypto", "urandom", "maphash", "pool", "tempdir", "directory", "pipe",
-		"variable", "map", "sync.Map", "select",
+		"node", "variable", "map", "sync.Map", "select",
 	} {
 		p.run("TestFacility", "NO_CLOCK=1 DIST_SEED=1 WAY="+way, 0, `of virtual time`, `!`+unvaried)
 	}

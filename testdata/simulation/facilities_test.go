@@ -21,10 +21,11 @@ import (
 	"time"
 	"weak"
 
+	"github.com/distkit/dist"
 	"github.com/distkit/dist/testdata/simulation/library"
 )
 
-// This file has the ordinary tests that poll, that use what the runtime fakes, or that depend on the seed. They need no node.
+// This file has the ordinary tests that poll, that use what the runtime fakes, or that depend on the seed.
 
 //dist:simulate=only
 func TestPolls(t *testing.T) {
@@ -191,6 +192,7 @@ var facilities = map[string]func(*testing.T){
 	"pool":      func(*testing.T) { pool.Put(new(int)) },
 	"tempdir":   func(t *testing.T) { t.TempDir() },
 	"directory": func(*testing.T) { must(os.Open(".")).Readdirnames(0) },
+	"node":      func(t *testing.T) { dist.Require(t) },
 	"pipe":      func(*testing.T) { os.Pipe() },
 	"variable":  func(*testing.T) { os.Getenv("DIST_SEED") },
 	"map": func(*testing.T) {

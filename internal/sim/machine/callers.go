@@ -30,9 +30,9 @@ func (b *body) answer(q question, thing string, callers []uintptr) bool {
 		return user != nil && between&(own|shared) == 0
 	case askOfSeed:
 		isCutOff := user == nil && len(callers) == cap(callers)
-		return (user != nil || isCutOff) && between&seedless == 0
+		return b.isTest() && (user != nil || isCutOff) && between&seedless == 0
 	case askOfPool: // only these drop items
-		return user != nil && between&(own|indirect) == 0
+		return b.isTest() && user != nil && between&(own|indirect) == 0
 	case askOfUse:
 		if user != nil && between&own == 0 {
 			recordUse(thing, b.process.Host.Net.Name, user, between&indirect == 0)
@@ -42,6 +42,10 @@ func (b *body) answer(q question, thing string, callers []uintptr) bool {
 	}
 	return false
 }
+
+// isTest reports whether b is the test's process. dist starts nodes ahead of time, but they matter only to a test that asks for
+// them, and that reads the clock.
+func (b *body) isTest() bool { return b.process == Test }
 
 // traits say what some functions mean for the operations below them.
 type traits uint8
@@ -64,6 +68,8 @@ var (
 		"bufio.", "context.", "database/", "expvar.", "internal/poll.", "internal/syscall/", "io.", "io/", "log.", "log/",
 		"net.", "net/http.", "os.", "path/filepath.", "runtime.", "sync.", "syscall.", "testing.", "time.",
 	}
+	// dependencies count as dist's own. If the user has called them, a frame further up shows that.
+	dependencies = []string{"github.com/fxamacker/cbor/", "github.com/pelletier/go-toml/"}
 	// seedlessFunctions run tests, run the simulation, or sort what they get in a random order.
 	seedlessFunctions = []string{
 		"testing.(*M).", "testing.(*T).Run", "testing.highPrecisionTime",
@@ -89,7 +95,7 @@ func traitsOf(f stack.Frame) (t traits, isUser bool) {
 		return own | seedless, false
 	case is(simPackages+"machine.", "golang.org/x/sys/unix.", "sync.(*Pool).pin"):
 		return shared, false
-	case f.IsOwn():
+	case f.IsOwn(), is(dependencies...):
 		t = own
 	case !f.IsStandard():
 		return 0, true

@@ -113,7 +113,7 @@ func factsSoFar() facts.Simulation {
 		Yielded:     yielded(),
 		Denied:      denied(),
 		Faked:       describe(faked),
-		Unvaried:    isUnvaried() && !hasOtherProcesses,
+		Unvaried:    isUnvaried(),
 	}
 }
 
@@ -163,7 +163,6 @@ func IsLinked(program string) bool { return findProgram(program) >= 0 }
 // Start starts a program that is linked in. It first runs when the caller blocks.
 func Start(h *kernel.Host, program string, c kernel.Command, args, env []string) (*kernel.Process, error) {
 	c.Args, c.Env = args, env
-	hasOtherProcesses = Test != nil
 	return h.Start(c, func(p *kernel.Process, seed uint64) kernel.Body {
 		b := &body{process: p, budget: yield.Budget{Quantum: h.Quantum}}
 		b.handle = spawn(h.Net.Name, findProgram(program), slices.Clone(args), slices.Clone(env), seed, h.Quantum, b)

@@ -64,9 +64,6 @@ func has(list []denial, thing string) bool {
 	return slices.ContainsFunc(list, func(d denial) bool { return d.what == thing })
 }
 
-// hasOtherProcesses says that the test has started one. Their speeds follow the seed.
-var hasOtherProcesses bool
-
 // noteCall precedes each system call.
 func noteCall(trap uintptr, args *kernel.Args) {
 	isCPUClock := args[0].Word == unix.CLOCK_PROCESS_CPUTIME_ID || args[0].Word == unix.CLOCK_THREAD_CPUTIME_ID
