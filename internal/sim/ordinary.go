@@ -31,7 +31,7 @@ import (
 func (s *Simulator) unpackOrdinary(report job.Report) (trial.Result, error) {
 	run := *report.Ordinary
 	if run.IsCutOff {
-		return trial.Result{Aborted: true, Stack: strings.TrimSpace(run.Hang)}, nil
+		return trial.Result{Aborted: true, Stack: strings.TrimSpace(whereItHangs(run.Hang))}, nil
 	}
 	dir := s.store(report.Files, run.Artifacts)
 	if dir != "" {
@@ -50,7 +50,7 @@ func (s *Simulator) resultOf(run job.OrdinaryRun) (trial.Result, error) {
 	top := s.test.ID.Top
 	o := &trial.Ordinary{
 		Transcript: transcript.Parse(top, string(run.Output), capture.FramingOf(s.goVersion)), Summary: run.Summary,
-		IsSearch: run.IsSearch, HasFaults: run.HasFaults, Hangs: run.Hang != "",
+		IsSearch: run.IsSearch, HasFaults: run.HasFaults, Hangs: run.Hang != nil,
 		SelectsNothing: bytes.Contains(run.Output, []byte("\ntesting: warning: no tests to run\n")),
 	}
 	r := trial.Result{Ordinary: o}
@@ -63,7 +63,7 @@ func (s *Simulator) resultOf(run job.OrdinaryRun) (trial.Result, error) {
 	switch verdict := o.Transcript.Verdict; {
 	case run.IsSearch:
 	case o.Hangs:
-		fail("hangs", run.Hang)
+		fail("hangs", describeHang(run.Hang))
 	case !o.Transcript.HasBegun:
 		return r, fmt.Errorf("the test binary ended with %s before the test began: TestMain runs again for each seed\n%s",
 			exit, excerpt.Lines(string(run.Output), "  "))

@@ -11,17 +11,19 @@ import (
 
 func TestVerdictOnOrdinaryRun(t *testing.T) {
 	const begun, passed = "^=== RUN   TestX\n", "^--- PASS: TestX (0.00s)\n"
+	const inTestMain = "goroutine 1 [select]:\np.TestMain()\n\t/p/p_test.go:7 +0x1\n"
 	for _, test := range []struct {
-		output, exit, hang string
-		want               judge.Verdict
-		text               string
+		output, exit string
+		hang         *job.Hang
+		want         judge.Verdict
+		text         string
 	}{
 		{output: begun + passed, want: judge.Passed},
 		{output: begun + "no newline" + passed, want: judge.Passed},
 		{output: begun + "^--- SKIP: TestX (0.00s)\n", want: judge.Skipped},
 		{output: begun + passed + "testing: warning: no tests to run\n", want: judge.Skipped},
 		{output: begun + passed, exit: "exit status 1", want: judge.Failed, text: "after the test"},
-		{output: begun + passed, hang: "in TestMain", want: judge.Failed, text: "in TestMain"},
+		{output: begun + passed, hang: &job.Hang{Test: inTestMain}, want: judge.Failed, text: "in p.TestMain"},
 		{output: begun + "--- PASS: TestX (0.00s)\n", want: judge.Failed, text: "exit status 0 during TestX"},
 		{output: begun + "^--- FAIL: TestX (0.00s)\n", want: judge.Failed, text: "TestX failed"}, // TestMain has dropped the status
 		{output: begun + "    a.go:7: lost\n^=== FAILING TestX\n^--- FAIL: TestX (0.00s)\n", want: judge.Failed, text: "a.go:7: lost"},

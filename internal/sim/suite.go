@@ -73,7 +73,7 @@ func (p Package) List(ctx context.Context, t Test, l Launch) ([]string, error) {
 	run := report.Ordinary
 	names := TestsIn(string(run.Output))
 	switch {
-	case run.Hang != "":
+	case run.Hang != nil:
 		return nil, errors.New("the set-up of the package hangs in a simulation")
 	case run.Exit != "":
 		line := excerpt.FirstLine(cmp.Or(panicIn(run.Output), strings.TrimSpace(string(run.Output))))

@@ -1,33 +1,31 @@
 package harness
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/failure/hang"
 	"github.com/distkit/dist/internal/session/tenant"
-	"github.com/distkit/dist/internal/text/nodeset"
 )
 
 // This file says where a trial and its nodes are stuck.
 
-const (
-	// dumpTime is how long real nodes get to report their stacks.
-	dumpTime = 500 * time.Millisecond
-	// maxWaits is the maximum number of places that are shown for each node.
-	maxWaits = 4
-)
+// dumpTime is how long real nodes get to report their stacks.
+const dumpTime = 500 * time.Millisecond
 
 // noteWaits records what each node waits for, at the first timeout of a trial. Later the test may have given up its requests.
 func (t *Trial) noteWaits() {
 	if t.waits.CompareAndSwap(nil, new([]string)) {
-		t.waits.Store(new(append(obstacles(tenant.Current.Get(t.scope)), describeWaits(t.nodeStacks())...)))
+		t.waits.Store(new(append(obstacles(tenant.Current.Get(t.scope)), hang.Waits(t.nodeStacks())...)))
 	}
+}
+
+// Obstacles returns the barriers, faults and stopped nodes that the tests of this process may be waiting for.
+func Obstacles() (lines []string) {
+	for _, h := range tenant.Current.All() {
+		lines = append(lines, obstacles(h)...)
+	}
+	return lines
 }
 
 // obstacles returns the barriers, faults and stopped nodes that a test may be waiting for. h is nil if it has no cluster.
@@ -58,111 +56,4 @@ func (t *Trial) nodeStacks() map[string]string {
 		}
 	}
 	return stacks
-}
-
-// A wait is a place in the user's code at which goroutines are blocked.
-type wait struct {
-	text string
-	rank int // the index in waitKinds
-}
-
-// waitKinds has the states of goroutines, the most suspicious first. Healthy servers always have some in the last ones.
-var waitKinds = []struct {
-	states []string
-	verb   string
-}{
-	{[]string{"sync.Mutex", "sync.RWMutex"}, "waits for a lock"},
-	{[]string{"chan send"}, "waits to send on a channel"},
-	{[]string{"sync.WaitGroup"}, "waits for a WaitGroup"},
-	{[]string{"sync.Cond"}, "waits for a Cond"},
-	{[]string{"chan receive"}, "waits to receive from a channel"},
-	{[]string{"syscall"}, "waits in a system call"},
-	{[]string{"select"}, "waits in a select"},
-	{[]string{"IO wait"}, "waits for I/O"},
-	{[]string{"sleep"}, "sleeps"},
-	{[]string{""}, "runs"},
-}
-
-// waitOf reports false for a goroutine that has none of the user's code.
-func waitOf(g stack.Goroutine) (wait, bool) {
-	frames := stack.OfUser(g.Frames)
-	// A node of the test binary is dist's code below the user's TestMain.
-	if len(frames) == 0 || g.In(nodeMain) {
-		return wait{}, false
-	}
-	rank := 0
-	for !g.HasState(waitKinds[rank].states...) {
-		rank++
-	}
-	f, verb := frames[0], waitKinds[rank].verb
-	if g.In(nodeBarrier) {
-		verb = "waits for a barrier"
-	}
-	return wait{fmt.Sprintf("%s %s at %s", stack.ShortName(f.Function), verb, f.Place()), rank}, true
-}
-
-const (
-	nodeMain    stack.Symbol = "dist.Main"
-	nodeBarrier stack.Symbol = "node.(*Lease).meet"
-)
-
-func compareWaits(a, b wait) int {
-	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.text, b.text))
-}
-
-// describeWaits returns a line for each place, with the nodes that are there.
-func describeWaits(stacks map[string]string) (lines []string) {
-	nodes := make(map[wait][]string)
-	for _, node := range slices.Sorted(maps.Keys(stacks)) {
-		var own []wait
-		for _, g := range stack.Parse(stacks[node]) {
-			if w, ok := waitOf(g); ok && !slices.Contains(own, w) {
-				own = append(own, w)
-			}
-		}
-		slices.SortFunc(own, compareWaits)
-		for _, w := range own[:min(len(own), maxWaits)] {
-			nodes[w] = append(nodes[w], node)
-		}
-	}
-	for _, w := range slices.SortedFunc(maps.Keys(nodes), compareWaits) {
-		lines = append(lines, nodeset.Format(nodes[w])+": "+w.text)
-	}
-	return lines
-}
-
-// userLines returns the test's own line for each goroutine, after a newline. A trace may begin with a
-// screenful of a client's frames.
-func userLines(goroutines []stack.Goroutine) (lines string) {
-	for _, g := range goroutines {
-		frames := stack.OfUser(g.Frames)
-		if len(frames) == 0 {
-			continue
-		}
-		inTest := slices.IndexFunc(frames, func(f stack.Frame) bool { return strings.HasSuffix(f.File, "_test.go") })
-		f := frames[max(inTest, 0)]
-		lines += fmt.Sprintf("\nit is at %s, in %s", f.Place(), stack.ShortName(f.Function))
-		if outer := frames[len(frames)-1]; outer.Function != f.Function && strings.HasSuffix(outer.File, "_test.go") { // f is a helper
-			lines += ", called from " + outer.Place()
-		}
-	}
-	return lines
-}
-
-// DescribeHang says where the running tests of this process are, what is in their way, and what the nodes with these stacks wait for.
-// Each line begins with a newline.
-func DescribeHang(nodeStacks map[string]string) string {
-	isBystander := func(g stack.Goroutine) bool {
-		return !g.Calls("testing.tRunner") || g.Calls("testing.(*T).Run") || g.Calls("testing.(*T).Parallel")
-	}
-	all := stack.Parse(string(stack.All()))
-	tests := userLines(slices.DeleteFunc(slices.Clone(all), isBystander))
-	if tests == "" { // TestMain hangs
-		tests = userLines(all)
-	}
-	lines := []string{tests}
-	for _, h := range tenant.Current.All() {
-		lines = append(lines, obstacles(h)...)
-	}
-	return strings.Join(append(lines, describeWaits(nodeStacks)...), "\n")
 }

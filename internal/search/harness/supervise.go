@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/hang"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/eventually"
@@ -22,8 +23,8 @@ const tickEvery = 100 * time.Millisecond
 // decided the trial. A goroutine that is still stuck abortGrace later is abandoned, and a new goroutine runs the remaining
 // cleanups. The result is filled in only for a trial that was cut off, with what the trial was doing.
 func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Result) {
-	hang := hangWatch{load: t.scope.Measure(t.spec.Limit), rounds: 1}
-	defer hang.load.Stop()
+	watch := hangWatch{load: t.scope.Measure(t.spec.Limit), rounds: 1}
+	defer watch.load.Stop()
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
 	done := t.start(body)
@@ -59,7 +60,7 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 				t.scope.GiveUp()
 			}
 			t.abortIfDecided()
-			t.abortIfHung(&hang)
+			t.abortIfHung(&watch)
 			alive = time.Now()
 		case time.Since(alive) > abortGrace:
 			done, alive = t.start(nil), time.Now()
@@ -98,7 +99,7 @@ func (t *Trial) abortIfHung(w *hangWatch) {
 		return
 	}
 	trace := t.Stack()
-	t.fail("", fmt.Sprintf("the trial did not finish within %v%s\n%s", time.Duration(w.rounds)*limit, userLines(stack.Parse(trace)), trace),
+	t.fail("", fmt.Sprintf("the trial did not finish within %v%s\n%s", time.Duration(w.rounds)*limit, hang.UserLines(stack.Parse(trace)), trace),
 		finding.Finding{Kind: finding.Timeout, Load: state, Identity: finding.Hang("the trial hangs", trace)}, nil)
 	t.abort(errHung)
 }

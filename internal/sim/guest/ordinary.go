@@ -3,14 +3,9 @@
 package guest
 
 import (
-	"fmt"
-	"time"
-
 	"github.com/distkit/dist/internal/search/harness"
 	"github.com/distkit/dist/internal/session/simulation"
-	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/machine"
-	"github.com/distkit/dist/internal/sim/patience"
 )
 
 // This file accompanies an ordinary test, which package testing runs as ever.
@@ -21,27 +16,14 @@ func (Guest) Install(s simulation.Session) error {
 		return nil
 	}
 	simulation.NoteFaults = machine.NoteFaults
-
-	// A timer, because a check for leaks would find a goroutine.
-	var watch patience.Watch
-	var timer *time.Timer
-	timer = time.AfterFunc(patience.Interval, func() {
-		if sample := machine.Sample(); watch.Hangs(sample) {
-			endHung(s, sample.Now)
+	machine.OnHang = func(isCutOff bool) []string {
+		obstacles := harness.Obstacles()
+		if !isCutOff {
+			s.RecordHang()
 		}
-		if machine.IsPastCutOff() {
-			machine.Finish(job.Report{Ordinary: &job.OrdinaryRun{IsCutOff: true, Hang: harness.DescribeHang(machine.NodeStacks())}})
-		}
-		timer.Reset(patience.Interval)
-	})
+		return obstacles
+	}
 	return nil
-}
-
-// endHung does not return.
-func endHung(s simulation.Session, after time.Duration) {
-	text := fmt.Sprintf("the test hangs: it has not finished within %v of virtual time%s", after.Truncate(patience.Interval), harness.DescribeHang(machine.NodeStacks()))
-	s.RecordHang()
-	machine.FinishHung(text + "\nif it has to wait longer, give that wait a deadline, as with context.WithTimeout")
 }
 
 // BeginSweep ends the simulation of an ordinary test.

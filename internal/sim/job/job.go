@@ -66,8 +66,16 @@ type OrdinaryRun struct {
 	Output    []byte // see package transcript
 	Summary   []byte // a summary.Report, as JSON
 	Exit      string // "exit status 2"; "" for the status 0
-	Hang      string // where it hangs, if it has not exited
+	Hang      *Hang  // where it is, if it has not exited
 	Artifacts string // the directory of Report.Files
+}
+
+// A Hang is the state of an ordinary test that has not finished.
+type Hang struct {
+	After     time.Duration     // of virtual time
+	Test      string            // the goroutine dump of its process
+	Nodes     map[string]string // those of the nodes, by their names
+	Obstacles []string          // the barriers, faults and stopped nodes of its clusters
 }
 
 // Coverage is what package runtime/coverage writes.

@@ -84,15 +84,13 @@ func run() (r job.Report) {
 	if Job.Ordinary {
 		Vary(Job.Vary, Job.Yields)
 	}
-	select {
-	case r = <-reports:
+	if r, ok := awaitTest(); ok {
 		return r
-	case <-Test.Done:
 	}
 	output := testLog.Tail(8 << 10)
 	switch {
 	case Job.Ordinary:
-		return withTrace(ordinaryReport(""))
+		return withTrace(ordinaryReport(nil))
 	case provisional == nil:
 		r.Problem = fmt.Sprintf("the simulated test binary exited before the trial had ended: each trial runs the test again, so its set-up and its name have to be repeatable\n%s", output)
 	case Test.Status != 0 || Test.Killer != 0:
@@ -102,6 +100,23 @@ func run() (r job.Report) {
 	}
 	r.Facts = factsSoFar()
 	return r
+}
+
+// awaitTest waits until the test's process exits, or something else ends the simulation with a report.
+func awaitTest() (_ job.Report, hasReport bool) {
+	var watch hangWatch
+	for samples := watch.samples(); ; {
+		select {
+		case r := <-reports:
+			return r, true
+		case <-Test.Done:
+			return job.Report{}, false
+		case <-samples:
+			if r, ends := watch.check(); ends {
+				return r, true
+			}
+		}
+	}
 }
 
 // factsSoFar describes the trial up to now.
@@ -173,13 +188,12 @@ func Start(h *kernel.Host, program string, c kernel.Command, args, env []string)
 // HasForked reports whether the job's Fork has happened.
 func HasForked() bool { return Job.Fork != nil && now() >= Job.Fork.At }
 
-// NodeStacks returns the goroutine dumps of the nodes, by their names. Only the test's process may call it.
+// NodeStacks returns the goroutine dumps of the nodes, by their names. No node may call it.
 func NodeStacks() map[string]string {
 	dumps := make(map[string]string)
-	buffer := make([]byte, 4<<20)
 	for _, p := range Kernel.Processes() {
 		if p != Test {
-			dumps[p.Host.Net.Name] += string(buffer[:stacks(p.Body.(*body).handle, buffer)])
+			dumps[p.Host.Net.Name] += bodyOf(p).stacks()
 		}
 	}
 	return dumps

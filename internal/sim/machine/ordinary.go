@@ -9,7 +9,6 @@ import (
 
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
-	"github.com/distkit/dist/internal/sim/patience"
 )
 
 // This file reports on an ordinary test. Its own process cannot do that, since it may panic or exit at any point.
@@ -19,24 +18,7 @@ var hasFaults bool
 // NoteFaults records that the test has injected faults.
 func NoteFaults() { hasFaults = true }
 
-// Sample may be called only by the test's process.
-func Sample() patience.Sample {
-	s := patience.Sample{Now: now()}
-	s.Turns, s.Sleep, s.Timer = progress(patience.MaxTime)
-	return s
-}
-
-// FinishHung ends the simulation of a test that hangs. It does not return.
-func FinishHung(description string) { Finish(ordinaryReport(description)) }
-
-// IsPastCutOff reports whether the real clock has reached Job.CutOff.
-func IsPastCutOff() bool {
-	var now syscall.Timeval
-	bypass(func() { syscall.Gettimeofday(&now) })
-	return !Job.CutOff.IsZero() && now.Nano() > Job.CutOff.UnixNano()
-}
-
-func ordinaryReport(hang string) job.Report {
+func ordinaryReport(hang *job.Hang) job.Report {
 	if size, _ := testLog.Usage(); size > job.MaxOutput {
 		return job.Report{Problem: fmt.Sprintf("the test has printed more than the limit of %d MiB: log less", job.MaxOutput>>20)}
 	}

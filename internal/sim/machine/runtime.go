@@ -49,6 +49,9 @@ func setSeed(p handle, seed uint64)
 //go:linkname spawnBare runtime.simSpawnBare
 func spawnBare(f func())
 
+//go:linkname startGoroutine runtime.simGo
+func startGoroutine(p handle, f func())
+
 //go:linkname pause runtime.simPause
 func pause(p handle, paused bool)
 
@@ -83,7 +86,7 @@ func setLimits(turn, cpu time.Duration, memory int64, patient []string)
 func usage() (cpu time.Duration, memory int64)
 
 //go:linkname progress runtime.simProgress
-func progress(horizon time.Duration) (turns uint64, sleep, other time.Duration)
+func progress(p handle, horizon time.Duration) (turns uint64, sleep, other time.Duration)
 
 //go:linkname setYields runtime.simSetYields
 func setYields(choose func(*body, *yield.Offer) (turns int, pause time.Duration))
@@ -108,6 +111,8 @@ type body struct {
 	budget  yield.Budget
 }
 
+func bodyOf(p *kernel.Process) *body { return p.Body.(*body) }
+
 func (b *body) SetPaused(paused bool)        { pause(b.handle, paused) }
 func (b *body) SetSeed(seed uint64)          { setSeed(b.handle, seed) }
 func (b *body) SetClock(c kernel.Clock)      { setClock(b.handle, c.Since, c.Base, c.Rate, c.Wall) }
@@ -116,6 +121,17 @@ func (b *body) Signal(s syscall.Signal) bool { return signal(b.handle, uint32(s)
 func (b *body) Kill() {
 	b.flush()
 	kill(b.handle)
+}
+
+// dumpBuffer is allocated when it is first needed.
+var dumpBuffer []byte
+
+// stacks returns the goroutine dump of a process other than the caller's.
+func (b *body) stacks() string {
+	if dumpBuffer == nil {
+		dumpBuffer = make([]byte, 4<<20)
+	}
+	return string(dumpBuffer[:stacks(b.handle, dumpBuffer)])
 }
 
 // flush passes on what the runtime has printed for the process.

@@ -1,4 +1,4 @@
-package harness
+package hang
 
 import (
 	"slices"
@@ -13,7 +13,7 @@ func TestDescribeWaits(t *testing.T) {
 	}
 	idle := goroutine("IO wait", "main.serve") + goroutine("select", "net/http.loop")
 	locked := goroutine("sync.Mutex.Lock, 2 minutes", "main.put")
-	got := describeWaits(map[string]string{"node-1": idle, "node-2": idle + locked + locked, "node-3": ""})
+	got := Waits(map[string]string{"node-1": idle, "node-2": idle + locked + locked, "node-3": ""})
 	want := []string{
 		"node-2: main.put waits for a lock at kv.go:12",
 		nodeset.Format([]string{"node-1", "node-2"}) + ": main.serve waits for I/O at kv.go:12",

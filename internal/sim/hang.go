@@ -1,0 +1,25 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist/internal/failure/hang"
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/sim/job"
+)
+
+// This file words the hang of an ordinary test.
+
+// describeHang returns the text of the failure.
+func describeHang(h *job.Hang) string {
+	text := fmt.Sprintf("the test hangs: it has not finished within %v of virtual time%s", h.After, whereItHangs(h))
+	return text + "\nif it has to wait longer, give that wait a deadline, as with context.WithTimeout"
+}
+
+// whereItHangs says where the test is, what is in its way, and what the nodes wait for. Each line begins with a newline.
+func whereItHangs(h *job.Hang) string {
+	tests := hang.Tests(stack.Parse(h.Test))
+	return strings.Join(slices.Concat([]string{tests}, h.Obstacles, hang.Waits(h.Nodes)), "\n")
+}

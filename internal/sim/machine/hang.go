@@ -1,0 +1,67 @@
+//go:build linux && (amd64 || arm64)
+
+package machine
+
+import (
+	"syscall"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/patience"
+)
+
+// This file watches an ordinary test for hangs. The watch runs in the machine's process, so the test's checks for leaks see no
+// goroutine or timer of it.
+
+// OnHang may be set by the test's process, and is called there when the test hangs or is cut off. It returns job.Hang.Obstacles.
+var OnHang func(isCutOff bool) (obstacles []string)
+
+// A hangWatch follows the test. Its zero value is ready.
+type hangWatch struct {
+	patience patience.Watch
+}
+
+// samples returns the channel that says when to call check. For a search it is nil, since the harness watches the trial.
+func (w *hangWatch) samples() <-chan time.Time {
+	if !Job.Ordinary {
+		return nil
+	}
+	return time.Tick(patience.Interval)
+}
+
+// check reports whether the simulation has to end, and with which report.
+func (w *hangWatch) check() (_ job.Report, ends bool) {
+	s := patience.Sample{Now: now()}
+	s.Turns, s.Sleep, s.Timer = progress(bodyOf(Test).handle, patience.MaxTime)
+	switch {
+	case w.patience.Hangs(s):
+		return withTrace(ordinaryReport(describeHang(false))), true
+	case isPastCutOff():
+		return withTrace(job.Report{Ordinary: &job.OrdinaryRun{IsCutOff: true, Hang: describeHang(true)}}), true
+	}
+	return job.Report{}, false
+}
+
+// isPastCutOff reports whether the real clock has reached Job.CutOff.
+func isPastCutOff() bool {
+	var now syscall.Timespec
+	syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, unix.CLOCK_REALTIME, uintptr(unsafe.Pointer(&now)), 0)
+	return !Job.CutOff.IsZero() && now.Nano() > Job.CutOff.UnixNano()
+}
+
+func describeHang(isCutOff bool) *job.Hang {
+	h := &job.Hang{After: now().Truncate(patience.Interval), Test: bodyOf(Test).stacks(), Nodes: NodeStacks()}
+	if OnHang == nil {
+		return h
+	}
+	obstacles := make(chan []string, 1)
+	startGoroutine(bodyOf(Test).handle, func() { obstacles <- OnHang(isCutOff) })
+	select {
+	case h.Obstacles = <-obstacles:
+	case <-time.After(patience.Interval): // it may need a lock that the test holds
+	}
+	return h
+}
