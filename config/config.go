@@ -55,7 +55,8 @@ type Cluster struct {
 
 // Simulation is the [simulation] section.
 type Simulation struct {
-	Date time.Time `toml:"date"` // when each simulated trial starts, in UTC
+	Date  time.Time `toml:"date"`                    // when each simulated trial starts, in UTC
+	Leaks bool      `toml:"leaks" json:",omitempty"` // a goroutine that is stuck for good fails the trial
 }
 
 // Fallback is the [fallback] section.

@@ -108,6 +108,8 @@ func (c *Config) fields() []field {
 
 		{"simulation.date", dateValue{&c.Simulation.Date},
 			"The date at which the clock of a [simulated trial](simulation.md#the-model) starts. Certificates in files have to be valid at that date."},
+		{"simulation.leaks", boolValue{&c.Simulation.Leaks},
+			"Whether a [leaked or deadlocked goroutine](simulation.md#stuck-goroutines) fails a simulated test. Otherwise it is only reported."},
 	}
 }
 

@@ -63,7 +63,7 @@ func (c *Campaign) suspectModel(ctx context.Context, f *Failure) (calm search.Ou
 	if always {
 		c.test.Observe(NeedsNoFault{f})
 		f.OnReal = c.tryOnReal(ctx, f, calm.Plan, calm, suspectTries)
-		unconfirmed := f.OnReal.Tries() == 0 && calm.Simulation.Denials() != nil
+		unconfirmed := f.OnReal.Tries() == 0 && calm.Simulation.Denials() != nil && calm.Simulation.Stuck == nil
 		f.Suspect = f.OnReal.AllPassed() || unconfirmed
 	}
 	return calm, always
@@ -81,6 +81,9 @@ func (c *Campaign) tryOnReal(ctx context.Context, f *Failure, plan faultplan.Pla
 	length := simulated.Simulation.Length
 	if c.backend.NoComparison != "" {
 		return &Comparison{Obstacle: c.backend.NoComparison}
+	}
+	if simulated.Simulation.Stuck != nil { // which is then its failure
+		return &Comparison{Obstacle: "only a simulation looks for stuck goroutines"}
 	}
 	if length > realTime {
 		return &Comparison{Obstacle: fmt.Sprintf("the trial takes %v of virtual time", length.Round(time.Second))}

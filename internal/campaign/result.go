@@ -38,6 +38,7 @@ type Result struct {
 	Earlier     int              // the number of failures that were found before this call
 	Passes      []search.Outcome // of an ordinary test: the first few seeds that have passed or were skipped
 	Shown       *search.Outcome  // likewise: the first pass, or else the first skip; only it keeps its artifacts
+	Stuck       []Stuck          // the distinct findings of all trials that have passed, in the order in which they were found
 }
 
 // A Stop says what has ended a search before its goal, other than a trial.

@@ -19,6 +19,7 @@ type newTrials struct {
 	tally    *search.Tally // nil before the search
 	probe    *trial.Result // of the first seed, if the search is to reuse it
 	seeds    ordinarySeeds
+	stuck    stuckSeeds
 }
 
 // Probe runs the first seed ahead of the search, to show what the test needs. The search of an ordinary test reuses the result.
@@ -91,6 +92,7 @@ func (c *Campaign) resume(goal search.Goal) *search.Tally {
 	if c.test.Ordinary {
 		n.seeds.Strategy, n.strategy = n.strategy, &n.seeds
 	}
+	n.stuck.Strategy, n.strategy = n.strategy, &n.stuck
 	if n.probe != nil {
 		n.tally.Elapsed = n.probe.Took
 	}
@@ -101,7 +103,7 @@ func (c *Campaign) searchResult(ctx context.Context) Result {
 	tally := c.trials.tally
 	r := Result{
 		Tally: tally, Seed: c.test.Seed, Simulated: c.backend.IsSimulated(), Earlier: c.Failures(),
-		Passes: c.trials.seeds.passes, Shown: c.trials.seeds.shown,
+		Passes: c.trials.seeds.passes, Shown: c.trials.seeds.shown, Stuck: c.trials.stuck.all,
 	}
 	r.Verdict, r.Reason = tally.Verdict()
 	for _, replay := range c.replays.results {

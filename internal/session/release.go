@@ -52,6 +52,7 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	reuse := testing.CoverMode() == "" && mayKeepIdle()
 	rec, keep := s.recordingOf(h), h.Config.Artifacts.Keep
 	var uncollected atomic.Pointer[[]error] // an abandoned teardown may still be running
+	simulation.BeforeRelease()
 	r := s.manager.Release(ctx, h.Lease, reuse, func(problems bool) bool {
 		bad := problems || failing || failed()
 		if rec != nil && (bad || keep == "always") {

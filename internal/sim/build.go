@@ -39,6 +39,7 @@ type Test struct {
 	Config   *config.Config
 	Programs []string // those that its directive names; others are linked in when a trial asks for them
 	Twice    bool     // run every trial twice, and end the search if the runs differ
+	Leaks    bool     // a goroutine that is stuck for good fails its trial
 	Debug    bool     // keep the debug information, for Simulator.Debug
 	Progress func(format string, args ...any)
 

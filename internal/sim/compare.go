@@ -14,6 +14,7 @@ import (
 // compare runs a job again. It returns "" if the second run is like the first, and otherwise how they differ.
 func (s *Simulator) compare(ctx context.Context, j job.Job, first job.Report) string {
 	j.Verbose, j.Discard = true, true
+	j.FindStuck = false // which must make no difference
 	second, err := s.execute(ctx, j)
 	switch {
 	case ctx.Err() != nil, second.Ordinary != nil && second.Ordinary.IsCutOff:

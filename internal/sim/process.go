@@ -33,6 +33,7 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 		Epoch: s.test.Config.Simulation.Date,
 		Args:  append([]string{path.Join(job.BinDir, path.Base(s.test.Package)+".test")}, s.launch.Args...),
 		Dir:   s.launch.Dir, Test: s.test.ID.Path, Ordinary: s.test.Ordinary, Discard: spec.Discard, Verbose: s.test.Twice,
+		FindStuck: s.test.Leaks || !spec.Replay,
 	}
 	if j.Ordinary {
 		keep := "failed"
@@ -102,12 +103,14 @@ func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err erro
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
 	cmd.Env = runtimeEnv()
-	if err := RunChild(cmd); err != nil && ctx.Err() != nil && cmd.ProcessState != nil {
+	exit := RunChild(cmd)
+	switch r, err = decodeReport(stdout.Bytes()); {
+	case err == nil:
+	case exit != nil && ctx.Err() != nil && cmd.ProcessState != nil:
 		return r, cutOff{ctx.Err(), cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}
-	} else if err != nil {
-		return r, explainExit(err, stderr.String())
-	}
-	if err := json.Unmarshal(stdout.Bytes(), &r); err != nil {
+	case exit != nil:
+		return r, explainExit(exit, stderr.String())
+	default:
 		return r, fmt.Errorf("read the result of a simulated trial: %w", err)
 	}
 	if r.Problem != "" {

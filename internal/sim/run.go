@@ -114,6 +114,9 @@ func (s *Simulator) result(ctx context.Context, j job.Job) (r trial.Result, repo
 	if report, err = s.execute(ctx, j); err == nil {
 		r, err = s.unpack(report)
 	}
+	if err == nil {
+		s.settleStuck(ctx, j, &report, &r)
+	}
 	if err == nil && r.Artifacts != "" {
 		saveMessages(r.Artifacts, j.Epoch, report)
 	}

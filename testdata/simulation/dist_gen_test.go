@@ -64,6 +64,8 @@ func init() {
 			{Name: "TestRaces", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestRacesFixed", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestSecrets", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "client", Nodes: 1}, {Name: "service", Nodes: 1, Program: "server"}}}},
+			{Name: "TestStuck", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Simulated: true},
+			{Name: "TestStuckInTrial", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestTCP", Requirement: requirement.Requirement{Nodes: 4, Ports: []string{"tcp"}, Simulate: true}, Faults: true},
 			{Name: "TestPeerWithoutPower", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"tcp"}, Simulate: true}, Disks: true},
 			{Name: "TestVary", Requirement: requirement.Requirement{Nodes: 4, Simulate: true}},
@@ -86,6 +88,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/simulation.fillLarge", fillLarge)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)                       // undefined? run: go generate
+	dist.RegisterFuncArg(getStuck)                                                             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.hasNoticed", hasNoticed)         // undefined? run: go generate
 	dist.RegisterFunc(heartbeat)                                                               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.increment", increment)           // undefined? run: go generate

@@ -143,7 +143,7 @@ func (s subject) buildSimulator() (*sim.Simulator, error) {
 	defer cancel()
 	simulator, err := sim.New(ctx, sim.Test{
 		ID: s.id, Ordinary: s.ordinary, Only: s.word == simulation.Only, Package: packagePath(), Config: c, Programs: planned.Programs(),
-		Twice: s.settings.simulate.IsTwice(), Debug: s.settings.debug,
+		Twice: s.settings.simulate.IsTwice(), Debug: s.settings.debug, Leaks: c.Simulation.Leaks,
 		Progress: s.buildProgress(),
 		CoverDir: theSession.CoverDir, ProgramCoverDir: theSession.ProgramCoverDir,
 	})

@@ -13,6 +13,8 @@ import (
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/session/account"
+	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/rerun"
@@ -105,6 +107,10 @@ func (r *run) report(t testing.TB, result campaign.Result) {
 	}
 	for _, warning := range result.Warnings {
 		r.live(t, warning)
+	}
+	for _, line := range r.printer.NewStuck(r.t.Name(), result) {
+		account.Show(t, line)
+		scope.NotCovered(r.t.Name(), []string{line})
 	}
 	if result.Skips() {
 		return

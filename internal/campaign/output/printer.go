@@ -28,4 +28,5 @@ type Printer struct {
 
 	signsOfLife, improvements *progress.Pacer
 	fewestSteps               int // that progress has shown for the failure that is being shrunk
+	stuckShown                int // see NewStuck
 }

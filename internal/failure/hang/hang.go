@@ -12,8 +12,11 @@ import (
 	"github.com/distkit/dist/internal/text/nodeset"
 )
 
-// maxWaits is the maximum number of places that are shown for each node.
-const maxWaits = 4
+// These are the maximum numbers of places that are shown for each node, and for the test's process, which may have a whole cluster.
+const (
+	maxWaits       = 4
+	maxWaitsOfTest = 8
+)
 
 // A wait is a place in the user's code at which goroutines are blocked.
 type wait struct {
@@ -38,6 +41,13 @@ var waitKinds = []struct {
 	{[]string{""}, "runs"},
 }
 
+func rankOf(g stack.Goroutine) (rank int) {
+	for !g.HasState(waitKinds[rank].states...) {
+		rank++
+	}
+	return rank
+}
+
 // waitOf reports false for a goroutine that has none of the user's code.
 func waitOf(g stack.Goroutine) (wait, bool) {
 	frames := stack.OfUser(g.Frames)
@@ -45,10 +55,7 @@ func waitOf(g stack.Goroutine) (wait, bool) {
 	if len(frames) == 0 || g.In(nodeMain) {
 		return wait{}, false
 	}
-	rank := 0
-	for !g.HasState(waitKinds[rank].states...) {
-		rank++
-	}
+	rank := rankOf(g)
 	f, verb := frames[0], waitKinds[rank].verb
 	if g.In(nodeBarrier) {
 		verb = "waits for a barrier"
@@ -65,18 +72,36 @@ func compareWaits(a, b wait) int {
 	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.text, b.text))
 }
 
+// firstWaits returns the most suspicious places at which the goroutines of one process wait.
+func firstWaits(goroutines []stack.Goroutine, limit int) (waits []wait) {
+	for _, g := range goroutines {
+		if w, ok := waitOf(g); ok && !slices.Contains(waits, w) {
+			waits = append(waits, w)
+		}
+	}
+	slices.SortFunc(waits, compareWaits)
+	return waits[:min(len(waits), limit)]
+}
+
+// WaitsOfTest returns a line for each place at which the goroutines of the test's process wait, after a newline. It leaves out those
+// that wait for a test or for dist.
+func WaitsOfTest(all []stack.Goroutine) (lines string) {
+	isBystander := func(g stack.Goroutine) bool {
+		isSystemCall := g.HasState("syscall", "IO wait") // the simulated kernel is dist's code
+		inner := g.Frames[:max(slices.IndexFunc(g.Frames, stack.Frame.IsUser), 0)]
+		return slices.ContainsFunc(inner, func(f stack.Frame) bool { return f.Package() == "testing" || (f.IsOwn() && !isSystemCall) })
+	}
+	for _, w := range firstWaits(slices.DeleteFunc(slices.Clone(all), isBystander), maxWaitsOfTest) {
+		lines += "\nthe test's process: " + w.text
+	}
+	return lines
+}
+
 // Waits returns a line for each place at which goroutines wait, with the nodes that are there. It takes the nodes' dumps, by their names.
 func Waits(stacks map[string]string) (lines []string) {
 	nodes := make(map[wait][]string)
 	for _, node := range slices.Sorted(maps.Keys(stacks)) {
-		var own []wait
-		for _, g := range stack.Parse(stacks[node]) {
-			if w, ok := waitOf(g); ok && !slices.Contains(own, w) {
-				own = append(own, w)
-			}
-		}
-		slices.SortFunc(own, compareWaits)
-		for _, w := range own[:min(len(own), maxWaits)] {
+		for _, w := range firstWaits(stack.Parse(stacks[node]), maxWaits) {
 			nodes[w] = append(nodes[w], node)
 		}
 	}

@@ -22,6 +22,7 @@ type Simulation struct {
 	Denied      []string       // what the model has denied, ignored or faked, which may explain a failure; each is a [Request]
 	Faked       []string       // like Denied, for what the test has asked for itself, so that even a pass is no evidence
 	Unvaried    bool           // it is a run of an ordinary test that no other seed could have changed
+	Stuck       []Stuck        // only if the trial has had no other failure
 
 	// Diverged says why a failure is not known to repeat exactly; "" if it is. The simulator sets it after a second run.
 	Diverged string

@@ -99,7 +99,11 @@ func (t *Trial) abortIfHung(w *hangWatch) {
 		return
 	}
 	trace := t.Stack()
-	t.fail("", fmt.Sprintf("the trial did not finish within %v%s\n%s", time.Duration(w.rounds)*limit, hang.UserLines(stack.Parse(trace)), trace),
+	places := hang.UserLines(stack.Parse(trace))
+	if t.test.Simulation != nil { // real trials share their process with each other
+		places += hang.WaitsOfTest(stack.Goroutines())
+	}
+	t.fail("", fmt.Sprintf("the trial did not finish within %v%s\n%s", time.Duration(w.rounds)*limit, places, trace),
 		finding.Finding{Kind: finding.Timeout, Load: state, Identity: finding.Hang("the trial hangs", trace)}, nil)
 	t.abort(errHung)
 }

@@ -30,6 +30,9 @@ type Session struct {
 // NoteFaults is called at the end of a lease that has had faults. A simulation sets it.
 var NoteFaults = func() {}
 
+// BeforeRelease is called before the nodes of a lease are stopped or reset. A simulation sets it.
+var BeforeRelease = func() {}
+
 var decided sync.Map
 
 // Decide records that package explore has decided whether a top-level test is simulated, and says so if it is not.

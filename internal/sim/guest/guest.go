@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/machine"
 	"github.com/distkit/dist/internal/text/secret"
@@ -28,6 +29,7 @@ func init() {
 	if os.Getpid() != machine.Test.PID() {
 		node.Adopted = parent{}
 	}
+	simulation.BeforeRelease = machine.BeforeRelease
 	events.LoggedAt = machine.Kernel.LoggedAt
 	session.NewEngine = func(dir string) engine.Engine { return &simulator{files: process.NewIn(dir), dir: dir} }
 }

@@ -1,5 +1,7 @@
 // Package job is what passes between a search and the process of one simulated trial: a [Job] on its standard input, and a
 // [Report] on its standard output, as JSON. Both ends are built from the same source, so neither is a stored format.
+//
+// If a trial runs on after it has passed, a second value follows the report, and replaces its Facts.Stuck.
 package job
 
 import (
@@ -33,6 +35,9 @@ type Job struct {
 	DefaultSites bool              // they are those of the main module, which the configuration has not asked for
 
 	Discard bool // leave out Report.Files. The trial does not know that, so it runs alike.
+
+	FindStuck bool // look for goroutines that are stuck for good. The trial does not know that either.
+	RunOnAt   int  // see Report.RunOnAt
 }
 
 // A Fork makes a trial continue differently: with another schedule, and without the steps that have not begun. Until then
@@ -55,6 +60,10 @@ type Report struct {
 	Facts    facts.Simulation
 	Trace    []sched.Effect
 	Coverage *Coverage // nil without -cover
+
+	// RunOnAt, unless it is 0, says that a node was stopped too early to tell whether it is deadlocked. A job with this RunOnAt
+	// lets the nodes run on instead, and its report has only Facts.Stuck.
+	RunOnAt int
 }
 
 // An OrdinaryRun is what a test binary has done that was to run one ordinary test.
@@ -76,6 +85,7 @@ type Hang struct {
 	Test      string            // the goroutine dump of its process
 	Nodes     map[string]string // those of the nodes, by their names
 	Obstacles []string          // the barriers, faults and stopped nodes of its clusters
+	IsForGood bool              // no longer wait could help
 }
 
 // Coverage is what package runtime/coverage writes.

@@ -3,11 +3,12 @@
 package machine
 
 import (
+	"slices"
 	"syscall"
 	"time"
 	"unsafe"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/patience"
@@ -19,9 +20,14 @@ import (
 // OnHang may be set by the test's process, and is called there when the test hangs or is cut off. It returns job.Hang.Obstacles.
 var OnHang func(isCutOff bool) (obstacles []string)
 
+// idleTime is the time without any work after which nothing is going to happen.
+const idleTime = 24 * time.Hour
+
 // A hangWatch follows the test. Its zero value is ready.
 type hangWatch struct {
-	patience patience.Watch
+	patience   patience.Watch
+	turns      uint64        // at the last sample
+	lastActive time.Duration // the last sample before which any process has run
 }
 
 // samples returns the channel that says when to call check. For a search it is nil, since the harness watches the trial.
@@ -36,13 +42,28 @@ func (w *hangWatch) samples() <-chan time.Time {
 func (w *hangWatch) check() (_ job.Report, ends bool) {
 	s := patience.Sample{Now: now()}
 	s.Turns, s.Sleep, s.Timer = progress(bodyOf(Test).handle, patience.MaxTime)
+	if s.Turns > w.turns+1 { // one is the watch's own
+		w.lastActive = s.Now
+	}
+	w.turns = s.Turns
 	switch {
 	case w.patience.Hangs(s):
-		return withTrace(ordinaryReport(describeHang(false))), true
+		isForGood := s.Now-w.lastActive > idleTime || slices.ContainsFunc(withProofs(Kernel.Processes()...), userGoroutine.explainsHang)
+		h := describeHang(false)
+		h.IsForGood = isForGood
+		return withTrace(ordinaryReport(h)), true
 	case isPastCutOff():
 		return withTrace(job.Report{Ordinary: &job.OrdinaryRun{IsCutOff: true, Hang: describeHang(true)}}), true
 	}
 	return job.Report{}, false
+}
+
+// explainsHang reports whether a goroutine is probably deadlocked, or is the test's own and can never be woken.
+func (g userGoroutine) explainsHang() bool {
+	if g.isTest && g.state == "select (no cases)" {
+		return true
+	}
+	return g.isStuck() && (g.isTest || g.waitsForLock())
 }
 
 // isPastCutOff reports whether the real clock has reached Job.CutOff.

@@ -33,6 +33,7 @@ var (
 var (
 	reports     = make(chan job.Report)
 	provisional *job.Report // see FinishWithTest
+	hasPassed   bool        // the test's process has tried to exit with the status 0
 )
 
 // checkers has the prefixes of the functions that may compute for longer than job.MaxTurn.
@@ -54,8 +55,19 @@ func main() {
 	syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_PDEATHSIG, uintptr(syscall.SIGKILL), 0) // Delve does not ask for that
 	confine()
 	report := run()
-	report.Coverage = readCoverage()
-	if err := json.NewEncoder(os.Stdout).Encode(report); err != nil {
+	if Job.RunOnAt > 0 {
+		write(job.Report{Facts: facts.Simulation{Stuck: runOn(unstopped, nodes()...)}})
+		return
+	}
+	report.Coverage, report.Facts.Stuck, report.RunOnAt = readCoverage(), stuck, suspect
+	write(report)
+	if Job.FindStuck && hasPassed && report.Problem == "" {
+		write(runOnAfterExit())
+	}
+}
+
+func write(v any) {
+	if err := json.NewEncoder(os.Stdout).Encode(v); err != nil {
 		os.Exit(1)
 	}
 }
@@ -70,6 +82,7 @@ func run() (r job.Report) {
 	summaryDir = Kernel.FS.Install(job.SummaryDir, syscall.S_IFDIR|0o700, nil)
 	setKernel((*body).call)
 	setAnswer((*body).answer, Job.Ordinary)
+	setBeforeExit((*body).beforeExit)
 	setLimits(job.MaxTurn, job.MaxCPU, job.MaxMemory, checkers)
 	spawnBare(runEvents)
 	if f := Job.Fork; f != nil {
@@ -110,6 +123,9 @@ func awaitTest() (_ job.Report, hasReport bool) {
 		case r := <-reports:
 			return r, true
 		case <-Test.Done:
+			return job.Report{}, false
+		case <-exits:
+			hasPassed = true
 			return job.Report{}, false
 		case <-samples:
 			if r, ends := watch.check(); ends {
@@ -180,6 +196,7 @@ func Start(h *kernel.Host, program string, c kernel.Command, args, env []string)
 	c.Args, c.Env = args, env
 	return h.Start(c, func(p *kernel.Process, seed uint64) kernel.Body {
 		b := &body{process: p, budget: yield.Budget{Quantum: h.Quantum}}
+		b.isTestBinary = program == job.TestProgram
 		b.handle = spawn(h.Net.Name, findProgram(program), slices.Clone(args), slices.Clone(env), seed, h.Quantum, b)
 		return b
 	})

@@ -97,6 +97,18 @@ func setPoolDrops(drops func(*yield.Offer) bool)
 //go:linkname visitFrames runtime.simVisitFrames
 func visitFrames(pc uintptr, visit func(function, file string, line int))
 
+//go:linkname visitGoroutines runtime.simVisitGoroutines
+func visitGoroutines(p handle, visit func(*goroutine))
+
+//go:linkname withLeaks runtime.simWithLeaks
+func withLeaks(f func())
+
+//go:linkname aside runtime.simAside
+func aside(f func())
+
+//go:linkname setBeforeExit runtime.simSetBeforeExit
+func setBeforeExit(f func(b *body, status int))
+
 // driver implements sched.Driver.
 type driver struct{}
 
@@ -109,16 +121,26 @@ type body struct {
 	process *kernel.Process
 	handle  handle
 	budget  yield.Budget
+
+	isTestBinary bool
+	released     release // the last in its life; zero if there was none
 }
 
 func bodyOf(p *kernel.Process) *body { return p.Body.(*body) }
 
-func (b *body) SetPaused(paused bool)        { pause(b.handle, paused) }
-func (b *body) SetSeed(seed uint64)          { setSeed(b.handle, seed) }
-func (b *body) SetClock(c kernel.Clock)      { setClock(b.handle, c.Since, c.Base, c.Rate, c.Wall) }
-func (b *body) Signal(s syscall.Signal) bool { return signal(b.handle, uint32(s)) }
+func (b *body) SetPaused(paused bool)   { pause(b.handle, paused) }
+func (b *body) SetSeed(seed uint64)     { setSeed(b.handle, seed) }
+func (b *body) SetClock(c kernel.Clock) { setClock(b.handle, c.Since, c.Base, c.Rate, c.Wall) }
+
+func (b *body) Signal(s syscall.Signal) bool {
+	if s == syscall.SIGTERM || s == syscall.SIGINT {
+		b.beforeEnd(true)
+	}
+	return signal(b.handle, uint32(s))
+}
 
 func (b *body) Kill() {
+	b.beforeEnd(true)
 	b.flush()
 	kill(b.handle)
 }

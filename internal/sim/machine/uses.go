@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sim/kernel"

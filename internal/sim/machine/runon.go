@@ -1,0 +1,103 @@
+//go:build linux && (amd64 || arm64)
+
+package machine
+
+import (
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/kernel"
+)
+
+// This file lets a trial that has passed run on, so that goroutines finish, or show that they are stuck. Nothing that they do
+// meanwhile is reported.
+
+// exits tells that the test's process is paused, because it has tried to exit.
+var exits = make(chan struct{}, 1)
+
+// isRunningOn is set once the trial is over.
+var isRunningOn bool
+
+// beforeExit is called by a goroutine that is about to end its process. It does not return if that is a test that has passed.
+func (b *body) beforeExit(status int) {
+	if b.process != Test {
+		b.beforeEnd(status == 0 && b.isTestBinary) // a program's main function leaves its idle goroutines behind
+		return
+	}
+	if status != 0 && !isRunningOn {
+		return
+	}
+	b.flush()
+	pause(b.handle, true)
+	exits <- struct{}{}
+	select {}
+}
+
+// A budget bounds the cost of running on, since a test may leave busy servers behind. Turns repeat exactly. CPU time does not, and
+// is a limit only for turns that compute for long.
+type budget struct {
+	time  time.Duration // virtual
+	step  time.Duration // the longest between two checks
+	turns uint64
+	cpu   time.Duration
+}
+
+var (
+	// confirming is spent only while a goroutine stays in one wait for a lock, which is rare in a correct program.
+	confirming = budget{time: deadlockTime, step: time.Second, turns: 500_000, cpu: 5 * time.Second}
+	// unstopped covers the time that nodes have taken to stop in the first run.
+	unstopped = budget{time: 15 * time.Second, step: 100 * time.Millisecond, turns: 50_000, cpu: time.Second}
+)
+
+// settling returns the budget that every trial gets, which is a fraction of its own cost.
+func settling() budget {
+	return budget{time: time.Minute, step: 100 * time.Millisecond, turns: 1000 + turns()/10, cpu: 50*time.Millisecond + CPU()/5}
+}
+
+func turns() uint64 {
+	n, _, _ := progress(bodyOf(Test).handle, 0)
+	return n
+}
+
+// runOnAfterExit resumes the test's process, and returns all findings of the trial.
+func runOnAfterExit() []facts.Stuck {
+	pause(bodyOf(Test).handle, false)
+	return runOn(settling(), Kernel.Processes()...)
+}
+
+// runOn inspects some processes after they have run for a budget, and returns all findings of the trial.
+func runOn(first budget, processes ...*kernel.Process) []facts.Stuck {
+	if len(userGoroutines(processes...)) == 0 {
+		return stuck
+	}
+	isRunningOn = true
+	setLimits(time.Second, job.MaxCPU, job.MaxMemory, nil)
+	if first.spend(func() bool { return true }) {
+		began := now()
+		isUnconfirmed := func(g userGoroutine) bool { return g.waitsForLock() && g.waited >= now()-began && !g.isStuck() }
+		confirming.spend(func() bool { return slices.ContainsFunc(userGoroutines(processes...), isUnconfirmed) })
+	}
+	inspect(processes...)
+	return stuck
+}
+
+// spend lets the processes run while that is useful. It returns false if they cannot go on, as after a panic of the test.
+func (b budget) spend(isUseful func() bool) (canGoOn bool) {
+	end, lastTurn, lastCPU := now()+b.time, turns()+b.turns, CPU()+b.cpu
+	for step := time.Millisecond; now() < end && isUseful(); step = min(2*step, b.step) {
+		if turns() > lastTurn || CPU() > lastCPU {
+			break
+		}
+		select {
+		case <-time.After(step):
+			lastTurn++ // this goroutine's own
+		case <-exits:
+			return false
+		case <-reports:
+			return false
+		}
+	}
+	return true
+}
