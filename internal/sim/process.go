@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path"
@@ -42,6 +43,8 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 		}
 		// Otherwise all tests that share a set-up would try the same runs of it, and one seed would fail them all.
 		j.Seed += uint64(crc32.ChecksumIEEE([]byte(s.test.ID.Top))) << 32
+		// Many tests seed their own generator with the time.
+		j.Epoch = j.Epoch.Add(time.Duration(rand.New(rand.NewPCG(j.Seed, 0)).IntN(1e6)) * time.Microsecond)
 		j.Vary, j.Yields, j.NoPauses = spec.Plan.Vary, spec.Plan.Yields, spec.NoPauses
 		j.Env = append(guestEnv(s.launch.Env, keep), fmt.Sprint("DIST_SEED=", spec.Plan.Seed), "DIST_REPORT="+job.SummaryDir)
 		return j

@@ -103,11 +103,9 @@ func (r *run) end(ctx context.Context, h *hunt) (err error) {
 	switch {
 	case result.Tally == nil:
 	case h.obstacle.text != "":
-		t.Obstacle = h.obstacle.text
-		if !r.mayFallBack() {
-			t.Details = h.obstacle.details
-		} else if h.obstacle.seed != 0 {
-			t.Shows = h.printer.Command("").With("DIST_SEED", fmt.Sprint(h.obstacle.seed)).String()
+		t.Obstacle, t.Reason = h.obstacle.text, h.obstacle.details
+		if r.mayFallBack() && h.obstacle.seed != 0 {
+			t.Shows = h.replay(h.obstacle.seed)
 		}
 	case result.Failure != nil:
 		f := result.Failure
@@ -125,11 +123,18 @@ func (r *run) end(ctx context.Context, h *hunt) (err error) {
 			t.Log = result.Shown.Ordinary.Transcript
 		}
 	}
+	for _, s := range result.Stuck {
+		t.Stuck = append(t.Stuck, Stuck{Text: output.Stuck(s.Stuck), Replay: h.replay(s.Seed), key: fmt.Sprint(s.Kind, s.Function, s.Place)})
+	}
 	if r.Debug && result.Tally != nil {
 		err = h.debug(ctx, r.Progress)
 	}
 	*h = hunt{pkg: h.pkg} // the logs of a large suite would fill the memory
 	return err
+}
+
+func (h *hunt) replay(seed uint64) string {
+	return h.printer.Command("").With("DIST_SEED", fmt.Sprint(seed)).String()
 }
 
 // debug opens the trial that has ended the hunt in Delve, or else its first.

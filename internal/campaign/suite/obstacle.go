@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/campaign"
+	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -16,7 +17,7 @@ import (
 // An obstacle says why it does not. It is zero if it does.
 type obstacle struct {
 	text    string // one line, the same for all tests that have it
-	details string
+	details string // of this test
 	seed    uint64 // that shows it; 0 if none would show more than the text
 }
 
@@ -28,15 +29,15 @@ func obstacleIn(r campaign.Result, mayFallBack bool) obstacle {
 	case o == nil || r.Verdict == judge.Unknown:
 		return obstacle{text: "a trial takes longer than -timeout", details: r.Reason}
 	case r.Verdict == judge.Unusable:
-		return obstacle{text: excerpt.FirstLine(o.Unsupported), details: o.Unsupported, seed: o.Plan.Seed}
-	case r.Failure != nil && !mayFallBack:
+		return obstacle{text: excerpt.FirstLine(o.Unsupported), details: afterFirstLine(o.Unsupported), seed: o.Plan.Seed}
+	case r.Failure != nil && (!mayFallBack || o.Simulation.Stuck != nil): // real Go would not look for those
 		return obstacle{}
 	case o.Simulation.Faked != nil:
 		return obstacle{text: "it depends on " + subject(o.Simulation.Faked[0]), details: strings.Join(o.Simulation.Faked, "\n"), seed: o.Plan.Seed}
 	case !mayFallBack:
 		return obstacle{}
 	case r.Failure != nil && r.Failure.NeverPassed:
-		return obstacle{text: "it fails in every calm trial", seed: r.Failure.Seed}
+		return obstacle{text: "it fails in every calm trial", details: o.Failure.Text, seed: r.Failure.Seed}
 	case r.Failure != nil:
 		return obstacle{}
 	case hasSkip(o.Ordinary.Transcript) && o.Simulation.Denied != nil:
@@ -47,10 +48,15 @@ func obstacleIn(r campaign.Result, mayFallBack bool) obstacle {
 	return obstacle{}
 }
 
+func afterFirstLine(text string) string {
+	_, rest, _ := strings.Cut(text, "\n")
+	return rest
+}
+
 // subject returns what was denied or faked, without who has asked for it.
-func subject(fact string) string {
-	what, _, _ := strings.Cut(fact, ", asked for by ")
-	return what
+func subject(request string) string {
+	thing, _ := facts.CutRequest(request)
+	return thing
 }
 
 // hasSkip reports whether a test, or any of its subtests, was skipped.

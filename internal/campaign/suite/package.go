@@ -51,6 +51,7 @@ type Test struct {
 	Seeds   int                // that were simulated
 
 	Obstacle string // why it does not count as simulated; "" if it does
+	Reason   string // more about the obstacle; may be ""
 	Shows    string // a command that shows the obstacle in a simulation; may be ""
 
 	Failure *Failure // nil unless a simulated trial has failed it
@@ -68,7 +69,10 @@ type Failure struct {
 }
 
 // Stuck is a goroutine that is stuck for good, in a trial that has passed.
-type Stuck struct{ Text, Replay string }
+type Stuck struct {
+	Text, Replay string
+	key          string // the same for the same line
+}
 
 func (s Stuck) String() string { return s.Text + "\n" + item(result.Replay, s.Replay) }
 
@@ -142,7 +146,7 @@ func (r *run) simTest(p *Package, name string) sim.Test {
 	return sim.Test{
 		ID:     scope.ID{Name: name, Path: name, Top: name},
 		Config: &config.Config{Simulation: config.Simulation{Date: r.Date}},
-		Debug:  r.Debug, CoverDir: p.coverDir,
+		Debug:  r.Debug, Leaks: r.Leaks, CoverDir: p.coverDir,
 	}
 }
 

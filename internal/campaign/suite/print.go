@@ -69,7 +69,7 @@ func (t *Test) fullLog() *transcript.Test {
 		say(s.String())
 	}
 	if t.Obstacle != "" {
-		say("not simulated: " + inert.Line(t.Obstacle))
+		say(inert.Text("not simulated: " + t.Obstacle + "\n" + t.Reason))
 	}
 	if t.Failure != nil {
 		say(t.Failure.Text)

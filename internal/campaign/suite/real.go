@@ -90,7 +90,7 @@ func (t *Test) adopt(log *transcript.Test) {
 	t.Log, t.Verdict = log, cmp.Or(log.Verdict, transcript.Fail)
 	t.Elapsed += log.Elapsed
 	if t.Verdict == transcript.Skip { // so the simulation has missed nothing
-		t.Obstacle, t.Shows = "", ""
+		t.Obstacle, t.Reason, t.Shows = "", "", ""
 	}
 }
 

@@ -27,6 +27,7 @@ func TestWhoseVerdictCounts(t *testing.T) {
 		"a pass on a fake":          {verdict: judge.Passed, facts: faked, want: "it depends on allocations", wantForSeed: "it depends on allocations"},
 		"a flake":                   {verdict: judge.Failed, facts: denied},
 		"a flake on a fake":         {verdict: judge.Failed, facts: faked, want: "it depends on allocations"},
+		"a constant leak":           {verdict: judge.Failed, neverPassed: true, facts: facts.Simulation{Stuck: make([]facts.Stuck, 1)}},
 		"a constant failure":        {verdict: judge.Failed, neverPassed: true, want: "every calm trial"},
 		"a plain skip":              {verdict: judge.Skipped, facts: facts.Simulation{Unvaried: true}},
 		"a skip after a dial":       {verdict: judge.Skipped, want: "skips itself"},

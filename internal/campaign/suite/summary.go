@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/result"
@@ -77,14 +78,10 @@ func (s *Summary) Add(p *Package) {
 		s.count(t)
 		m := Member{Package: p.Path, Test: t.Name}
 		if t.Obstacle != "" {
-			g := Group{Text: t.Obstacle, Command: t.Shows, key: t.Obstacle}
-			if t.Verdict == "" {
-				g.Details = t.Details
-			}
-			join(&s.NotSimulated, g, m)
+			join(&s.NotSimulated, Group{Text: t.Obstacle, Details: t.Reason, Command: t.Shows, key: t.Obstacle}, m)
 		}
 		for _, stuck := range t.Stuck {
-			join(&s.Stuck, Group{Text: stuck.Text, Command: stuck.Replay, key: stuck.Text}, m)
+			join(&s.Stuck, Group{Text: stuck.Text, Command: stuck.Replay, key: stuck.key}, m)
 		}
 		if t.Verdict == transcript.Fail {
 			g, seed := failureGroup(p, t)
@@ -137,7 +134,7 @@ func (s *Summary) Text(more string) string {
 		paragraphs = append(paragraphs, strings.Join(slices.DeleteFunc(lines, func(l string) bool { return l == "" }), "\n"))
 	}
 	for _, g := range s.NotSimulated {
-		add("not simulated: "+g.Text+":", "  "+g.Names(), g.Details, item("see", g.Command))
+		add("not simulated: "+g.Text+":", "  "+g.Names(), firstLines(g.Details), item("see", g.Command))
 	}
 	for _, g := range s.Stuck {
 		add(g.Text, "  in "+g.Names(), item(result.Replay, g.Command))
@@ -157,6 +154,18 @@ func (s *Summary) Text(more string) string {
 		add(s.Headline() + ": " + s.Work())
 	}
 	return inert.Text(strings.Join(paragraphs, "\n\n"))
+}
+
+// maxReasonLines is how much of the reason for an obstacle is shown.
+const maxReasonLines = 4
+
+// firstLines returns the beginning of a text, indented.
+func firstLines(text string) string {
+	var lines []string
+	for line := range strings.Lines(text) {
+		lines = append(lines, "    "+excerpt.FirstLine(strings.TrimSpace(line)))
+	}
+	return strings.Join(lines[:min(len(lines), maxReasonLines)], "\n")
 }
 
 func item(label, command string) string {
