@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/failure/hang"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/hang"
 	"github.com/distkit/dist/internal/sim/job"
 )
 

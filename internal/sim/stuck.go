@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/hang"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/search/hang"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"

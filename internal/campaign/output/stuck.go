@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"github.com/distkit/dist/internal/campaign"
-	"github.com/distkit/dist/internal/failure/hang"
 	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/search/hang"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/result"
 )

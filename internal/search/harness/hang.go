@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/hang"
+	"github.com/distkit/dist/internal/search/hang"
 	"github.com/distkit/dist/internal/session/tenant"
 )
 

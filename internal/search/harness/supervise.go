@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/hang"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/hang"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/eventually"
 	"github.com/distkit/dist/internal/session/scope"
