@@ -279,7 +279,7 @@ func TestDelve(t *testing.T) {
 		out = fmt.Appendln(out, lines.Text())
 		if _, addr, ok := strings.Cut(lines.Text(), "dlv connect "); ok {
 			client := exec.Command("dlv", "connect", "--allow-non-terminal-interactive", addr)
-			client.Env = append(os.Environ(), "XDG_CONFIG_HOME="+t.TempDir())
+			client.Env = append(os.Environ(), "XDG_CONFIG_HOME="+t.TempDir(), "TERM=dumb")
 			client.Stdin = strings.NewReader("break util.TestLeak\ncontinue\ncontinue\nexit\n")
 			session, _ := client.CombinedOutput()
 			out = append(out, session...)

@@ -3,7 +3,6 @@ package sim
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/sim/job"
 )
 
 const debugInstructions = `the trial with the fingerprint %s is stopped under Delve, with all its nodes. Connect, set breakpoints, and continue:
@@ -58,8 +56,8 @@ func (s *Simulator) Debug(ctx context.Context, r trial.Result, tell func(string)
 	if ctx.Err() != nil {
 		return fmt.Errorf("stay in Delve: %w: pass -timeout=0", context.Cause(ctx))
 	}
-	var report job.Report
-	if text, _ := os.ReadFile(output); json.Unmarshal(text, &report) == nil { // otherwise the user has quit early
+	text, _ := os.ReadFile(output)
+	if report, err := decodeReport(text); err == nil { // otherwise the user has quit early
 		tell("under Delve, the trial had the fingerprint " + report.Facts.Fingerprint)
 	}
 	return err

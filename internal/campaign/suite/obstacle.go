@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/campaign"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -29,7 +30,7 @@ func obstacleIn(r campaign.Result, mayFallBack bool) obstacle {
 	case o == nil || r.Verdict == judge.Unknown:
 		return obstacle{text: "a trial takes longer than -timeout", details: r.Reason}
 	case r.Verdict == judge.Unusable:
-		return obstacle{text: excerpt.FirstLine(o.Unsupported), details: afterFirstLine(o.Unsupported), seed: o.Plan.Seed}
+		return obstacle{text: excerpt.FirstLine(o.Unsupported), details: callersIn(o.Unsupported), seed: o.Plan.Seed}
 	case r.Failure != nil && (!mayFallBack || o.Simulation.Stuck != nil): // real Go would not look for those
 		return obstacle{}
 	case o.Simulation.Faked != nil:
@@ -48,8 +49,14 @@ func obstacleIn(r campaign.Result, mayFallBack bool) obstacle {
 	return obstacle{}
 }
 
-func afterFirstLine(text string) string {
-	_, rest, _ := strings.Cut(text, "\n")
+// callersIn returns what follows the first line of a limit's text, without the frames of the standard library.
+func callersIn(text string) (rest string) {
+	_, all, _ := strings.Cut(text, "\n")
+	for line := range strings.Lines(all) {
+		if function, _, isFrame := strings.Cut(strings.TrimSpace(line), " at "); !isFrame || !(stack.Frame{Function: function}).IsStandard() {
+			rest += line
+		}
+	}
 	return rest
 }
 

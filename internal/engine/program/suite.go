@@ -154,11 +154,7 @@ func (s Suite) compile(ctx context.Context, b *build, env *goEnv, packages []*Su
 	if err := b.editToolchain(ctx, env, s.Tool); err != nil {
 		return err
 	}
-	simulator, err := b.unpack(ctx, env, "simulator", s.Simulator)
-	if err != nil {
-		return err
-	}
-	archives, err := b.archives(ctx, simulator, s.Machine)
+	archives, err := b.compileModule(ctx, env, "simulator", s.Simulator, s.Machine)
 	if err != nil {
 		return err
 	}

@@ -41,8 +41,9 @@ func (b *build) writeModule(dir string, module map[string][]byte) error {
 	return nil
 }
 
-// unpack writes the files of a module to the cache, and returns a build in that module.
-func (b *build) unpack(ctx context.Context, env *goEnv, name string, module map[string][]byte) (*build, error) {
+// compileModule writes the files of a module to the cache, and returns the archives of one of its packages. The lock keeps several
+// first builds from all compiling the standard library.
+func (b *build) compileModule(ctx context.Context, env *goEnv, name string, module map[string][]byte, pkg string) ([]byte, error) {
 	tools, unlock, err := b.inModule(ctx, env, name, module)
 	if err != nil {
 		return nil, err
@@ -50,10 +51,13 @@ func (b *build) unpack(ctx context.Context, env *goEnv, name string, module map[
 	defer unlock()
 	now := time.Now()
 	os.Chtimes(tools.o.Dir, now, now) // so that it is not evicted
-	return tools, b.writeModule(tools.o.Dir, module)
+	if err := b.writeModule(tools.o.Dir, module); err != nil {
+		return nil, err
+	}
+	return b.archives(ctx, tools, pkg)
 }
 
-// buildTool is like unpack, and runs go build there with args, once for each toolchain.
+// buildTool writes the files of a module to the cache, and runs go build there with args, once for each toolchain.
 func (b *build) buildTool(ctx context.Context, env *goEnv, tool string, module map[string][]byte, args ...string) (tools *build, path string, err error) {
 	tools, unlock, err := b.inModule(ctx, env, tool, module)
 	if err != nil {
