@@ -204,6 +204,10 @@ func TestLeaksFailOnRequest(t *testing.T) {
 	newShop(t).run(simulate+"-leaks -run=Leak ./a/...", 1, `--- FAIL: TestLeak`, `replay: .* -leaks `, `!not simulated`)
 }
 
+func TestEndlessPollingIsSoonAHang(t *testing.T) {
+	newShop(t).run(`"$DISTKIT" simulate -tags=endless -seed=1 -timeout=3m ./endless`, 1, `the test hangs`, `endless_test.go:11`)
+}
+
 func TestBuildErrorsAndCgo(t *testing.T) {
 	s := newShop(t, txtar.File{Name: "go.work", Data: []byte("go 1.22\n\nuse .\n")})
 	if out, _ := exec.Command("go", "env", "CGO_ENABLED").Output(); string(out) != "1\n" {

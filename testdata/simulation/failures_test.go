@@ -59,7 +59,7 @@ func misbehave(_ context.Context, way string) error {
 		case "call":
 			syscall.PtraceDetach(0)
 		case "spin":
-			for flag := new(atomic.Bool); !flag.Load(); {
+			for flag := new(bool); !*flag; {
 			}
 		case "memory":
 			for range 3 << 10 {
