@@ -80,7 +80,11 @@ func TestOrdinaryTestsThatFail(t *testing.T) {
 	} {
 		t.Run(way, func(t *testing.T) {
 			p := newProject(t, searches)
-			p.run("TestWay", "DIST_STRICT=1 DIST_EXPLORE_SHRINK=5m WAY="+way, 1, append(want, `--- FAIL: TestWay`)...)
+			env := "DIST_STRICT=1 DIST_EXPLORE_SHRINK=5m WAY=" + way
+			if way == "yield" { // five seeds miss that race one time in four
+				env += " DIST_EXPLORE=5m"
+			}
+			p.run("TestWay", env, 1, append(want, `--- FAIL: TestWay`)...)
 			if p.plans() != nil {
 				t.Error("a plan was saved")
 			}

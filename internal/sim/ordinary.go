@@ -21,7 +21,6 @@ import (
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/text/excerpt"
-	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -70,11 +69,11 @@ func (s *Simulator) resultOf(run job.OrdinaryRun) (trial.Result, error) {
 	case verdict == "":
 		fail("exits", cmp.Or(panicIn(run.Output), fmt.Sprintf("the test binary ended with %s during %s", exit, failed.Name)))
 	case verdict == transcript.Fail:
-		text := cmp.Or(o.Transcript.Cause, panicIn(run.Output), failed.Name+" failed")
+		text := cmp.Or(panicIn(run.Output), o.Transcript.Cause, failed.Name+" failed")
 		if all := summary.Parse(run.Summary).Failures; len(all) > 0 && all[0].Text != "" {
 			text = strings.TrimPrefix(all[0].At+": "+all[0].Text, ": ")
 		}
-		fail("fails "+failed.Attr("dist.code")+PlaceOf(text), trial.Failure{Text: text}.Line()) // the transcript has the rest
+		fail("fails "+failed.Attr("dist.code"), trial.Failure{Text: text}.Line()) // the transcript has the rest
 	case run.Exit != "":
 		fail("fails afterwards", "the test binary ended with "+exit+" after the test")
 	case verdict == transcript.Skip, o.SelectsNothing:
@@ -98,16 +97,6 @@ func panicIn(output []byte) string {
 			}
 			return p.Message
 		}
-	}
-	return ""
-}
-
-var leadingPlace = lazy.Regexp(`^([^:\n]+\.go:\d+):`)
-
-// PlaceOf returns the file and the line with which the failure of an ordinary test begins; "" if it has none.
-func PlaceOf(failure string) string {
-	if m := leadingPlace().FindStringSubmatch(failure); m != nil {
-		return m[1]
 	}
 	return ""
 }

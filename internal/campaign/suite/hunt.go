@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/campaign"
@@ -15,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -22,6 +24,9 @@ import (
 
 // shrinkTime is how long it may take to find out what a failure needs. A project can have many flaky tests.
 const shrinkTime = 5 * time.Second
+
+// leadingPlace matches the file and the line with which most failures begin.
+var leadingPlace = lazy.Regexp(`^[^:]+\.go:\d+:`)
 
 // A hunt is the search for a seed with which a test fails.
 type hunt struct {
@@ -110,7 +115,7 @@ func (r *run) end(ctx context.Context, h *hunt) (err error) {
 	case result.Failure != nil:
 		f := result.Failure
 		line := f.Trial.Failure.Line()
-		t.Failure = &Failure{Seed: f.Seed, Place: sim.PlaceOf(line), Line: line, Replay: h.printer.ReplayCommand(f).String()}
+		t.Failure = &Failure{Seed: f.Seed, Place: strings.TrimSuffix(leadingPlace().FindString(line), ":"), Line: line, Replay: h.printer.ReplayCommand(f).String()}
 		t.Failure.Text, t.Details = h.printer.Result(result)
 		t.Verdict, t.Log = transcript.Fail, f.Trial.Ordinary.Transcript
 	default:

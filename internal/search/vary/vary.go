@@ -43,7 +43,7 @@ var Table = []Row{
 	{
 		// Frequent yields find the races within a few lines. But they delay all goroutines alike, so only rare ones let one of them
 		// fall far behind.
-		Kind: Yield, Need: "a goroutine that yields", odds: []int{0, 8, 2, 24, 4, 32},
+		Kind: Yield, Need: "a goroutine that yields", odds: []int{0, 24, 2, 2, 4, 32},
 		Effect: "A goroutine [lets others overtake it](#yields).",
 		Source: "The Go Memory Model",
 		Quote:  "outcomes explained by some sequentially consistent interleaving of the goroutine executions",

@@ -31,7 +31,7 @@ type Test struct {
 	Elapsed    time.Duration // in real time; 0 if that is not known
 
 	// Cause is the message with which a simulated top-level test, or one of its subtests, has first failed: "kv_test.go:12: lost".
-	// It is "" for a panic, and for a failure without a message.
+	// It is "" if the test has logged nothing just before, and may be any message if it has panicked.
 	Cause string
 
 	Acts []Act
