@@ -8,9 +8,8 @@ import (
 	"syscall"
 	"unsafe"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the control messages of UDP: see cmsg(3), ip(7) and ipv6(7).

@@ -7,9 +7,8 @@ import (
 	"math"
 	"syscall"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // A counter is an eventfd(2), or counts the expirations of a timerfd.

@@ -9,10 +9,9 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file notes what the kernel denies or ignores only because it is a model. If a correct program fails, that is a likely cause.
@@ -42,7 +41,8 @@ func (p *Process) noteMissing(dir *memfs.Inode, name string, errno syscall.Errno
 	if name = path.Clean(name); isCompleteDir(path.Dir(name)) {
 		return
 	}
-	if slices.ContainsFunc(hiddenDirs, func(hidden string) bool { return strings.HasPrefix(name, hidden+"/") }) {
+	isHidden := slices.ContainsFunc(hiddenDirs, func(hidden string) bool { return strings.HasPrefix(name, hidden+"/") })
+	if isHidden || p.kernel.FS.IsOutOfReach(name) { // tests look for docker.sock, and skip themselves without it
 		p.deny("the file " + name)
 	}
 }

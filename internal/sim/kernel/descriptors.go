@@ -6,11 +6,10 @@ import (
 	"syscall"
 	"unsafe"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the calls that work on any descriptor.

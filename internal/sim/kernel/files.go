@@ -8,10 +8,9 @@ import (
 	"math"
 	"syscall"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/disk/durable"
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the calls on open files.

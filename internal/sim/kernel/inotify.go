@@ -9,11 +9,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // An inotify is an instance of inotify(7). Its events are the datagrams of a socket.

@@ -6,9 +6,8 @@ import (
 	"syscall"
 	"unsafe"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the calls on mappings. An address that a process has not mapped may belong to another, or to the heap and the code

@@ -10,10 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/disk/durable"
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the calls that take a path.

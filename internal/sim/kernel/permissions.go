@@ -5,9 +5,8 @@ package kernel
 import (
 	"syscall"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the permissions of files. A simulation has one user, the real one, who owns all files.

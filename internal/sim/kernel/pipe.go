@@ -7,10 +7,9 @@ import (
 	"math/bits"
 	"syscall"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has pipes and FIFOs; see pipe(7), and fs/pipe.c in Linux.

@@ -10,10 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the files of /proc, /sys and /etc that describe a host to libraries for metrics. Computing takes no virtual time,

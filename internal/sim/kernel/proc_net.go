@@ -8,10 +8,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the directory /proc/net; see proc_pid_net(5). Its tables list the sockets that a host's processes have open.

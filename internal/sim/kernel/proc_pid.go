@@ -8,9 +8,8 @@ import (
 	"path"
 	"strconv"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the directory /proc/PID. A process has one thread there. Files with addresses, such as maps, are left out.

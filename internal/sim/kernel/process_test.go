@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -151,6 +152,19 @@ func TestDenials(t *testing.T) {
 	p.a.keepAlive(p.client)
 	p.b.setOption(p.server, unix.IPPROTO_TCP, unix.TCP_CORK, 1)
 	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/kallsyms; a: netlink; b: the socket option 3 of level 6")
+}
+
+func TestSocketsOfTheMachineAreDenied(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "s")
+	if err := unix.Mknod(name, unix.S_IFSOCK|0o600, 0); err != nil {
+		t.Fatal(err)
+	}
+	p := newPair()
+	var denied []string
+	p.Denied = func(_, what string) { denied = append(denied, what) }
+	p.a.call(unix.SYS_FACCESSAT, unix.AT_FDCWD, name, 0)
+	p.a.call(unix.SYS_FACCESSAT, unix.AT_FDCWD, name+"-missing", 0)
+	expect(t, "denials", strings.Join(denied, "; "), "the file "+name)
 }
 
 func TestWhatTheModelLacksIsNamed(t *testing.T) {

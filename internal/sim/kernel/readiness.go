@@ -7,9 +7,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the calls that wait for several descriptors, and what they share with epoll and with Go's poller.

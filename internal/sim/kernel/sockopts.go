@@ -6,9 +6,8 @@ import (
 	"bytes"
 	"syscall"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file has the calls on the options of sockets.

@@ -6,9 +6,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // A timer is what timerfd_create(2) creates. The methods update and cancel do nothing for a nil timer.

@@ -6,11 +6,10 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file makes the unkind choices of package vary, for sockets and processes.

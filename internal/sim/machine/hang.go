@@ -8,9 +8,8 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 	"github.com/distkit/dist/internal/sim/patience"
 )
 

@@ -7,10 +7,9 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sim/kernel"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file collects what the user's code has relied on: the things that the model fakes, and the seed.

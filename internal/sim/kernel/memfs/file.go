@@ -6,10 +6,9 @@ import (
 	"io"
 	"syscall"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/disk/diskproto"
 	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // A File is an open file or directory.

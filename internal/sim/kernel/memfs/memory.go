@@ -8,9 +8,8 @@ import (
 	"sort"
 	"syscall"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // Memory has the mappings of a process. They are real mappings, in the address space that all processes share, so no method

@@ -9,9 +9,8 @@ import (
 	"syscall"
 	"unsafe"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // A mirror is a copy of a mapped file in anonymous memory of Linux (memfd_create). Programs map the mirror, so protections and

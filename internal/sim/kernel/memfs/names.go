@@ -8,9 +8,8 @@ import (
 	"syscall"
 
 	"github.com/distkit/dist/internal/disk/diskproto"
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/fault/point"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file changes names and attributes.

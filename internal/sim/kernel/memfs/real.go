@@ -47,6 +47,15 @@ func (fs *FS) copyReal(name string) (n *Inode) {
 	return n
 }
 
+// IsOutOfReach reports whether the machine has a socket or a FIFO at a path. The simulation lacks those.
+func (fs *FS) IsOutOfReach(name string) (is bool) {
+	fs.bypass(func() {
+		var st syscall.Stat_t
+		is = syscall.Stat(name, &st) == nil && (st.Mode&syscall.S_IFMT == syscall.S_IFSOCK || st.Mode&syscall.S_IFMT == syscall.S_IFIFO)
+	})
+	return is
+}
+
 // withheld asks Linux what the user may not do with a real file.
 func withheld(name string) (access uint32) {
 	for _, bit := range [...]uint32{unix.R_OK, unix.W_OK, unix.X_OK} {

@@ -7,9 +7,8 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // An Addr is the address of a socket of any family.

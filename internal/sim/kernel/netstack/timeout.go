@@ -6,9 +6,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/sim/kernel/unix"
-
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
 // This file ends the dials and connections that make no progress. Retransmissions are not simulated, only the time at which
