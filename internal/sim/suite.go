@@ -71,7 +71,9 @@ func (p Package) List(ctx context.Context, t Test, l Launch) ([]string, error) {
 		return nil, err
 	}
 	run := report.Ordinary
-	names := TestsIn(string(run.Output))
+	_, list, _ := strings.Cut(string(run.Output), "=== LIST\n") // from the edited package testing
+	list, _, _ = strings.Cut(list, "=== END\n")
+	names := TestsIn(list)
 	switch {
 	case run.Hang != nil:
 		return nil, errors.New("the set-up of the package hangs in a simulation")

@@ -2,6 +2,7 @@ package suite
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/result"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -99,12 +101,14 @@ const (
 	usesDist  = "the package imports dist, whose own version simulates only the tests that have its bootstrap"
 )
 
-// list finds a package's tests, and prepares the hunts of those that may be simulated.
-func (r *run) list(ctx context.Context, p *Package) {
+// list finds a package's tests, and prepares the hunts of those that may be simulated. The error is the machine's trouble.
+func (r *run) list(ctx context.Context, p *Package) error {
 	var names []string
 	err := p.built.Err
 	if r.Cover && err == nil {
-		p.coverDir, err = os.MkdirTemp(r.TempDir, "cover-")
+		if p.coverDir, err = os.MkdirTemp(r.TempDir, "cover-"); err != nil {
+			return fmt.Errorf("make a directory for the coverage: %w", err)
+		}
 	}
 	if p.built.Executable != "" && err == nil {
 		limited, cancel := r.withTimeout(ctx)
@@ -112,6 +116,8 @@ func (r *run) list(ctx context.Context, p *Package) {
 		names, err = p.built.List(limited, r.simTest(p, ""), r.launch(p, nil))
 	}
 	switch {
+	case trouble.IsMarked(err):
+		return err
 	case p.built.UsesDist:
 		p.Obstacle = usesDist
 	case err != nil:
@@ -130,6 +136,7 @@ func (r *run) list(ctx context.Context, p *Package) {
 		}
 	}
 	p.simulating.Add(len(p.hunts))
+	return nil
 }
 
 // mayFallBack reports whether real Go runs what cannot be simulated. A seed means nothing there.

@@ -13,13 +13,8 @@ import (
 // maxSlice is the longest that one test runs under -for while others wait.
 const maxSlice = time.Second
 
-// schedule runs and ends all hunts. It calls abort for the machine's trouble.
-func (r *run) schedule(ctx context.Context, hunts []*hunt, abort context.CancelCauseFunc) {
-	check := func(err error) {
-		if err != nil {
-			abort(stop{err})
-		}
-	}
+// schedule runs and ends all hunts. It passes each error to check, which ends ctx if that is not nil.
+func (r *run) schedule(ctx context.Context, hunts []*hunt, check func(error)) {
 	deadline := time.Now().Add(r.For)
 	each(r.Parallel, hunts, func(h *hunt) {
 		if r.goesOn(ctx) {

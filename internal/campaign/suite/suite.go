@@ -75,8 +75,13 @@ func Run(ctx context.Context, o Options, report func(*Package)) error {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	defer r.showProgress()()
+	check := func(err error) {
+		if err != nil {
+			abort(stop{err})
+		}
+	}
 
-	each(r.Parallel, packages, func(p *Package) { r.list(ctx, p) })
+	each(r.Parallel, packages, func(p *Package) { check(r.list(ctx, p)) })
 	var hunts []*hunt
 	for _, p := range packages {
 		hunts = append(hunts, p.hunts...)
@@ -87,14 +92,12 @@ func Run(ctx context.Context, o Options, report func(*Package)) error {
 	}
 
 	var wg sync.WaitGroup
-	wg.Go(func() { r.schedule(ctx, hunts, abort) })
+	wg.Go(func() { r.schedule(ctx, hunts, check) })
 	for _, p := range packages {
 		wg.Go(func() {
 			defer close(p.ended)
 			p.simulating.Wait()
-			if err := r.conclude(ctx, p); err != nil {
-				abort(stop{err})
-			}
+			check(r.conclude(ctx, p))
 		})
 	}
 	for _, p := range packages {

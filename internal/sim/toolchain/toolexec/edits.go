@@ -50,6 +50,9 @@ var edits = map[string][]edit{
 		after(`return testBinary == "1"`, ` && !strings.Contains(os.Args[0], "/distsim_")`),
 		// The test must not notice -cover, or a failure would not repeat without that flag.
 		replace("cover.mode = mode", ""),
+		// TestMain may print anything around the names.
+		onEntry("listTests(matchString func(pat, str string) (bool, error), tests []InternalTest, benchmarks []InternalBenchmark, fuzzTargets []InternalFuzzTarget, examples []InternalExample)",
+			`fmt.Println("=== LIST"); defer fmt.Println("=== END")`),
 		// Failures are told apart by their lines.
 		onEntry("(c *common) Fail()", "c.simNoteFailure()"),
 		// A benchmark would never reach its time.
