@@ -13,7 +13,6 @@ require (
 require (
 	github.com/agnivade/levenshtein v1.1.1 // indirect
 	github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875 // indirect
-	github.com/gofrs/flock v0.13.0 // indirect
 	golang.org/x/net v0.54.0 // indirect
 	golang.org/x/sys v0.50.0 // indirect
 )
