@@ -202,7 +202,12 @@ func (p *Printer) ReplayCommand(f *campaign.Failure) rerun.Command {
 	if f.Replay != nil {
 		return p.Command(f.Replay.Name())
 	}
-	return p.Command(SearchName).With("DIST_SEED", strconv.FormatUint(f.Seed, 10))
+	return p.SeedCommand(f.Seed)
+}
+
+// SeedCommand returns the command that runs the trial of a seed.
+func (p *Printer) SeedCommand(seed uint64) rerun.Command {
+	return p.Command(SearchName).With("DIST_SEED", strconv.FormatUint(seed, 10))
 }
 
 // canShrink reports whether a saved plan would probably get shorter with a budget for that.

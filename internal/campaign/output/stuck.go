@@ -2,7 +2,6 @@ package output
 
 import (
 	"fmt"
-	"strconv"
 
 	"github.com/distkit/dist/internal/campaign"
 	"github.com/distkit/dist/internal/search/facts"
@@ -26,8 +25,7 @@ func (p *Printer) NewStuck(test string, r campaign.Result) (lines []string) {
 	for ; p.stuckShown < len(r.Stuck); p.stuckShown++ {
 		s := r.Stuck[p.stuckShown]
 		if p.stuckShown < maxStuck {
-			replay := p.Command(SearchName).With("DIST_SEED", strconv.FormatUint(s.Seed, 10))
-			lines = append(lines, inert.Line(fmt.Sprintf("dist: %s: %s; %s: %s", test, Stuck(s.Stuck), result.Replay, replay)))
+			lines = append(lines, inert.Line(fmt.Sprintf("dist: %s: %s; %s: %s", test, Stuck(s.Stuck), result.Replay, p.SeedCommand(s.Seed))))
 		} else if p.stuckShown == maxStuck {
 			lines = append(lines, inert.Line(fmt.Sprintf("dist: %s: more goroutines are stuck, at other places", test)))
 		}

@@ -44,7 +44,7 @@ func (r *run) newHunt(p *Package, t *Test) *hunt {
 	h := &hunt{test: t, pkg: p, simulator: p.built.Simulator(r.simTest(p, t.Name), r.launch(p, r.Selection.Args(t.Name)))}
 	h.printer = &output.Printer{Ordinary: true, For: r.For, Command: func(string) rerun.Command { return r.command(p, t.Name) }}
 	h.campaign = campaign.New(
-		campaign.Test{Ordinary: true, Seed: r.firstSeed(), For: r.For, Shrink: shrinkTime, WantsSimulation: true},
+		campaign.Test{Ordinary: true, Seed: r.firstSeed(), For: r.For, Shrink: shrinkTime},
 		campaign.Backend{Run: h.simulator.Run, Parallel: 1, Simulator: h.simulator, NoComparison: "go test does that"},
 	)
 	return h
@@ -110,7 +110,7 @@ func (r *run) end(ctx context.Context, h *hunt) (err error) {
 	case h.obstacle.text != "":
 		t.Obstacle, t.Reason = h.obstacle.text, h.obstacle.details
 		if r.mayFallBack() && h.obstacle.seed != 0 {
-			t.Shows = h.replay(h.obstacle.seed)
+			t.Shows = h.printer.SeedCommand(h.obstacle.seed).String()
 		}
 	case result.Failure != nil:
 		f := result.Failure
@@ -129,17 +129,13 @@ func (r *run) end(ctx context.Context, h *hunt) (err error) {
 		}
 	}
 	for _, s := range result.Stuck {
-		t.Stuck = append(t.Stuck, Stuck{Text: output.Stuck(s.Stuck), Replay: h.replay(s.Seed), key: fmt.Sprint(s.Kind, s.Function, s.Place)})
+		t.Stuck = append(t.Stuck, Stuck{Text: output.Stuck(s.Stuck), Replay: h.printer.SeedCommand(s.Seed).String(), key: fmt.Sprint(s.Kind, s.Function, s.Place)})
 	}
 	if r.Debug && result.Tally != nil {
 		err = h.debug(ctx, r.Progress)
 	}
 	*h = hunt{pkg: h.pkg} // the logs of a large suite would fill the memory
 	return err
-}
-
-func (h *hunt) replay(seed uint64) string {
-	return h.printer.Command("").With("DIST_SEED", fmt.Sprint(seed)).String()
 }
 
 // debug opens the trial that has ended the hunt in Delve, or else its first.

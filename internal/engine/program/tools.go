@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/sys/nodefiles"
 )
 
 // This file builds the modules that dist carries as source, with the toolchain of the user's build.
@@ -94,7 +95,7 @@ func (b *build) archives(ctx context.Context, module *build, pkg string) ([]byte
 		return nil, b.buildError(said(err), err)
 	}
 	if b.toolchain != "" {
-		saveWhole(saved, archives)
+		nodefiles.Write(saved, archives, 0o600, -1, -1) // only a cache, so a failure does not matter
 	}
 	return archives, nil
 }
@@ -108,12 +109,4 @@ func allExist(importcfg []byte) bool {
 		}
 	}
 	return len(importcfg) > 0
-}
-
-// saveWhole writes a file that other processes may be reading. It is only a cache, so a failure does not matter.
-func saveWhole(name string, text []byte) {
-	temp := fmt.Sprint(name, ".", os.Getpid())
-	if os.WriteFile(temp, text, 0o600) != nil || os.Rename(temp, name) != nil {
-		os.Remove(temp)
-	}
 }

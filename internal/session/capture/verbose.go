@@ -158,11 +158,9 @@ func (l *listener) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// CutFraming splits a line of -test.v=test2json into the test's own text, without marks, and the line of package testing that follows
+// FramingOf returns a function for the output of tests that were built with some version of Go.
+// It splits a line of -test.v=test2json into the test's own text, without marks, and the line of package testing that follows
 // it, if any.
-func CutFraming(line string) (text, framing string) { return FramingOf(goVersion)(line) }
-
-// FramingOf returns [CutFraming] for the output of tests that were built with some version of Go.
 func FramingOf(version string) func(line string) (text, framing string) {
 	escapes := releases[releaseOf(version)].marksErrors
 	return func(line string) (text, framing string) { return cutFraming(line, escapes) }

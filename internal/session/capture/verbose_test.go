@@ -37,16 +37,14 @@ func TestMarks(t *testing.T) {
 }
 
 func TestCutFramingKeepsTheTestsOwnMarks(t *testing.T) {
-	defer func(version string) { goVersion = version }(goVersion)
 	for _, c := range []struct{ version, line, text, framing string }{
 		{"go1.26", "hello \x16\x03\x01 world", "hello \x16\x03\x01 world", ""},
 		{"go1.26", "a\x16b\x16--- FAIL: TestX (0.00s)", "a\x16b", "--- FAIL: TestX (0.00s)"},
 		{"go1.26", "\x16PASS", "", "PASS"},
 		{"go1.27", "a\x1b\x16b\x16=== RUN   TestX", "a\x16b", "=== RUN   TestX"},
 	} {
-		goVersion = c.version
-		if text, framing := CutFraming(c.line); text != c.text || framing != c.framing {
-			t.Errorf("%s: CutFraming(%q) = %q, %q; want %q, %q", c.version, c.line, text, framing, c.text, c.framing)
+		if text, framing := FramingOf(c.version)(c.line); text != c.text || framing != c.framing {
+			t.Errorf("%s: %q is cut into %q, %q; want %q, %q", c.version, c.line, text, framing, c.text, c.framing)
 		}
 	}
 }

@@ -45,7 +45,7 @@ type Act struct {
 }
 
 // Parse returns the transcript of the only top-level test in the output of a test binary. That test also gets what was printed
-// before and after it. cutFraming is capture.CutFraming, which knows the marks of each release of Go.
+// before and after it. cutFraming is from capture.FramingOf, which knows the marks of each release of Go.
 func Parse(top, output string, cutFraming func(line string) (text, framing string)) *Test {
 	root := &Test{Name: top}
 	tests := map[string]*Test{top: root}
