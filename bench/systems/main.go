@@ -41,6 +41,7 @@ type options struct {
 	seeds    int
 	against  string
 	themes   string
+	first    bool
 	real     bool
 	prove    bool
 	parallel int
@@ -55,6 +56,7 @@ func parse(args []string) (o options, rest []string, err error) {
 	flags.IntVar(&o.seeds, "seeds", 1, "search for each bug with `n` seeds")
 	flags.StringVar(&o.against, "against", "", "also search with the dist of this git `revision`")
 	flags.StringVar(&o.themes, "themes", allThemes, "search with each of these `themes` alone, as in storm,messages; \"all\" is the usual mix")
+	flags.BoolVar(&o.first, "first", false, "end each search at its first failure, which is quicker if only the finds count")
 	flags.BoolVar(&o.real, "real", false, "search on real processes")
 	flags.BoolVar(&o.prove, "prove", false, "run the scripted tests instead: each has to fail with its bug, and pass without")
 	flags.IntVar(&o.parallel, "parallel", runtime.NumCPU(), "run `n` searches at once")
@@ -101,7 +103,7 @@ func (o options) variants() (all []variant) {
 	if o.against != "" {
 		all = append(all, variant{revision: o.against, theme: allThemes})
 	}
-	for theme := range strings.SplitSeq(o.themes, ",") {
+	for _, theme := range strings.Fields(strings.ReplaceAll(o.themes, ",", " ")) {
 		all = append(all, variant{theme: theme})
 	}
 	return all

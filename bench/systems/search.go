@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,8 +45,13 @@ func (w *workshop) search(ctx context.Context, s subject, v variant, seed uint64
 		return c, err
 	}
 	defer os.RemoveAll(artifacts)
-	cmd := w.testCommand(ctx, b, s, s.test, seed)
-	cmd.Env = append(cmd.Env, shard.Environment(24*time.Hour, shard.MaxFailures, artifacts)...)
+	failures := shard.MaxFailures
+	if w.first {
+		failures = 1
+	}
+	// Each bug has seeds of its own, or one lucky trial would count for many in the sums.
+	cmd := w.testCommand(ctx, b, s, s.test, seed+uint64(crc32.ChecksumIEEE([]byte(s.bug))))
+	cmd.Env = append(cmd.Env, shard.Environment(24*time.Hour, failures, artifacts)...)
 	if v.theme != allThemes {
 		cmd.Env = append(cmd.Env, search.EnvTheme+"="+v.theme)
 	}
@@ -56,7 +62,7 @@ func (w *workshop) search(ctx context.Context, s subject, v variant, seed uint64
 		return c, err
 	}
 	in, err := shard.Load(artifacts)
-	if err != nil || len(in.Results) != 1 || !isSpent {
+	if err != nil || len(in.Results) != 1 || !isSpent && !w.first {
 		return c, errors.Join(err, fmt.Errorf("the search with %v has ended early, or without a result: see why with -logs", v))
 	}
 	totals := in.Results[0].Totals
