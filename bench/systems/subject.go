@@ -14,6 +14,7 @@ type system struct {
 	dir      string
 	test     string // the name of its search
 	variable string // selects the bug
+	combines bool   // it can have several bugs at once
 }
 
 // A subject is a system with one bug switched on, and a row of the table.
@@ -37,7 +38,7 @@ func (s subject) env() string {
 
 func systemOf(root, name string) system {
 	if name == "zoo" {
-		return system{name: name, dir: filepath.Join(root, "bench", "zoo"), test: "TestExplore", variable: "ZOO_BUG"}
+		return system{name: name, dir: filepath.Join(root, "bench", "zoo"), test: "TestExplore", variable: "ZOO_BUG", combines: true}
 	}
 	return system{name: name, dir: filepath.Join(root, "bench", "systems", "internal", name), test: "TestSearch", variable: "BUG"}
 }
@@ -64,6 +65,20 @@ func (s system) bugs() (names []string, err error) {
 	return names, nil
 }
 
+// check returns an error unless the system can plant a bug, or a list of them with commas.
+func (s system) check(list string, known []string) error {
+	bugs := []string{list}
+	if s.combines {
+		bugs = strings.Split(list, ",")
+	}
+	for _, bug := range bugs {
+		if !slices.Contains(known, bug) {
+			return fmt.Errorf("%s has no bug called %q: name one of %s", s.name, bug, strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
 // subjectsOf expands arguments of the form SYSTEM/BUG and SYSTEM. The latter stands for the correct system, and then each bug.
 func subjectsOf(root string, args []string) (subjects []subject, err error) {
 	for _, arg := range args {
@@ -74,10 +89,10 @@ func subjectsOf(root string, args []string) (subjects []subject, err error) {
 			return nil, err
 		}
 		bugs = slices.Insert(bugs, 0, noBug)
-		if hasBug && !slices.Contains(bugs, bug) {
-			return nil, fmt.Errorf("%s has no bug called %q: name one of %s", name, bug, strings.Join(bugs, ", "))
-		}
 		if hasBug {
+			if err := s.check(bug, bugs); err != nil {
+				return nil, err
+			}
 			bugs = []string{bug}
 		}
 		for _, bug := range bugs {

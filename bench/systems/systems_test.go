@@ -35,10 +35,12 @@ func TestSumsLeaveOutTheCorrectSystem(t *testing.T) {
 
 func TestSubjects(t *testing.T) {
 	for args, want := range map[string]string{
-		"shards":                       "[shards/none shards/read-while-frozen ",
-		"zoo/forward-retry cache/none": "[zoo/forward-retry cache/none]",
-		"shards/name":                  `shards has no bug called "name"`,
-		"server":                       `no system is called "server"`,
+		"shards":                          "[shards/none shards/read-while-frozen ",
+		"zoo/forward-retry cache/none":    "[zoo/forward-retry cache/none]",
+		"zoo/forward-retry,compact-first": "[zoo/forward-retry,compact-first]",
+		"cache/bug-1,bug-2":               `cache has no bug called "bug-1,bug-2"`,
+		"shards/name":                     `shards has no bug called "name"`,
+		"server":                          `no system is called "server"`,
 	} {
 		subjects, err := subjectsOf("../..", strings.Fields(args))
 		if got := fmt.Sprint(subjects, err); !strings.Contains(got, want) {
