@@ -131,20 +131,38 @@ func (c Cluster) Resolve(targets []Target, holder func(role string, former bool)
 }
 
 // Plain returns a copy of a step in which no target is relative to a node: "node-1" for "node-2+2".
-func (c Cluster) Plain(s Step) Step {
-	plain := func(targets []Target) (all []Target) {
-		for _, t := range targets {
-			if r, _ := t.parse(); r.offset > 0 && slices.Contains(c.Nodes, r.name) {
-				t = Target(c.after(r.name, r.offset))
-				if r.not {
-					t = "not " + t
-				}
-			}
-			all = append(all, t)
-		}
-		return all
+func (c Cluster) Plain(s Step) Step { return s.retargeted(c.plain) }
+
+func (c Cluster) plain(t Target) Target {
+	r, _ := t.parse()
+	if r.offset == 0 || !slices.Contains(c.Nodes, r.name) {
+		return t
 	}
-	s.Nodes, s.Peers = plain(s.Nodes), plain(s.Peers)
+	if r.not {
+		return Target("not " + c.after(r.name, r.offset))
+	}
+	return Target(c.after(r.name, r.offset))
+}
+
+// Rotate returns a copy of a step in which each node is replaced with the one so many places after it in its group.
+func (c Cluster) Rotate(s Step, places int) Step {
+	return s.retargeted(func(t Target) Target {
+		t = c.plain(t)
+		if r, _ := t.parse(); slices.Contains(c.Nodes, r.name) {
+			return Target(strings.TrimSuffix(string(t), r.name) + c.after(r.name, places))
+		}
+		return t
+	})
+}
+
+// retargeted returns a copy of a step in which each target is replaced.
+func (s Step) retargeted(replace func(Target) Target) Step {
+	s.Nodes, s.Peers = slices.Clone(s.Nodes), slices.Clone(s.Peers)
+	for _, targets := range [][]Target{s.Nodes, s.Peers} {
+		for i, t := range targets {
+			targets[i] = replace(t)
+		}
+	}
 	return s
 }
 

@@ -31,6 +31,9 @@ func (c *candidate) rate() float64 { return (float64(c.failures) - 0.75) / float
 func (c *candidate) worth(rate float64) float64 {
 	w := min(rate, 0.5) * math.Pow(0.6, float64(len(c.plan.Steps))) * math.Pow(1.02, float64(c.simplified))
 	if len(c.plan.Steps) > fewSteps {
+		w /= 2
+	}
+	if len(c.plan.Steps) > readableSteps {
 		w /= 5
 	}
 	if sites := len(sitesOf(c.plan.Steps)); manySites(c.plan) {

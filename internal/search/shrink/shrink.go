@@ -20,7 +20,7 @@ import (
 const (
 	fewSteps      = 4  // a plan with more steps is hard to understand
 	readableSteps = 6  // one with more is worth all the time that is left
-	manySteps     = 16 // one with more loses whole episodes first
+	manySteps     = 16 // one with more is cut to an excerpt first
 	minRuns       = 5  // the number of runs needed to estimate how often a plan repeats its failure
 	maxTries      = 50 // of a saved plan's replay
 	// UnmeasuredTries is the number of tries for a plan that has failed once, and whose failure rate is unknown.
@@ -44,7 +44,8 @@ type Result struct {
 // Budget returns how long a failure is worth shrinking.
 func Budget(failure trial.Result) time.Duration {
 	const least, most = 90 * time.Second, 5 * time.Minute
-	if manySites(failure.Plan) || manyYields(failure.Plan) { // a race fails rarely until most of its sites are gone
+	// A race fails rarely until most of its sites are gone, and a storm until most of its steps are.
+	if p := failure.Plan; manySites(p) || manyYields(p) || len(p.Steps) > manySteps {
 		return most
 	}
 	return min(max(20*(failure.Took+failure.Setup), least), most).Round(time.Second)
@@ -211,6 +212,9 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 		return nil
 	}})
 	k.settleDetail(k.original)
+	if len(k.start.plan.Steps) > manySteps {
+		k.excerpt(try, percent(45))
+	}
 	if k.failure.Space.Kinds[fault.Preempt] != nil || k.failure.IsSimulated() {
 		k.attemptRepeatedly(ctx, percent(85), searched)
 	} else {
@@ -232,6 +236,7 @@ func (k *shrinker) persist(try trier, until time.Time) {
 	for tried := -1; tried < k.searcher.Started() && len(k.leader().plan.Steps) > readableSteps; {
 		tried = k.searcher.Started()
 		k.start = k.leader()
+		k.excerpt(try, until)
 		k.deleteSteps(try, k.start, until, until)
 		k.compete(try, until)
 	}
@@ -261,7 +266,7 @@ func (k *shrinker) attempt(try trier, until time.Time) {
 // deleteFaults finds candidates with fewer steps than the starting point, and fewer sites in them.
 func (k *shrinker) deleteFaults(try trier, until time.Time) {
 	percent := schedule(until)
-	if steps := k.start.plan.Steps; len(sitesOf(steps)) > 1 || len(steps) > manySteps {
+	if steps := k.start.plan.Steps; len(sitesOf(steps)) > 1 {
 		// Each deletion makes the next easier: trials get shorter, and fewer goroutines are in the way.
 		k.deleteEpisodes(try, percent(30), percent(60))
 		k.deleteSites(try, percent(80), until)

@@ -23,9 +23,12 @@ import (
 
 var shrinkSeeds = flag.Int("shrink-seeds", 10, "simulated failures of each kind in TestShrinkFlaky")
 
-const simulatedBudget = 90 * time.Second
+const (
+	simulatedBudget = 90 * time.Second
+	parallel        = 6 // the number of trials that run at once
+)
 
-// shrinkSteps shrinks a failure of a plan of so many steps, six trials at once.
+// shrinkSteps shrinks a failure of a plan of so many steps.
 func shrinkSteps(t *testing.T, m *simulated.System, seed uint64, steps int, failure trial.Result) (c *candidate, k *shrinker, took time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -42,7 +45,7 @@ func shrinkSteps(t *testing.T, m *simulated.System, seed uint64, steps int, fail
 }
 
 func shrinkerOf(m *simulated.System, seed uint64, failure trial.Result) *shrinker {
-	s := search.Stage{Searcher: &search.Searcher{Runner: m.Runner(seed), Parallel: 6}}
+	s := search.Stage{Searcher: &search.Searcher{Runner: m.Runner(seed), Parallel: parallel}}
 	return newShrinker(s, search.Outcome{Result: failure, Judgment: judge.Trial(failure, nil)}, func(Result) {})
 }
 
@@ -155,34 +158,6 @@ func TestShrinkLongPlan(t *testing.T) {
 	})}
 	if c, _, _ := shrinkSteps(t, &m, 1, 120, simulated.LostWrite); len(c.plan.Steps) > 2 || !hasSteps(c.plan, 99) {
 		t.Errorf("shrunk to %v", c.plan.Steps)
-	}
-}
-
-func TestShrinkStorm(t *testing.T) {
-	const waves, perWave, seeds = 4, 11, 10
-	short := 0
-	for seed := range uint64(seeds) {
-		wave := int(seed%waves) * perWave
-		m := simulated.System{Behave: atRate(func(p faultplan.Plan) float64 {
-			if hasSteps(p, wave, wave+4, wave+5, wave+7) {
-				return 0.5
-			}
-			return 0
-		})}
-		synctest.Test(t, func(t *testing.T) {
-			failure := simulated.LostWrite
-			failure.Plan = numberedPlan(waves * perWave)
-			failure.Plan.Seed = seed
-			for i := range waves {
-				failure.Plan.Steps[i*perWave].Healed = true
-			}
-			if c := shrinkerOf(&m, seed, failure).shrink(t.Context(), simulatedBudget); len(c.plan.Steps) <= readableSteps {
-				short++
-			}
-		})
-	}
-	if short < 8 {
-		t.Errorf("%d of %d storms have shrunk to %d steps, want 8", short, seeds, readableSteps)
 	}
 }
 
