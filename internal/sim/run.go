@@ -41,7 +41,7 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	began := time.Now()
 	spec.Plan.Origin = ""
 	spec.Plan.Fingerprint = ""
-	if !spec.Replay {
+	if !spec.Replay && !faultplan.IsLean(spec.Plan.Seed) {
 		spec.Plan.Vary = vary.Draw(spec.Plan.Seed)
 	}
 	j := s.newJob(spec)

@@ -155,10 +155,12 @@ func (x *Executor) awaitFiring(m *member, op fault.Op) (undo func(), fired bool)
 	return func() { x.release(m, false) }, true
 }
 
-// armed keeps the clients busy while await waits for a fault to fire. The context of await ends when the executor stops waiting
-// for the fault.
+// armed keeps the clients busy while await waits for a fault to fire, unless the trial is lean. The context of await ends when
+// the executor stops waiting for the fault.
 func (x *Executor) armed(await func(context.Context)) {
-	defer x.Clients.Hurry()()
+	if !faultplan.IsLean(x.Seed) {
+		defer x.Clients.Hurry()()
+	}
 	ctx, cancel := context.WithTimeout(x.ctx, x.paced(faultplan.ArmedFor))
 	defer cancel()
 	enough := x.answers() + faultplan.ArmedAnswers

@@ -57,15 +57,11 @@ func (s Space) faults() (harmless, harmful []string) {
 	return harmless, harmful
 }
 
-// ordinary draws a trial of a few episodes, which are short sequences of related steps, or else a trial without a shape.
+// ordinary draws a trial of a few episodes, which are short sequences of related steps.
 func (d *drawer) ordinary() {
 	d.services()
-	if d.harmless == nil || !d.chance(freeShare) {
-		d.episodes()
-		return
-	}
-	d.episode((*drawer).free)
-	if d.Lease > 0 && !d.hasExpiry {
+	d.episodes()
+	if d.HasExpiry() && !d.hasExpiry && d.flip() {
 		d.prolong()
 	}
 }
@@ -81,7 +77,7 @@ func (d *drawer) episodes() {
 	for d.Actions != nil && d.took < span {
 		d.episode((*drawer).maintain)
 	}
-	if len(d.Nodes) > 1 && d.chance(0.35) { // any later election or state transfer would repair a catch-up that has gone wrong
+	if len(d.Nodes) > 1 && d.flip() { // any later election or state transfer would repair a catch-up that has gone wrong
 		d.episode((*drawer).lag)
 	}
 }
@@ -100,13 +96,13 @@ type drawer struct {
 	hasExpiry bool
 	took      time.Duration // the estimated duration of the steps so far
 
-	first      int      // the index of this episode's first step
-	role       string   // the role that this episode is about; "" if none
-	center     Target   // the episode's main target: the holder of role, or a node
-	expendable []string // if not nil, no other node is a target
+	first  int    // the index of this episode's first step
+	role   string // the role that this episode is about; "" if none
+	center Target // the episode's main target: the holder of role, or a node
 }
 
-func (d *drawer) chance(p float64) bool { return d.Float64() < p }
+// flip tosses a fair coin. Finer odds would only pretend to be tuned: a search has too few failures to measure them.
+func (d *drawer) flip() bool { return d.IntN(2) == 0 }
 
 func oneOf[T any](d *drawer, values ...T) T { return values[d.IntN(len(values))] }
 
@@ -143,19 +139,16 @@ func (d *drawer) episode(shape func(*drawer)) {
 	if len(d.steps) == d.first {
 		return
 	}
-	// An action may hit any node, so no action runs in a trial that destroys data.
-	actionsAllowed := d.Actions != nil && d.expendable == nil
 	acceptsAction := !slices.ContainsFunc(d.steps[d.first:], isAction) && !d.steps[d.first].Across
-	if actionsAllowed && acceptsAction && d.chance(0.6) {
+	if d.Actions != nil && acceptsAction && d.flip() {
 		d.meddle()
 	}
 	s := &d.steps[d.first]
 	s.With = false
 	s.Then = false
 	s.Healed = d.first > 0
-	s.On = Event{}
-	s.After = d.ms(0, 100)
-	if d.Clients && (d.first == 0 || d.chance(0.75)) { // otherwise the episode overlaps the recovery from the previous one
+	s.On, s.After = Event{}, d.ms(0, 100)
+	if d.Clients {
 		s.On, s.After = Event{Answers: 8 + d.IntN(24)}, 0
 	}
 	var longest time.Duration
@@ -188,9 +181,6 @@ func (d *drawer) add(s Step) {
 		return
 	}
 	s.Then = !s.Healed && !s.With
-	if d.expendable != nil && !slices.Contains(d.expendable, string(s.Nodes[0])) {
-		s.Nodes, s.Peers = []Target{Target(oneOf(d, d.expendable...))}, nil
-	}
 	able := d.Kinds[s.Kind]
 	if s.Kind == fault.Action || s.LosesReplies() {
 		able = d.Nodes
@@ -198,9 +188,6 @@ func (d *drawer) add(s Step) {
 	s = d.Plain(s)
 	for i, t := range s.Nodes {
 		if slices.Contains(d.Nodes, string(t)) && !slices.Contains(able, string(t)) {
-			if d.expendable != nil {
-				return
-			}
 			s.Nodes[i] = Target(oneOf(d, able...))
 		}
 	}
@@ -215,7 +202,7 @@ func (d *drawer) add(s Step) {
 		s.Until = Event{}
 		s.For = d.ms(3, 25)
 	}
-	s.Reorder = fault.LifeOf(s.Kind).LosesPower && d.Kinds[fault.DiskReorder] != nil && d.chance(0.5)
+	s.Reorder = fault.LifeOf(s.Kind).LosesPower && d.Kinds[fault.DiskReorder] != nil && d.flip()
 	if s.Args == (fault.Args{}) {
 		s.Args = d.args(s.Kind)
 	}
@@ -249,17 +236,14 @@ func (d *drawer) args(kind string) (a fault.Args) {
 	switch kind {
 	case fault.KillAt, fault.PowerOffAt:
 		a.Files, a.At = AnyFile, 1+d.Int64N(4)
-		if d.chance(0.25) {
-			a.Files, a.At = "", 1+d.Int64N(12)
-		}
 	case fault.Failpoint:
 		a.Name, a.Terms = oneOf(d, d.Failpoints...), "panic"
 	case fault.Preempt:
 		a.Window = time.Millisecond // only for Example
 	case fault.DiskFail:
 		a.Errno, a.Files = syscall.EIO, oneOf(d, "", AnyFile)
-		a.Syncs = d.chance(0.3)
-		a.Writes = !a.Syncs && d.chance(0.7)
+		failing := d.IntN(3) // or else all operations
+		a.Syncs, a.Writes = failing == 0, failing == 1
 	case fault.DiskSlow:
 		a.Delay, a.Files = time.Duration(d.ms(5, 100)), oneOf(d, "", AnyFile)
 	case fault.FlipBits:
@@ -311,12 +295,7 @@ func (d *drawer) others() []Target {
 	return []Target{"not " + d.center}
 }
 
-func (d *drawer) anyNode() []Target {
-	if d.chance(0.3) {
-		return d.holder()
-	}
-	return []Target{Target(oneOf(d, d.Nodes...))}
-}
+func (d *drawer) anyNode() []Target { return []Target{Target(oneOf(d, d.Nodes...))} }
 
 // Example returns arguments that a step of a kind could be drawn with, to probe a cluster.
 func Example(kind string, failpoints []string) fault.Args {

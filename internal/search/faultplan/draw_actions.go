@@ -37,7 +37,7 @@ func (d *drawer) maintain() { d.add(d.action()) }
 // maxObstructed is how many different actions a trial obstructs, one after the other.
 const maxObstructed = 3
 
-// obstruct repeats an action while a node is unreachable, like an operator who sees the action fail. The role may then move to
+// obstruct repeats an action while a node is unreachable, like an operator who sees the action fail. The role then moves to
 // another node, before the unreachable node is back.
 func (d *drawer) obstruct(action string) {
 	away := Step{Kind: d.kind(fault.Cut, fault.Pause, fault.Sever, fault.Kill), Nodes: d.other(), For: d.ms(800, 2500)}
@@ -46,16 +46,14 @@ func (d *drawer) obstruct(action string) {
 		On: Event{Answers: 4}, Kind: fault.Action, Action: action, Nodes: oneOf(d, away.Nodes, away.Nodes, d.holder()),
 		Rounds: 2 + d.IntN(3), For: d.ms(10, 50),
 	})
-	if d.chance(0.7) {
-		d.add(Step{After: away.For - d.ms(100, 600), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(4)})
-	}
+	d.add(Step{After: away.For - d.ms(100, 600), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(4)})
 }
 
 // meddle adds an action that overlaps the episode that has just been drawn. The action begins just before the first fault, or
 // soon after the last.
 func (d *drawer) meddle() {
 	s := d.action()
-	if d.chance(0.4) {
+	if d.flip() {
 		first := &d.steps[d.first]
 		first.With, first.Then, first.Healed, first.After = false, true, false, d.ms(0, 30)
 		d.steps = slices.Insert(d.steps, d.first, d.Plain(s))

@@ -12,7 +12,7 @@ import (
 // intricate draws a trial for the bugs that ordinary episodes miss.
 func (d *drawer) intricate() {
 	d.services()
-	if mayObstruct := d.Actions != nil && len(d.Nodes) > 1; mayObstruct && d.cutOff() != "" && d.chance(0.6) {
+	if mayObstruct := d.Actions != nil && len(d.Nodes) > 1; mayObstruct && d.cutOff() != "" && d.flip() {
 		for _, i := range d.Perm(len(d.Actions))[:min(len(d.Actions), maxObstructed)] {
 			d.episode(func(d *drawer) { d.obstruct(d.Actions[i]) })
 		}
@@ -20,7 +20,7 @@ func (d *drawer) intricate() {
 	}
 	d.shapes = slices.Concat(ordinaryShapes, intricateShapes)
 	d.episodes()
-	if d.chance(0.5) { // the other trials check for wrong state in memory, which a restart would discard
+	if d.flip() { // the other trials check for wrong state in memory, which a restart would discard
 		d.episode((*drawer).aftermath)
 	}
 }
@@ -41,13 +41,13 @@ func (d *drawer) stall() {
 		return
 	}
 	s := Step{Kind: fault.DiskSlow, Nodes: oneOf(d, d.holder(), d.holder(), d.other(), d.others(), []Target{All}), For: d.ms(200, 700)}
-	s.Args = fault.Args{Delay: time.Minute, Syncs: d.chance(0.6), Files: oneOf(d, "", AnyFile)}
+	s.Args = fault.Args{Delay: time.Minute, Syncs: d.flip(), Files: oneOf(d, "", AnyFile)}
 	if s.Args.Files != "" { // it may take a while until the node gets to that file
 		s.Until.Answers = 20 << d.IntN(3)
 	}
 	d.add(s)
 	next := Step{On: s.Until, After: s.For - d.ms(30, 100), Kind: d.kind(fault.PowerOff, fault.PowerOff, fault.Kill), Nodes: oneOf(d, s.Nodes, []Target{All}), For: d.ms(100, 150)}
-	if d.chance(0.3) {
+	if d.flip() {
 		next = Step{After: d.ms(0, 150), Kind: d.outage(), Nodes: d.holder(), Until: d.handover(4)}
 	}
 	d.add(next)
@@ -61,7 +61,7 @@ func (d *drawer) echo() {
 	}
 	node, election, late := d.other(), d.ms(400, 700), d.ms(1300, 1800)
 	from, to := []Target{All}, node
-	if d.chance(0.3) {
+	if d.flip() {
 		from, to = to, from
 	}
 	end := late + election + d.ms(0, 300)
@@ -82,9 +82,9 @@ func (d *drawer) relapse() {
 	slow := Step{On: behind.Until, Kind: d.kind(fault.Delay, fault.DiskSlow), Nodes: node, For: transfer + d.ms(30, 60)}
 	slow.Args.Delay = time.Duration(d.ms(20, 70))
 	d.add(slow)
-	if d.chance(0.4) {
+	if d.flip() {
 		d.add(Step{After: transfer, Kind: d.outage(), Nodes: d.holder(), Until: d.handover(oneOf(d, 0, 4, 20))})
-		if transfer = 0; d.chance(0.5) {
+		if transfer = 0; d.flip() {
 			return
 		}
 	}
@@ -95,17 +95,17 @@ func (d *drawer) relapse() {
 // crashes, and then has to form a quorum with the first replica, because the other is gone.
 func (d *drawer) bareQuorum() {
 	crasher, witness := d.holder(), []Target{d.center + "+1"}
-	if d.chance(0.6) {
+	if d.flip() {
 		crasher, witness = witness, crasher
 	}
 	away := Step{Kind: d.kind(fault.Sever, fault.Sever, fault.Kill), Nodes: []Target{d.center + "+2"}, Until: Event{Answers: oneOf(d, 4, 8, 20)}, For: d.ms(200, 300)}
 	d.add(away)
 	crash := Step{Kind: d.kind(fault.PowerOff, fault.PowerOff, fault.Kill), Nodes: crasher, For: d.ms(20, 50)}
 	switch disk := d.kind(fault.DiskSlow, fault.DiskSlow, fault.DiskFail); {
-	case d.armed() != "" && d.chance(0.4):
+	case d.armed() != "" && d.flip():
 		crash = d.crashAt(point.Working, crasher)
 		crash.On = away.Until
-	case disk != "" && d.chance(0.5):
+	case disk != "" && d.flip():
 		crash.After = d.ms(40, 150)
 		d.add(Step{On: away.Until, Kind: disk, Nodes: crasher, For: crash.After + d.ms(10, 30)})
 	default:

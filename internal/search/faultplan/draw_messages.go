@@ -36,19 +36,9 @@ func (d *drawer) messages() {
 	}
 	for range episodes {
 		d.beginEpisode()
-		switch n := d.IntN(10); {
-		case n == 0 && d.Kinds[fault.Cut] != nil && d.Kinds[fault.LateMessage] != nil:
-			d.slowHeal()
-		case n == 1:
-			d.unevenLinks()
-			d.intercept()
-		default:
-			d.intercept()
-		}
+		d.intercept()
 		s := &d.steps[d.first]
-		s.With = false
-		s.Healed = d.first > 0 && d.chance(0.5) // otherwise earlier messages are still on their way
-		s.Then = d.first > 0 && !s.Healed
+		s.With, s.Then = false, d.first > 0 // earlier messages may still be on their way
 		s.After = d.between(10*time.Millisecond, 500*time.Millisecond)
 		if d.Clients {
 			s.On.Answers = 2 + d.IntN(6)
@@ -57,7 +47,7 @@ func (d *drawer) messages() {
 	if d.harmless != nil { // the nodes may never send a message
 		d.episode((*drawer).mixed)
 	}
-	if d.Lease > 0 && d.chance(0.3) {
+	if d.Lease > 0 && d.flip() {
 		d.prolong()
 	}
 }
@@ -65,9 +55,9 @@ func (d *drawer) messages() {
 // intercept delays or loses one kind of message. Rare messages need a cause, and many bugs need something to happen meanwhile.
 func (d *drawer) intercept() {
 	switch {
-	case d.Actions != nil && d.chance(0.7):
+	case d.Actions != nil:
 		d.add(d.action())
-	case d.chance(0.4):
+	case d.flip():
 		d.add(Step{Kind: d.outage(), Nodes: d.anyNode(), For: d.outageLength()})
 	}
 
@@ -101,18 +91,18 @@ func (d *drawer) intercept() {
 // messageStep returns a step that delays or loses a message, and perhaps its retries.
 func (d *drawer) messageStep() Step {
 	s := Step{Kind: d.messageKind(), Nodes: []Target{All}, Aim: point.Working, Args: fault.Args{Message: point.AnyMessage}}
-	if s.Kind == fault.LateMessage || d.chance(0.3) {
+	if s.Kind == fault.LateMessage || d.flip() {
 		s.Args.Delay = d.lateness()
 	}
 	long := &s.Args.Delay
-	if s.Kind == fault.LostMessage && d.chance(0.7) || d.chance(0.2) {
+	if d.flip() {
 		s.Aim = point.Retrying
 		s.Args.Window = time.Duration(d.between(200*time.Millisecond, d.longestOutage()-time.Millisecond))
 		s.Args.Delay = min(s.Args.Delay, d.longestOutage()-s.Args.Window) // together they are an outage
 		s.Args.Fraction = oneOf(d, 0, 0, 0.5, 1)
 		long = &s.Args.Window
 	}
-	if past := time.Duration(d.pastLease()); d.Lease > 0 && past <= d.longestLateness() && d.chance(0.3) {
+	if past := time.Duration(d.pastLease()); d.Lease > 0 && past <= d.longestLateness() && d.flip() {
 		*long = past
 	}
 	return s
@@ -141,32 +131,8 @@ func (d *drawer) longestLateness() time.Duration {
 // lateness draws the delay of a message. Short ones let other messages overtake it, and long ones its own retry.
 func (d *drawer) lateness() time.Duration {
 	longest := usualLateness
-	if d.chance(0.4) {
+	if d.flip() {
 		longest = d.longestLateness()
 	}
 	return time.Duration(d.between(oneOf(d, 20*time.Millisecond, time.Second), longest))
-}
-
-// slowHeal cuts a node off, and keeps some of its connections waiting after the heal. TCP doubles the time between
-// retransmissions, so each connection takes up to as long again to notice.
-func (d *drawer) slowHeal() {
-	cut := Step{Kind: fault.Cut, Nodes: d.anyNode(), For: d.between(200*time.Millisecond, d.longestOutage()/3)}
-	length := time.Duration(cut.For)
-	d.add(cut)
-	d.add(Step{
-		With: true, Kind: fault.LateMessage, Nodes: cut.Nodes,
-		Args: fault.Args{Message: point.AnyMessage, Delay: length, Jitter: length, Window: length, Fraction: 0.5},
-	})
-}
-
-// unevenLinks gives a few links their own delays, so that a detour can be quicker than the direct way.
-func (d *drawer) unevenLinks() {
-	length := d.ms(500, 2000)
-	for _, i := range d.Perm(len(d.Nodes))[:min(len(d.Nodes)-1, 3)] {
-		peer := d.Nodes[(i+1+d.IntN(len(d.Nodes)-1))%len(d.Nodes)]
-		d.add(Step{
-			With: true, Kind: d.kind(fault.Delay), Nodes: []Target{Target(d.Nodes[i])}, Peers: []Target{Target(peer)}, For: length,
-			Args: fault.Args{Delay: time.Duration(d.between(5*time.Millisecond, 500*time.Millisecond))},
-		})
-	}
 }

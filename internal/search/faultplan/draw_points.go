@@ -36,7 +36,7 @@ func (d *drawer) crashDuring(situation point.Situation) {
 		// Crash all nodes: replicas would make up for data that only one of them loses.
 		nodes := []Target{All}
 		first := Step{Kind: d.crash(), Nodes: nodes, For: d.ms(20, 40)}
-		if d.Kinds[fault.PowerOffAt] != nil && d.chance(0.5) { // which may leave a torn write to recover from
+		if d.Kinds[fault.PowerOffAt] != nil && d.flip() { // which may leave a torn write to recover from
 			d.add(Step{Kind: fault.PowerOffAt, Nodes: d.others(), Args: fault.Args{Syncs: true, At: 1}, For: first.For})
 			first.After = d.ms(5, 10)
 		}
@@ -73,13 +73,13 @@ func (d *drawer) crashDuringAction(name string) {
 
 // crashEach crashes nodes either in one step for all, and so mostly at one point, or in a separate step for each.
 func (d *drawer) crashEach(situation point.Situation, all, each []Target) {
-	if d.chance(0.3) {
+	if d.flip() {
 		each = all
 	}
 	for i, node := range each {
 		s := d.crashAt(situation, []Target{node})
 		s.With = i > 0
-		if d.Kinds[fault.DiskFail] != nil && (s.Kind == "" || d.chance(0.2)) {
+		if d.Kinds[fault.DiskFail] != nil && (s.Kind == "" || d.flip()) {
 			s.Kind, s.Aim, s.Args, s.Until = fault.DiskFail, "", d.args(fault.DiskFail), Event{Answers: 30}
 			s.Args.Files = AnyFile
 		}

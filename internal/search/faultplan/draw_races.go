@@ -63,10 +63,10 @@ func (d *drawer) ambush() {
 	}
 	cause, second := d.upheaval(), d.upheaval()
 	switch cut := d.kind(fault.Sever, fault.Cut); { // a node cannot be resumed or restarted during the window
-	case d.Actions != nil && d.chance(0.5):
+	case d.Actions != nil && d.flip():
 		cause = d.action()
 		cause.Rounds = 2 // the first round may be over before the sites are armed
-	case cut != "" && d.chance(0.5):
+	case cut != "" && d.flip():
 		cause = Step{Kind: cut, Nodes: d.other(), Until: Event{Answers: oneOf(d, 25, 100)}, For: d.ms(10, 20)}
 		park.On, second = cause.Until, oneOf(d, cause, second)
 	}

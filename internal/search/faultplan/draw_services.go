@@ -11,13 +11,13 @@ import (
 
 // services begins a trial with the episodes of this file that apply to the space.
 func (d *drawer) services() {
-	if d.Groups && d.chance(0.7) {
+	if d.Groups {
 		d.episode((*drawer).brokenCalls)
 	}
-	if d.Replies && (d.harmless == nil || d.chance(0.7)) {
+	if d.Replies {
 		d.episode((*drawer).lostReplies)
 	}
-	if d.Lease > 0 && d.chance(0.5) {
+	if d.Lease > 0 && d.flip() {
 		took := d.took
 		d.episode((*drawer).expiry)
 		d.took = took // do not count its time: the other episodes are cheap in comparison

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
@@ -24,7 +25,7 @@ var ordinaryShapes = []shape{
 	{3, 1, (*drawer).crashPoints},
 	{2, 1, (*drawer).crashLoop},
 	{2, 2, (*drawer).flap},
-	{2, 1, (*drawer).mixed},
+	{3, 1, (*drawer).mixed},
 }
 
 // shape deals the next shape. None is repeated before all have been dealt, so that the first few trials of a search already cover
@@ -61,7 +62,7 @@ func (d *drawer) armed() string {
 func (d *drawer) cutOff() string { return d.kind(cutOffs...) }
 
 func (d *drawer) outage() string {
-	if d.chance(0.5) {
+	if d.flip() {
 		return d.cutOff()
 	}
 	return d.crash()
@@ -75,13 +76,11 @@ func (d *drawer) slowLinks(more Duration) {
 
 // outlast returns usual or, occasionally, a duration that is longer than a system's internal timeouts.
 func (d *drawer) outlast(usual Duration) Duration {
-	switch {
-	case !d.chance(0.08):
+	const odds = 12 // such an outage costs as much as the rest of its trial
+	if d.IntN(odds) > 0 {
 		return usual
-	case d.Virtual && d.chance(0.3): // many timeouts are five or ten seconds by default
-		return d.ms(7000, 12000)
 	}
-	return d.ms(2000, 3500)
+	return d.between(2*time.Second, d.longestOutage())
 }
 
 // timeWarp restarts nodes while their wall clocks are wrong, so that they read timestamps from the future or the distant past. A
@@ -90,7 +89,7 @@ func (d *drawer) timeWarp() {
 	nodes := oneOf(d, []Target{Target(oneOf(d, d.Nodes...))}, []Target{All})
 	d.add(Step{Kind: fault.ClockStep, Nodes: nodes, For: d.ms(800, 2500)})
 	d.add(Step{After: d.ms(0, 100), Kind: d.crash(), Nodes: nodes, For: d.ms(0, 50)})
-	if d.chance(0.5) {
+	if d.flip() {
 		d.add(Step{Healed: true, After: d.ms(0, 100), Kind: d.crash(), Nodes: nodes, For: d.ms(0, 50)})
 	}
 }
@@ -110,7 +109,7 @@ func (d *drawer) longLag() {
 func (d *drawer) lagBy(kind string, answers int) {
 	s := Step{Kind: kind, Nodes: d.other(), Until: Event{Answers: answers}, For: d.ms(10, 20)}
 	d.add(s)
-	if s.Kind != "" && d.chance(0.4) {
+	if s.Kind != "" && d.flip() {
 		d.add(Step{On: s.Until, Kind: d.armed(), Aim: point.CatchingUp, Nodes: s.Nodes, For: d.ms(0, 50)})
 	}
 }
@@ -119,12 +118,12 @@ func (d *drawer) lagBy(kind string, answers int) {
 // that logs of several terms meet. The nodes may restart afterwards.
 func (d *drawer) failover() {
 	rounds := oneOf(d, 1, 2, 2, 2, 3, 4)
-	if clock := d.kind(fault.ClockStep, fault.ClockStep, fault.ClockRate); clock != "" && d.chance(0.4) {
+	if clock := d.kind(fault.ClockStep, fault.ClockStep, fault.ClockRate); clock != "" && d.flip() {
 		// The holder may think that its lease has not expired.
 		d.add(Step{Kind: clock, Nodes: d.holder(), Until: d.handover(16), For: d.ms(150, 200)})
 		rounds = 1
 	}
-	if rounds > 2 || d.chance(0.3) {
+	if rounds > 2 || d.flip() {
 		d.slowLinks(Duration(rounds-1) * d.ms(300, 500))
 	}
 	var on Event
@@ -132,7 +131,7 @@ func (d *drawer) failover() {
 		s := Step{On: on, After: d.ms(0, 60), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(oneOf(d, 0, 1, 2, 4)), For: d.ms(20, 50)}
 		if round > 1 {
 			s.Kind, s.After = oneOf(d, s.Kind, d.outage()), 0
-		} else if (s.Kind == fault.Sever || s.Kind == fault.Cut) && d.chance(0.3) { // requests still reach it
+		} else if (s.Kind == fault.Sever || s.Kind == fault.Cut) && d.flip() { // requests still reach it
 			s.Peers = []Target{All}
 		}
 		if rounds > 2 { // figure 8 of the Raft paper: each leader is gone before it has replicated much
@@ -144,19 +143,17 @@ func (d *drawer) failover() {
 		on = s.Until
 		d.add(s)
 	}
-	if d.chance(0.5) { // the nodes have had to roll back entries that were not committed
+	if d.flip() { // the nodes have had to roll back entries that were not committed
 		d.add(Step{Healed: true, After: d.ms(50, 250), Kind: d.crash(), Nodes: oneOf(d, d.former(), []Target{All}), For: d.ms(0, 50)})
 	}
 }
 
-// election crashes the role's holder while links are slow. Its successor may be cut off at once, while the voters restart.
+// election crashes the role's holder while links are slow. Its successor is cut off at once, while the voters restart.
 func (d *drawer) election() {
 	d.slowLinks(0)
 	d.add(Step{After: d.ms(60, 150), Kind: d.crash(), Nodes: d.holder(), Until: d.handover(0), For: d.ms(5, 20)})
-	if d.chance(0.85) {
-		d.add(Step{On: d.handover(0), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(4), For: d.ms(0, 100)})
-		d.add(Step{With: true, Kind: d.crash(), Nodes: d.others(), For: d.ms(20, 100)})
-	}
+	d.add(Step{On: d.handover(0), Kind: d.cutOff(), Nodes: d.holder(), Until: d.handover(4), For: d.ms(0, 100)})
+	d.add(Step{With: true, Kind: d.crash(), Nodes: d.others(), For: d.ms(20, 100)})
 }
 
 // blackout crashes all nodes, perhaps in the middle of a write or just after their disks have failed, and varies which node comes
@@ -165,19 +162,19 @@ func (d *drawer) blackout() {
 	kind := d.kind(fault.PowerOff, fault.PowerOff, fault.PowerOff, fault.PowerOff, fault.PowerOff, fault.Kill)
 	var after Duration
 	switch failure := d.kind(fault.DiskFail, fault.DiskFail, fault.DiskFull); {
-	case failure != "" && d.chance(0.35):
+	case failure != "" && d.flip():
 		after = d.ms(30, 100)
 		s := Step{Kind: failure, Nodes: []Target{All}, For: after + d.ms(30, 60)}
 		if failure == fault.DiskFail { // the errors that are most easily overlooked
 			s.Args = fault.Args{Errno: syscall.EIO, Syncs: true}
 		}
 		d.add(s)
-	case d.chance(0.3):
+	case d.flip():
 		d.add(Step{Kind: d.kind(fault.PowerOffAt), Nodes: oneOf(d, d.holder(), d.others()), Args: fault.Args{Syncs: true, At: 1 + d.Int64N(3)}, For: d.ms(50, 100)})
-	case len(d.Nodes) > 1 && d.chance(0.4):
+	case len(d.Nodes) > 1:
 		d.slowLinks(0)
 	}
-	if len(d.Nodes) == 1 || d.chance(0.25) {
+	if len(d.Nodes) == 1 {
 		d.add(Step{After: after, Kind: kind, Nodes: []Target{All}, For: d.ms(0, 50)})
 		return
 	}
@@ -189,7 +186,7 @@ func (d *drawer) blackout() {
 // crashLoop crashes busy nodes again and again: a recovery may go wrong only once in many times.
 func (d *drawer) crashLoop() {
 	s := Step{Healed: true, Kind: d.crash(), Nodes: oneOf(d, d.others(), []Target{All})}
-	if torn := d.kind(fault.PowerOffAt); torn != "" && d.chance(0.5) { // between a write and its sync
+	if torn := d.kind(fault.PowerOffAt); torn != "" && d.flip() { // between a write and its sync
 		s.Kind, s.Args = torn, fault.Args{Syncs: true, At: 1 + d.Int64N(3)}
 	}
 	for range 2 + d.IntN(3) {
@@ -203,8 +200,9 @@ func (d *drawer) flap() {
 	d.add(Step{Kind: d.kind(fault.Sever, fault.Reset), Nodes: d.holder(), Peers: []Target{All}, For: d.ms(10, 40)})
 }
 
-// damage draws a trial that destroys data on a minority of nodes, after at most one other episode on those nodes.
+// damage draws a trial that destroys data on a minority of nodes.
 func (d *drawer) damage() {
+	d.Actions = nil // an action may hit any node
 	kind := oneOf(d, d.harmful...)
 	able := slices.DeleteFunc(slices.Clone(d.Kinds[kind]), func(node string) bool { return d.Minority(node) == 0 })
 	if len(able) == 0 {
@@ -213,20 +211,17 @@ func (d *drawer) damage() {
 	node := oneOf(d, able...)
 	group := slices.DeleteFunc(d.group(node), func(n string) bool { return !slices.Contains(able, n) })
 	d.Shuffle(len(group), func(i, j int) { group[i], group[j] = group[j], group[i] })
-	d.expendable = group[:min(len(group), d.Minority(node))]
-	if d.harmless != nil && d.chance(0.2) {
-		d.episode((*drawer).mixed)
-	}
-	// The damage comes last: a later state transfer would repair the node before any client has read from it.
-	rounds := len(d.expendable)
+	victims := group[:min(len(group), d.Minority(node))]
+	// No other fault follows: a state transfer would repair the node before any client has read from it.
+	rounds := len(victims)
 	if kind == fault.FlipBits { // a node notices most flips, and they are then flipped back
 		rounds *= 2 + d.IntN(5)
 	}
 	for round := range rounds {
-		victim := d.expendable[round%len(d.expendable)]
+		victim := victims[round%len(victims)]
 		d.episode(func(d *drawer) {
-			if stop := d.kind(fault.Stop); stop != "" && d.chance(0.5) { // a node trusts its files more after a clean stop
-				d.add(Step{Kind: stop, Nodes: []Target{Target(victim)}, For: d.ms(20, 40)})
+			if slices.Contains(d.Kinds[fault.Stop], victim) && d.flip() { // a node trusts its files more after a clean stop
+				d.add(Step{Kind: fault.Stop, Nodes: []Target{Target(victim)}, For: d.ms(20, 40)})
 			}
 			d.add(Step{Kind: kind, Nodes: []Target{Target(victim)}})
 		})

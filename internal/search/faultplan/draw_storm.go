@@ -28,9 +28,10 @@ type gust struct {
 }
 
 var (
-	// plainGusts are cheap, since they wait for nothing.
+	// plainGusts are cheap, since they need no more work of the clients or the network.
 	plainGusts = []gust{
-		{4, func(d *drawer, beat time.Duration) Step { return d.lasting(d.crash(), beat) }},
+		{3, func(d *drawer, beat time.Duration) Step { return d.lasting(d.crash(), beat) }},
+		{2, (*drawer).crashAtPoint},
 		{3, func(d *drawer, beat time.Duration) Step { return d.lasting(d.cutOff(), beat) }},
 		{2, (*drawer).brokenLink},
 		{1, (*drawer).slowLink},
@@ -40,7 +41,6 @@ var (
 	// With costlyGusts, a trial takes twice as long, and finds other bugs.
 	costlyGusts = []gust{
 		{2, func(d *drawer, _ time.Duration) Step { return d.messageStep() }},
-		{1, func(d *drawer, _ time.Duration) Step { return d.crashAt(point.Working, d.someNodes()) }},
 		{1, func(d *drawer, beat time.Duration) Step { return d.lasting(oneOf(d, d.harmless...), beat) }},
 		{1, (*drawer).wideOutage},
 		{1, (*drawer).longOutage},
@@ -51,65 +51,71 @@ var (
 // storm is one wave of plain faults, so the system is never calm.
 func (d *drawer) storm() {
 	d.episode(func(d *drawer) { d.wave(stormFaults, plainGusts) })
-	if d.Lease > maxBeat && d.chance(0.5) {
+	if d.Lease > maxBeat && d.flip() {
 		d.prolong()
 	}
 }
 
-// mixedStorm has several waves, each of which leaves some kinds of gust out. Many bugs need a run of one kind that no other
-// disturbs (Groce et al., "Swarm testing", 2012).
+// mixedStorm has several waves, with all gusts.
 func (d *drawer) mixedStorm() {
 	const waves = 4
 	for range waves {
-		gusts := slices.Concat(plainGusts, costlyGusts)
-		for i := range gusts {
-			gusts[i].weight *= oneOf(d, 0, 1, 1, 3)
-		}
-		d.episode(func(d *drawer) { d.wave(stormFaults/waves, gusts) })
+		d.episode(func(d *drawer) { d.wave(stormFaults/waves, slices.Concat(plainGusts, costlyGusts)) })
 	}
 }
 
 // wave slows all links down, and meanwhile injects faults, each near the beginning or the end of the one before.
 func (d *drawer) wave(faults int, gusts []gust) {
-	beat := time.Duration(d.between(minBeat, maxBeat))
-	if 0 < d.Lease && d.Lease <= cheapLease {
-		lease := min(max(d.Lease, minBeat), maxBeat)
-		beat = oneOf(d, beat, lease, lease, lease)
-	}
+	beat, deck := d.beat(), d.swarm(gusts)
 	latency := time.Duration(d.between(beat/20, beat/5))
 	d.add(Step{Kind: d.kind(fault.Delay), Nodes: []Target{All}, Args: fault.Args{Delay: latency, Jitter: latency / 2}})
 	isSlow := len(d.steps) > d.first
 
-	var deck []gust
-	for _, g := range gusts {
-		deck = append(deck, slices.Repeat([]gust{g}, g.weight)...)
-	}
 	var last Step
-	var now, end Duration
 	for range faults {
 		if d.role == "" {
 			d.center = Target(oneOf(d, d.Nodes...))
 		}
 		s := d.gust(deck, beat)
-		s.On = last.Until
-		switch gap := d.between(time.Millisecond, beat); d.IntN(4) {
-		case 0:
-			s.On, s.After = Event{}, gap
-		case 1:
-			s.After = max(0, last.For-gap)
-		case 2:
-			s.After = last.For + gap
-		default: // a recovery takes a few round trips
-			s.After = last.For + d.ms(0, int(6*latency.Milliseconds()))
-		}
+		s.On, s.After = d.near(last, beat, latency)
 		d.add(s)
 		last = s
-		now += s.After
-		end = max(end, now+s.For)
 	}
 	if isSlow {
-		d.steps[d.first].For = end
+		d.steps[d.first].For = lengthOf(d.steps[d.first+1:])
 	}
+}
+
+// beat returns a guess at the system's timeouts. The Lease is the best hint, but a system has other timeouts too.
+func (d *drawer) beat() time.Duration {
+	guess := time.Duration(d.between(minBeat, maxBeat))
+	if d.Lease <= 0 || d.Lease > cheapLease {
+		return guess
+	}
+	lease := min(max(d.Lease, minBeat), maxBeat)
+	return oneOf(d, guess, lease, lease, lease)
+}
+
+// swarm returns a deck that lacks some of the gusts, and has many of others. Many bugs need a run of one kind that no other
+// disturbs (Groce et al., "Swarm testing", 2012).
+func (d *drawer) swarm(gusts []gust) (deck []gust) {
+	for _, g := range gusts {
+		deck = append(deck, slices.Repeat([]gust{g}, g.weight*oneOf(d, 0, 1, 1, 3))...)
+	}
+	return deck
+}
+
+// near returns the trigger of a step that follows the last one: soon after its beginning, or just before or after its end.
+func (d *drawer) near(last Step, beat, latency time.Duration) (on Event, after Duration) {
+	switch gap := d.between(time.Millisecond, beat); d.IntN(4) {
+	case 0:
+		return Event{}, gap
+	case 1:
+		return last.Until, max(0, last.For-gap)
+	case 2:
+		return last.Until, last.For + gap
+	}
+	return last.Until, last.For + d.ms(0, int(6*latency.Milliseconds())) // a recovery takes a few round trips
 }
 
 // gust draws a step from a deck, or else an outage, which each space of a storm has.
@@ -132,20 +138,38 @@ func (d *drawer) lasting(kind string, beat time.Duration) Step {
 	return Step{Kind: kind, Nodes: d.someNodes(), For: oneOf(d, d.between(10*time.Millisecond, beat), d.between(beat, 3*beat))}
 }
 
+// crashAtPoint interrupts a node's work. A crash at a random virtual time nearly always finds it idle.
+func (d *drawer) crashAtPoint(beat time.Duration) Step {
+	s := d.lasting(d.armed(), beat)
+	s.Aim = point.Working
+	return s
+}
+
 func (d *drawer) anyOutage(beat time.Duration) Step {
 	return d.lasting(d.kind(outageKinds...), beat)
+}
+
+// peerOf returns a node for the other end of a link from t; All if there is no other. Only the executor knows whether that node
+// holds a role that t refers to.
+func (d *drawer) peerOf(t Target) []Target {
+	own := d.plain(t)
+	others := slices.DeleteFunc(targets(d.Nodes), func(node Target) bool { return node == own })
+	if len(others) == 0 {
+		return []Target{All}
+	}
+	return []Target{oneOf(d, others...)}
 }
 
 // brokenLink breaks the link to one peer, perhaps in only one direction.
 func (d *drawer) brokenLink(beat time.Duration) Step {
 	s := d.lasting(d.kind(fault.Sever, fault.Cut), beat)
-	s.Peers, s.Both = []Target{Target(oneOf(d, d.Nodes...))}, d.chance(0.5)
+	s.Peers, s.Both = d.peerOf(s.Nodes[0]), d.flip()
 	return s
 }
 
 func (d *drawer) slowLink(beat time.Duration) Step {
 	s := d.lasting(d.kind(fault.Delay), beat)
-	s.Peers, s.Both = []Target{oneOf(d, Target(oneOf(d, d.Nodes...)), All)}, true
+	s.Peers, s.Both = oneOf(d, d.peerOf(s.Nodes[0]), []Target{All}), true
 	s.Args.Delay = time.Duration(d.between(5*time.Millisecond, beat))
 	return s
 }

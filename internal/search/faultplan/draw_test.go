@@ -316,3 +316,15 @@ func TestEpisodesKeepMostOfTheTimeWithElections(t *testing.T) {
 		}
 	}
 }
+
+func TestStormsBreakNoLinkFromANodeToItself(t *testing.T) {
+	space := spaceOf("node-1 node-2 node-3", "", fault.Cut, fault.Delay)
+	space.Virtual = true
+	for seed := range uint64(20) {
+		for _, s := range Draw(Storm.Seed(seed), space) {
+			if s.Nodes[0] != All && slices.Equal(s.Nodes, s.Peers) {
+				t.Fatalf("seed %d: %v", seed, s)
+			}
+		}
+	}
+}

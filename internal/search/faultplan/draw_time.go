@@ -32,7 +32,7 @@ func (d *drawer) longestOutage() time.Duration {
 const cheapLease = time.Minute
 
 func (d *drawer) outageLength() Duration {
-	if isCheap := d.Virtual && 0 < d.Lease && d.Lease <= cheapLease; isCheap && d.chance(0.4) {
+	if isCheap := d.Virtual && 0 < d.Lease && d.Lease <= cheapLease; isCheap && d.flip() {
 		return d.pastLease()
 	}
 	return d.between(50*time.Millisecond, d.longestOutage())
@@ -56,7 +56,7 @@ func (d *drawer) prolong() {
 			episodes = append(episodes, i)
 		}
 	}
-	if outages != nil && d.chance(0.5) {
+	if outages != nil && d.flip() {
 		d.steps[oneOf(d, outages...)].For = d.pastLease()
 		return
 	}

@@ -42,18 +42,18 @@ var Themes = []*Theme{Ordinary, races, Messages, damage, Storm, mixedStorm, defa
 
 var (
 	// Ordinary trials are quick, and find most shallow bugs.
-	Ordinary = &Theme{Name: "ordinary", share: shares{15, 28}, plain: true, fits: Space.hasHarmless, draw: (*drawer).ordinary}
+	Ordinary = &Theme{Name: "ordinary", share: shares{20, 35}, plain: true, fits: Space.hasHarmless, draw: (*drawer).ordinary}
 
 	// Storm has many overlapping faults on a slow network.
-	Storm      = &Theme{Name: "storm", share: shares{25, 10}, fits: Space.hasStorms, lean: true, draw: (*drawer).storm}
-	mixedStorm = &Theme{Name: "mixed-storm", share: shares{15, 10}, fits: Space.hasStorms, lean: true, draw: (*drawer).mixedStorm}
+	Storm      = &Theme{Name: "storm", share: shares{25, 12}, fits: Space.hasStorms, lean: true, draw: (*drawer).storm}
+	mixedStorm = &Theme{Name: "mixed-storm", share: shares{20, 6}, fits: Space.hasStorms, lean: true, draw: (*drawer).mixedStorm}
 
 	// Messages aims at single messages.
-	Messages = &Theme{Name: "messages", share: shares{20, 5}, fits: Space.HasMessages, lean: true, draw: (*drawer).messages}
+	Messages = &Theme{Name: "messages", share: shares{25, 5}, fits: Space.HasMessages, lean: true, draw: (*drawer).messages}
 
-	intricate = &Theme{Name: "intricate", share: shares{8, 22}, fits: Space.hasHarmless, draw: (*drawer).intricate}
-	tour      = &Theme{Name: "tour", share: shares{6, 12}, fits: Space.hasCrashPoints, draw: (*drawer).tour}
-	longLag   = &Theme{Name: "long-lag", share: shares{2, 3}, fits: Space.hasReplicas, draw: (*drawer).longLag}
+	intricate = &Theme{Name: "intricate", share: shares{6, 25}, fits: Space.hasHarmless, draw: (*drawer).intricate}
+	tour      = &Theme{Name: "tour", share: shares{3, 14}, fits: Space.hasCrashPoints, lean: true, draw: (*drawer).tour}
+	longLag   = &Theme{Name: "long-lag", share: shares{1, 3}, fits: Space.hasReplicas, draw: (*drawer).longLag}
 
 	// Preemptions have trials of their own: mixed into other episodes, they find only a tenth as much.
 	races        = &Theme{Name: "races", share: shares{100, 100}, plain: true, fits: Space.hasOwnSites, draw: (*drawer).races}
@@ -103,7 +103,7 @@ func ThemeOf(seed uint64, space Space) *Theme {
 }
 
 // IsLean reports whether the clients of a seed's trial do little. Operations take most of a trial's CPU time, and a deep bug needs
-// many faults, but few operations.
+// many faults, but few operations. A lean trial is also calm, since yields would take a quarter of its time.
 func IsLean(seed uint64) bool { return seed/leanBit == 1 }
 
 // LeanInterval returns the time between the operations of a lean trial's clients. It is about a round trip of a storm.

@@ -6,27 +6,12 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// freeShare is the share of ordinary trials that have no shape. Shapes favor the bugs that their author has thought of.
-const freeShare = 0.3
-
-// free draws a whole trial without a shape.
-func (d *drawer) free() { d.combine(4 + d.IntN(5)) }
-
-// mixed draws an episode without a shape.
-func (d *drawer) mixed() { d.combine(1 + d.IntN(3)) }
-
-// combine adds faults and actions of any kind and target. Each step begins together with the previous step, during it, as it
-// ends, or once all earlier steps have healed.
-func (d *drawer) combine(steps int) {
+// mixed draws an episode without a shape, and is the only one that has faults of every kind. Each step begins together with the
+// previous step, during it, as it ends, or once all earlier steps have healed.
+func (d *drawer) mixed() {
 	var last Step
-	for range steps {
+	for range 2 + d.IntN(3) {
 		s := d.anyStep()
-		if d.Actions != nil && d.expendable == nil && d.chance(0.25) {
-			s = d.action()
-		}
-		if last.Nodes != nil && s.Peers == nil && s.Until.New == "" && d.chance(0.25) { // pile several faults on one node
-			s.Nodes = last.Nodes
-		}
 		switch d.IntN(8) {
 		case 0:
 			s.With = true
@@ -45,10 +30,7 @@ func (d *drawer) combine(steps int) {
 // anyStep returns a step with a random fault and duration.
 func (d *drawer) anyStep() Step {
 	s := Step{Kind: oneOf(d, d.harmless...), For: d.ms(10, 60)}
-	if kind := d.outage(); kind != "" && d.chance(0.4) { // little happens while all nodes are reachable
-		s.Kind = kind
-	}
-	lasting := d.chance(0.6)
+	lasting := d.flip()
 	switch d.IntN(8) {
 	case 0, 1, 2:
 		if s.Nodes = d.holder(); lasting && len(d.Nodes) > 1 && TakesAway(s.Kind) {
@@ -64,7 +46,7 @@ func (d *drawer) anyStep() Step {
 	if lasting {
 		s.For = d.outlast(d.ms(200, 600))
 	}
-	if s.Kind == fault.Delay && d.chance(0.5) { // longer than a timeout, so that answers are out of date
+	if s.Kind == fault.Delay && d.flip() { // longer than a timeout, so that answers are out of date
 		s.Args.Delay = time.Duration(d.ms(100, 800))
 		s.For += 2 * Duration(s.Args.Delay)
 	}
