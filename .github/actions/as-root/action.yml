@@ -18,7 +18,7 @@ runs:
       with:
         go-version: "1.26"
         cache: false # root has its own caches
-    - uses: mamba-org/setup-micromamba@v2 # for the servers that Ubuntu lacks
+    - uses: mamba-org/setup-micromamba@v3 # for the servers that Ubuntu lacks
       with:
         init-shell: none
     - name: Let the other users that tests switch to make namespaces and read the checkout
