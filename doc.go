@@ -34,16 +34,17 @@
 // # Getting started
 //
 // A package with such tests needs a generated bootstrap, which includes its TestMain. Add the tools
-// distgen, distvet and distkit to your module, as README.md shows. Put the line "//go:generate go
+// distgen and distkit to your module, as README.md shows. Put the line "//go:generate go
 // tool distgen" in one of the package's files, then run go generate and go test. Run go generate
-// again after changing a directive or a node function. docs/tutorial.md walks through this. The vet
+// again after changing a directive, the functions that nodes run, or whether a test injects network or
+// disk faults. docs/tutorial.md walks through this. The vet
 // tool [github.com/distkit/dist/cmd/distvet] finds common mistakes.
 //
 // # Errors
 //
 // A failed fault, a failed Serve or Do, and misuse of dist all fail the test, even if the result is
 // ignored. Errors from the system under test are only returned. Use [Cluster.Try] or [Node.Try] for
-// a fault or call that may fail. docs/reference/tests.md has the details.
+// a fault or call that may fail. docs/writing-tests.md#errors has the details.
 //
 // # Faults
 //

@@ -12,7 +12,7 @@ import (
 
 // A Fault describes a fault injected by the test or by a schedule.
 type Fault struct {
-	// Kind is "kill", "cut", "disk-fail" and so on. docs/faults.md lists the kinds and
+	// Kind is "kill", "cut", "disk-fail" and so on. docs/reference/fault-kinds.md lists the kinds and
 	// what counts as a hit for each.
 	Kind string
 	// Nodes holds the names of the targets. For a link, senders come before receivers. "client"

@@ -4,7 +4,7 @@
 //
 // One table, the one in keys.go, says for every key what its value may be,
 // where it is kept and what it means. Reading the file, reading the
-// environment, the reference in docs/reference/configuration.md and the example at the
+// environment, the reference in docs/reference/keys.md and the example at the
 // root of the repository all follow it, so that none of them can know of a key
 // that the others do not.
 //

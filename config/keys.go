@@ -46,7 +46,7 @@ func (c *Config) fields() []field {
 		{"cluster.stop_timeout", timeout(&c.Cluster.StopTimeout),
 			"How long a cluster may take to stop before its processes are killed."},
 		{"cluster.instrument", listValue{&c.Instrument, "a list of package patterns", true, checkPattern},
-			"The packages to instrument so that a search can [look for races](races.md) in them. Applies to nodes that run the test binary."},
+			"The packages to instrument so that a search can [look for races](explore.md#preemption) in them. Applies to nodes that run the test binary. If the key is absent, a simulated search instruments your module; an explicit `[]` turns that off."},
 
 		{"fallback.retries", intValue{&c.Fallback.Retries, 0, 100},
 			"How many times a start is retried after a transient failure."},
@@ -139,9 +139,9 @@ func (p *Program) fields() []field {
 		{"cpus", floatValue{&p.CPUs, 0.01, 4096},
 			"The CPU limit of each container: 0.5 is half a CPU."},
 		{"failpoints", boolValue{&p.Failpoints},
-			"Whether a `package` is built with its `// gofail:` comments enabled, for [`Node.Failpoint`](failpoints.md). For a `command`, declares that it was built that way."},
+			"Whether a `package` is built with its `// gofail:` comments enabled, for [`Node.Failpoint`](programs.md#failpoints). For a `command`, declares that it was built that way."},
 		{"instrument", listValue{&p.Instrument, "a list of package patterns", true, checkPattern},
-			"The packages to instrument so that a search can [look for races](races.md) in them. They may be dependencies. Requires `package`."},
+			"The packages to instrument so that a search can [look for races](explore.md#preemption) in them. They may be dependencies. Requires `package`."},
 		{"args", listValue{&p.Args, "a list of strings", true, checkText},
 			"Arguments; Go templates."},
 		{"env", envValue{&p.Env},
@@ -172,7 +172,7 @@ func (p *Program) fields() []field {
 		field{"init", commandsValue{&p.Init},
 			"Commands that run once in each fresh node directory, after `files` and `copy` and before the program first starts; Go templates."},
 		field{"inputs", inputsValue{&p.Inputs},
-			"Everything that the program and its commands read: files and directories relative to this file, and variables as `$NAME`. If not set, its tests are never [cached](inputs.md). For a `package`, they are cached only if the list includes `$GOFLAGS`."},
+			"Everything that the program and its commands read: files and directories relative to this file, and variables as `$NAME`. If not set, its tests are never [cached](programs.md#the-test-cache). For a `package`, they are cached only if the list includes `$GOFLAGS`."},
 	)...)
 }
 

@@ -8,14 +8,14 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the reference in docs/reference/configuration.md from the table of keys")
+var update = flag.Bool("update", false, "write the reference in docs/reference/keys.md from the table of keys")
 
 const (
-	docsFile    = "../docs/reference/configuration.md"
+	docsFile    = "../docs/reference/keys.md"
 	exampleFile = "../distributed.toml"
 )
 
-// TestReference compares the parts of docs/reference/configuration.md that are drawn
+// TestReference compares the parts of docs/reference/keys.md that are drawn
 // from the table of keys with that table.
 func TestReference(t *testing.T) {
 	data, err := os.ReadFile(docsFile)
@@ -84,7 +84,7 @@ func referenceSections() string {
 
 func referenceTable(prefix string, fields []field) string {
 	var b strings.Builder
-	b.WriteString("| key | default | values | variable | meaning |\n|---|---|---|---|---|\n")
+	b.WriteString("| key | default | values | meaning |\n|---|---|---|---|\n")
 	for _, f := range fields {
 		name := f.key
 		if prefix == "" { // the heading names the section
@@ -97,7 +97,7 @@ func referenceTable(prefix string, fields []field) string {
 		case def != "":
 			def = "`" + def + "`"
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | `%s` | %s |\n", name, def, f.to.allowed(), envName(prefix+f.key), f.doc)
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", name, def, f.to.allowed(), f.doc)
 	}
 	return b.String()
 }

@@ -32,5 +32,5 @@
 //
 //	explore.InProcess(t, openShop).Before(addShow).Interleavings(t, book, book, oneSeatSold)
 //
-// For details, see explore.md, crashes.md, exchanges.md, interleavings.md and in-process.md in docs/reference.
+// For details, see explore.md, plans.md, crashes.md, exchanges.md, interleavings.md and in-process.md in docs/reference.
 package explore

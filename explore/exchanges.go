@@ -41,7 +41,7 @@ import (
 // exchange does not recur, or if there are more than 200 exchanges.
 //
 // The options are [Lease], [AllowErrors], [Before], [Except], [Started], and [Only] with the names above. Exchanges needs
-// Linux, but neither root nor FUSE; [InProcess] needs no nodes. docs/services.md has an example, and docs/reference/exchanges.md lists the time limits.
+// Linux, but neither root nor FUSE; [InProcess] needs no nodes. docs/services.md has an example, and docs/reference/exchanges.md the rules.
 func Exchanges(t testing.TB, group *dist.Cluster,
 	request func(ctx context.Context, n *dist.Node, id string) error,
 	check func(ctx context.Context, id string, calls []error) error,

@@ -46,7 +46,7 @@ func Role(name string, f func(ctx context.Context) (*dist.Node, error)) Option {
 }
 
 // Only replaces the default kinds of fault. Kinds are named as in [dist.Fault]: "kill", "pause",
-// "cut" and so on. docs/reference/explore-faults.md lists them. For [Exchanges], it takes the ways to break an exchange, and
+// "cut" and so on. docs/reference/fault-kinds.md lists them. For [Exchanges], it takes the ways to break an exchange, and
 // for [DiskErrors] the errors.
 func Only(kinds ...string) Option {
 	return func(o *options) {
@@ -103,7 +103,7 @@ func leaseError(d time.Duration) error {
 // kills, pauses, power failures, stalled disks, cut, severed, reset and slow links, and late and lost messages.
 // Crashes may be timed to a file operation or to a message, and may hit all nodes at once.
 // If the nodes are instrumented, half of the trials preempt goroutines: see
-// docs/reference/races.md. Kinds that the machine or the cluster does not support are left out, and
+// docs/reference/explore.md#preemption. Kinds that the machine or the cluster does not support are left out, and
 // reported as not covered.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	o := collect(forFaults, opts)

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-var updateManual = flag.Bool("update", false, "rewrite the table in docs/faults.md")
+var updateManual = flag.Bool("update", false, "rewrite the table in docs/reference/fault-kinds.md")
 
 // TestManual checks the manual's table of faults against the code.
 func TestManual(t *testing.T) {
@@ -22,7 +22,7 @@ func TestManual(t *testing.T) {
 		}
 		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s | %s |\n", k.Name, k.Doc, codeSpans(k.Methods), codeSpans(k.Nemesis), k.UseInSearch(), k.Requirements(), cmp.Or(k.Hits, "(a repair)"))
 	}
-	testenv.CheckGenerated(t, "../docs/faults.md", "kinds", table, *updateManual)
+	testenv.CheckGenerated(t, "../docs/reference/fault-kinds.md", "kinds", table, *updateManual)
 }
 
 func codeSpans(names []string) string {

@@ -37,7 +37,7 @@ import (
 // most verdicts are unknown, a trial was stuck when -timeout was about to expire, no fault of a search
 // had any effect, or one of its actions never succeeded. It skips the test if every trial is skipped.
 // It prints a line "not covered: …" for whatever else it could not exercise; with DIST_STRICT=all, that fails the test too.
-// docs/reference/verdicts.md lists these gaps, and the problems that do not fail a test.
+// docs/reference/gaps.md lists these gaps, and the problems that do not fail a test.
 //
 // Call Run once per test or subtest. docs/tutorial.md has a complete example.
 func Run(t testing.TB, body func(t *T)) {

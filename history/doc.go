@@ -22,5 +22,5 @@
 // A check that runs out of time or memory, or has nothing to check, fails the test with "not
 // checked". One that passes logs what it checked.
 //
-// docs/reference/histories.md is the manual.
+// docs/more-tools.md has another example.
 package history

@@ -5,7 +5,7 @@
 //
 // Both sides know the same table of functions (internal/node/functions), which the generated
 // bootstrap fills through Load and Func. This package connects them with the test's
-// testing.TB; docs/reference/architecture.md has the whole picture.
+// testing.TB; docs/contributing/architecture.md has the whole picture.
 //
 // # What a failed test says
 //

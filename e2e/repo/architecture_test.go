@@ -78,7 +78,7 @@ func (f file) importedDirs() (dirs []string) {
 
 // The manual's tree is the only list of layers, so it cannot be out of date.
 func TestImportsPointDown(t *testing.T) {
-	tree := readLayers(t, "docs/reference/architecture.md", "(?s)## The tree\n.*?```text\n(.*?)```", "")
+	tree := readLayers(t, "docs/contributing/architecture.md", "(?s)## The tree\n.*?```text\n(.*?)```", "")
 	core := readLayers(t, "internal/core/doc.go", `((?://\t.*\n)+)`, "internal/core")
 	for _, f := range sources(t) {
 		if f.in(notLibrary...) || isAliasPackage(path.Dir(f.name)) {

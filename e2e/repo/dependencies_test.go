@@ -41,7 +41,7 @@ func goList(t *testing.T, args ...string) []string {
 	return slices.Compact(lines)
 }
 
-// dependencies reads the tables of docs/reference/dependencies.md: licence by module.
+// dependencies reads the tables of docs/contributing/dependencies.md: licence by module.
 func dependencies(t *testing.T) (light, other map[string]string) {
 	row := regexp.MustCompile(`(?m)^\| ([^ |]+\.[^ |]+) \| ([^ |]+) \| \S`)
 	table := func(text string) map[string]string {
@@ -51,9 +51,9 @@ func dependencies(t *testing.T) (light, other map[string]string) {
 		}
 		return m
 	}
-	first, second, ok := strings.Cut(readFile(t, filepath.Join("docs", "reference", "dependencies.md")), "\n## What else")
+	first, second, ok := strings.Cut(readFile(t, filepath.Join("docs", "contributing", "dependencies.md")), "\n## What else")
 	if !ok {
-		t.Fatal("docs/reference/dependencies.md has no second table")
+		t.Fatal("docs/contributing/dependencies.md has no second table")
 	}
 	return table(first), table(second)
 }
@@ -61,13 +61,13 @@ func dependencies(t *testing.T) (light, other map[string]string) {
 const moduleOf = `{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}`
 
 // TestImportIsLight: what package dist brings into a test binary is what
-// docs/reference/dependencies.md says.
+// docs/contributing/dependencies.md says.
 func TestImportIsLight(t *testing.T) {
 	t.Chdir(root)
 	light, _ := dependencies(t)
 	got := slices.DeleteFunc(goList(t, "-deps", "-f", moduleOf, "."), func(m string) bool { return m == "" })
 	if want := slices.Sorted(maps.Keys(light)); !slices.Equal(got, want) {
-		t.Errorf("importing package dist brings the modules\n%q\nand docs/reference/dependencies.md says\n%q", got, want)
+		t.Errorf("importing package dist brings the modules\n%q\nand docs/contributing/dependencies.md says\n%q", got, want)
 	}
 	for _, p := range goList(t, "-deps", ".") {
 		if heavy.MatchString(p) {
@@ -85,7 +85,7 @@ func TestLicences(t *testing.T) {
 	listed := maps.Clone(light)
 	for m, licence := range other {
 		if listed[m] != "" {
-			t.Errorf("docs/reference/dependencies.md lists %s twice", m)
+			t.Errorf("docs/contributing/dependencies.md lists %s twice", m)
 		}
 		listed[m] = licence
 	}
@@ -97,13 +97,13 @@ func TestLicences(t *testing.T) {
 		want := listed[m]
 		delete(listed, m)
 		if got := licenceIn(t, dir); want == "" || got != want {
-			t.Errorf("%s is under the licence %q; docs/reference/dependencies.md says %q", m, got, want)
+			t.Errorf("%s is under the licence %q; docs/contributing/dependencies.md says %q", m, got, want)
 		}
 	}
 	for m := range listed {
 		// Of another system's files, perhaps.
 		if len(goList(t, "-m", "-f", "{{.Path}}", m)) == 0 {
-			t.Errorf("docs/reference/dependencies.md lists %s, which nothing needs", m)
+			t.Errorf("docs/contributing/dependencies.md lists %s, which nothing needs", m)
 		}
 	}
 }

@@ -15,27 +15,65 @@ func TestReadme(t *testing.T) {
 	t.Chdir(root)
 	_, code, _ := strings.Cut(readFile(t, "README.md"), "```go\n")
 	code, _, _ = strings.Cut(code, "```")
-	if want := readFile(t, filepath.FromSlash("examples/note/note_test.go")); code != want {
-		t.Errorf("the README shows\n%s\nand not examples/note/note_test.go", code)
+	if want := readFile(t, filepath.FromSlash("examples/quorum/quorum_test.go")); code != want {
+		t.Errorf("the README shows\n%s\nand not examples/quorum/quorum_test.go", code)
 	}
 }
 
-// The README and the guide stay short enough to read.
+// The README and the manual stay short enough to read. Text that is generated from tables does not
+// count, and neither do the pages for contributors.
 func TestLengthOfTheManual(t *testing.T) {
 	t.Chdir(root)
-	for pattern, limit := range map[string]int{"README.md": 1000, "docs/*.md": 15000} {
-		pages, _ := filepath.Glob(pattern)
+	generated := regexp.MustCompile(`(?s)\A<!-- Generated .*|<!-- \w+ -->\n.*?<!-- /\w+ -->`)
+	for name, part := range map[string]struct {
+		pages []string
+		limit int
+	}{
+		"the README": {[]string{"README.md"}, 1300},
+		"the manual": {manualFiles(t), 40_000},
+	} {
 		words := 0
-		for _, page := range pages {
-			words += len(strings.Fields(readFile(t, page)))
+		for _, page := range part.pages {
+			if filepath.Ext(page) == ".md" && filepath.Base(filepath.Dir(page)) != "contributing" {
+				words += len(strings.Fields(generated.ReplaceAllString(readFile(t, page), "")))
+			}
 		}
-		if words == 0 || words > limit {
-			t.Errorf("%s has %d words, and the limit is %d: move details to docs/reference", pattern, words, limit)
+		t.Logf("%s has %d words", name, words)
+		if words == 0 || words > part.limit {
+			t.Errorf("%s has %d words, and the limit is %d: leave a topic out, or put it into a doc comment", name, words, part.limit)
 		}
 	}
 }
 
-// Links in pages lead to a file, and to a heading that it has. So do the pages that messages and comments name.
+// The manual's first page lists all others.
+func TestContents(t *testing.T) {
+	t.Chdir(root)
+	contents := readFile(t, "docs/README.md")
+	for _, file := range manualFiles(t) {
+		page := strings.TrimPrefix(filepath.ToSlash(file), "docs/")
+		if filepath.Ext(page) == ".md" && page != "README.md" && !strings.Contains(contents, "]("+page+")") {
+			t.Errorf("docs/README.md does not list %s", page)
+		}
+	}
+}
+
+// manualFiles returns the files below docs.
+func manualFiles(t *testing.T) (files []string) {
+	t.Helper()
+	err := filepath.WalkDir("docs", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			files = append(files, name)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+// Links in pages lead to a file, and to a heading that it has. So do the pages that messages, comments, scripts and
+// golden files name.
 func TestLinks(t *testing.T) {
 	t.Chdir(root)
 	link := regexp.MustCompile(`\]\(([^)#]*)(?:#([^)]*))?\)`)
@@ -54,8 +92,9 @@ func TestLinks(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case d.Name() == ".git" || d.Name() == "testdata":
-			if d.IsDir() {
+		case d.IsDir():
+			// The files of earlier releases name the pages of those releases.
+			if d.Name() == ".git" || filepath.ToSlash(name) == "testdata/released" {
 				return fs.SkipDir
 			}
 		case filepath.Ext(name) == ".md":
@@ -66,7 +105,7 @@ func TestLinks(t *testing.T) {
 					check(name, filepath.Join(filepath.Dir(name), m[1]), m[2])
 				}
 			}
-		case filepath.Ext(name) == ".go" || filepath.Ext(name) == ".toml":
+		case d.Type().IsRegular() && filepath.Ext(name) != ".png":
 			for line := range strings.Lines(readFile(t, name)) {
 				if !strings.Contains(line, "docs/") { // far faster than the expression
 					continue
@@ -81,12 +120,9 @@ func TestLinks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, pattern := range []string{"docs/*.*", "docs/reference/*"} {
-		files, _ := filepath.Glob(pattern)
-		for _, file := range files {
-			if !linked[file] {
-				t.Errorf("nothing links to %s", file)
-			}
+	for _, file := range manualFiles(t) {
+		if !linked[file] {
+			t.Errorf("nothing links to %s", file)
 		}
 	}
 }

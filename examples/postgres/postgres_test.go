@@ -65,7 +65,7 @@ func TestIsolation(t *testing.T) {
 //dist:nodes=1 program=postgres-12_3 timeout=1m
 func TestSerializableIn12_3(t *testing.T) {
 	if os.Getenv("POSTGRES_12_3") == "" {
-		t.Skip("set POSTGRES_12_3 to the directory with the commands of PostgreSQL 12.3: see docs/reference/bugs.md")
+		t.Skip("set POSTGRES_12_3 to the directory with the commands of PostgreSQL 12.3: see examples/bugs/README.md")
 	}
 	c := dist.Require(t)
 	execute(t, c, schema)

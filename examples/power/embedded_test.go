@@ -85,7 +85,7 @@ type boltStore struct{ *bbolt.DB }
 var bucket = []byte("b")
 
 func openBolt(name string) (store, error) {
-	// After a kill, bbolt builds on a commit that may not be synced: see docs/reference/bugs.md.
+	// After a kill, bbolt builds on a commit that may not be synced: see examples/bugs/README.md.
 	if f, err := os.OpenFile(name, os.O_RDWR, 0); err == nil {
 		if err := errors.Join(f.Sync(), f.Close()); err != nil {
 			return nil, err

@@ -62,11 +62,3 @@ func certificate(t *testing.T) (file string, roots *x509.CertPool) {
 	require.NoError(t, os.WriteFile(file, append(pair.Certificate, pair.Key...), 0o600))
 	return file, pair.Roots()
 }
-
-func TestManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/tls.md")
-	require.NoError(t, err)
-	config, err := os.ReadFile("distributed.toml")
-	require.NoError(t, err)
-	require.Contains(t, string(page), string(config))
-}

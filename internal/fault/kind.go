@@ -8,7 +8,7 @@ import (
 // A Kind is a row of the table [Kinds].
 type Kind struct {
 	Name    string
-	Doc     string   // its effect, in Markdown, for docs/faults.md and distkit help
+	Doc     string   // its effect, in Markdown, for docs/reference/fault-kinds.md and distkit help
 	Methods []string // the methods of package dist that create such an op: "Link.Cut"
 	Nemesis []string // the functions of package nemesis that create such an op
 	Layer   Layer

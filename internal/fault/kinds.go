@@ -156,7 +156,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name: Failpoint, Methods: []string{"Node.Failpoint"}, Nemesis: []string{"Failpoint"},
-		Doc:   "A panic, delay or error [at a marked line](reference/failpoints.md).",
+		Doc:   "A panic, delay or error [at a marked line](programs.md#failpoints).",
 		Layer: Process, Needs: NeedFailpoints | NeedRunning, Places: InProcess | InPod, Hits: "evaluations", Band: BandSlow,
 		Drawn: OnRequest, Life: Life{Armed: true, Fate: Tainted},
 		ends: func(op, active Op) bool {
@@ -186,7 +186,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name:  Preempt,
-		Doc:   "Parks a goroutine, to [provoke a race](searching.md#finding-races).",
+		Doc:   "Parks a goroutine, to [provoke a race](../searching.md#finding-races).",
 		Layer: Process, Needs: NeedSites, Places: InProcess, Hits: "goroutines parked", Band: BandSlow,
 		Drawn: ByDefault, Life: Life{Repair: Release},
 		check: func(a Args) error {
@@ -427,7 +427,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name:  LateMessage,
-		Doc:   "Delays [one message](reference/messages.md), and what follows it on its connection.",
+		Doc:   "Delays [one message](explore.md#crash-points-and-message-points), and what follows it on its connection.",
 		Layer: Network, Needs: NeedNetwork | NeedProxy, Places: InProcess | InContainer, Hits: "messages delayed", Band: BandSlow,
 		Drawn: ByDefault,
 		cover: links, check: checkLateMessage, say: messageWords,
@@ -461,7 +461,7 @@ var Kinds = []Kind{
 
 	{
 		Name:  Action,
-		Doc:   "Calls [a function of the test](searching.md#actions).",
+		Doc:   "Calls [a function of the test](../searching.md#actions).",
 		Layer: Process, Needs: NeedRunning, Places: Anywhere, Hits: "calls that succeeded",
 		Drawn: OnRequest,
 		check: func(Args) error {

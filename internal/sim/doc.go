@@ -9,5 +9,5 @@
 //
 // Package toolchain has the edits, and package support says what can be simulated. Simulating whole unchanged programs behind
 // their system calls is the idea of gosim (github.com/jellevandenhooff/gosim), which translates their source instead.
-// docs/reference/simulator.md explains the design.
+// docs/contributing/simulator.md explains the design.
 package sim

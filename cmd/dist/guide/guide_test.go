@@ -19,17 +19,10 @@ import (
 // pages have commands. Those of a page are run in a directory of examples/guide: a
 // copy, in a module without a workspace. The page without one brings its own files and
 // begins from nothing.
-var pages = map[string]struct {
-	dir    string
-	search string // variables for the page's long search
-}{
-	"programs.md":      {"store", briefShrink},
-	"simulation.md":    {"kv", "DIST_SEED=1 DIST_EXPLORE_SHRINK=5m"}, // it shows a line that is printed only if the bisection has time to end
-	"tutorial.md":      {"", briefShrink},
-	"when-it-fails.md": {"flake", briefShrink},
+var pages = map[string]string{
+	"more-tools.md": "flake",
+	"tutorial.md":   "",
 }
-
-const briefShrink = "DIST_EXPLORE_SHRINK=10s"
 
 // TestGuide does what the pages say, to the letter: commands of a block "sh" have to
 // succeed; a block "console" has commands, after "$ ", and lines that each of them
@@ -37,12 +30,11 @@ const briefShrink = "DIST_EXPLORE_SHRINK=10s"
 func TestGuide(t *testing.T) {
 	testenv.NeedExtended(t)
 	root := script.Repository(t)
-	bin := script.Build(t, "github.com/distkit/dist/cmd/dist")
 	goenv := script.GoEnv(t, "GOMODCACHE", "GOCACHE", "GOPROXY")
 	caches, proxy := goenv[:2], goenv[2]
 	tidy := script.Tidy(t, root)
 	for name, text := range manual(t, root) {
-		page, ok := pages[name]
+		dir, ok := pages[name]
 		if !ok {
 			if slices.ContainsFunc(blocksOf(text), func(b block) bool { return b.runs() }) {
 				t.Errorf("%s has commands, and is not in the table of this test", name)
@@ -60,25 +52,23 @@ func TestGuide(t *testing.T) {
 			t.Cleanup(func() { os.RemoveAll(home) })
 			s := &session{t: t, dir: filepath.Join(home, "src"), replace: strings.NewReplacer(
 				"/path/to/dist", root, "go mod tidy", tidy,
-				// Once more shows that a test can be repeated.
-				"-count=20 ", "-count=2 ",
-				"DIST_EXPLORE=2m ", "DIST_EXPLORE=2m "+page.search+" ",
+				"DIST_EXPLORE=2m ", "DIST_EXPLORE=2m DIST_EXPLORE_SHRINK=3s DIST_SEED=1 ",
+				"DIST_EXPLORE=10s ", "DIST_EXPLORE=1s DIST_STRICT=0 DIST_SEED=1 ", // too short to close its gaps
 			)}
-			s.env = append(os.Environ(), "PATH="+bin+string(filepath.ListSeparator)+os.Getenv("PATH"), "HOME="+home, "XDG_CACHE_HOME=", "TMPDIR="+home, "CI=", "GITHUB_ACTIONS=")
+			s.env = append(os.Environ(), "HOME="+home, "XDG_CACHE_HOME=", "TMPDIR="+home, "CI=", "GITHUB_ACTIONS=")
 			s.env = append(append(s.env, script.Offline...), caches...)
-			if page.dir == "" { // it runs go mod tidy, which may look for tests of dependencies
+			if dir == "" { // it runs go mod tidy, which may look for tests of dependencies
 				s.env = append(s.env, "GOFLAGS=", proxy)
 				s.env = append(s.env, "DIST_STRICT=1", "DIST_ACCEPT_GAPS=fault") // its only gaps are those of the machine
 				err = os.Mkdir(s.dir, 0o777)
 			} else {
 				err = copyExamples(s.dir, root)
-				s.dir = filepath.Join(s.dir, "guide", page.dir)
+				s.dir = filepath.Join(s.dir, "guide", dir)
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() { s.run("dist down -all -force") })
-			s.follow(text, page.dir == "")
+			s.follow(text, dir == "")
 		})
 	}
 }
@@ -105,14 +95,14 @@ func TestReadme(t *testing.T) {
 	s.console(block{text: "$ " + demo + "\n" + blocks[1].text, line: blocks[1].line})
 
 	s.dir = t.TempDir()
-	s.write("note/note_test.go", blocks[2].text)
+	s.write("quorum/quorum_test.go", blocks[2].text)
 	commands := "go mod init example.com/try\n"
 	for _, b := range blocks[3:] {
 		if b.language == "sh" {
 			commands += b.text
 		}
 	}
-	if out, err := s.run(commands); err != nil || !regexp.MustCompile(`(?m)^ok\s+example.com/try/note`).MatchString(out) {
+	if out, err := s.run(commands); err != nil || !regexp.MustCompile(`(?m)^ok\s+example.com/try/quorum`).MatchString(out) {
 		t.Errorf("%v\n%s\n%s", err, commands, out)
 	}
 }
@@ -214,13 +204,14 @@ func (s *session) console(b block) {
 		line = strings.TrimSpace(line)
 		if command, ok := strings.CutPrefix(line, "$ "); ok {
 			out, _ = s.run(command)
+			out = strings.ReplaceAll(out, "DIST_STRICT=1 ", "") // printed commands carry this variable of the test
 			continue
 		}
-		if line == "" || line == "…" {
+		if line == "" || line == "…" || particular.MatchString(line) {
 			continue
 		}
 		pattern := regexp.QuoteMeta(changing.ReplaceAllString(s.replace.Replace(line), "\x00"))
-		pattern = strings.ReplaceAll(strings.ReplaceAll(pattern, "\x00", `\S+`), "…", ".*")
+		pattern = strings.ReplaceAll(strings.ReplaceAll(pattern, "\x00", `\S+( \S+)?`), "…", ".*")
 		pattern = regexp.MustCompile(`\s+`).ReplaceAllString(pattern, `\s+`)
 		if !regexp.MustCompile(pattern).MatchString(out) {
 			s.t.Errorf("line %d: %q is not what is printed:\n%s", b.line, line, out)
@@ -228,13 +219,19 @@ func (s *session) console(b block) {
 	}
 }
 
+// particular matches the lines that describe the failure that one search happened to find.
+var particular = regexp.MustCompile(`^(the value \d|\d+ steps?\b|\d+\. after )`)
+
 // changing is what is another each time.
 var changing = regexp.MustCompile(strings.Join([]string{
-	`\b[a-z2-7]{16}\b`,                 // an id
-	`\d+(\.\d+)?(ns|µs|ms|s|h|m\d+)\b`, // a duration
-	`(/[\w.-]+){2,}`,                   // a path
-	`127\.\d+\.\d+\.\d+:\d+`,           // an address
-	`\b\d{3,}(\.\d+)?\b`,               // a process
+	`\b[0-9a-f]{8}([0-9a-f]{8})?\b`,             // a plan or a fingerprint
+	`\b\d+ (trials?|steps?|operations|found)\b`, // a count of a search
+	`stale read`,                         // or another anomaly
+	`\b[a-z2-7]{16}\b`,                   // an id
+	`(\d+m)?\d+(\.\d+)?(ns|µs|ms|s|h)\b`, // a duration
+	`(/[\w.-]+){2,}`,                     // a path
+	`127\.\d+\.\d+\.\d+:\d+`,             // an address
+	`\b\d{3,}(\.\d+)?\b`,                 // a process
 }, "|"))
 
 // copyExamples makes a module of what the guide's examples are.

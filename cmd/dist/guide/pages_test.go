@@ -49,25 +49,6 @@ func TestGuideShowsTheExamples(t *testing.T) {
 	}
 }
 
-// TestTutorialEndsAsTheExample checks that examples/guide/kv has the last version of each file of the tutorial.
-func TestTutorialEndsAsTheExample(t *testing.T) {
-	root := script.Repository(t)
-	files := make(map[string]string)
-	for _, b := range blocksOf(manual(t, root)["tutorial.md"]) {
-		if b.file != "" {
-			files[b.file] = strings.ReplaceAll(b.text, "example.com/kv", "github.com/distkit/dist/examples/guide/kv")
-		}
-	}
-	for name, want := range files {
-		if got, err := os.ReadFile(filepath.Join(root, "examples/guide/kv", name)); string(got) != want {
-			t.Errorf("examples/guide/kv/%s is not the tutorial's: %v", name, err)
-		}
-	}
-	if len(files) == 0 {
-		t.Error("the tutorial has no files")
-	}
-}
-
 // TestSnippetsFitConfiguration checks that on a page that defines programs in TOML, the directives name only those programs
 // or presets, and the Go code names only their ports.
 func TestSnippetsFitConfiguration(t *testing.T) {
@@ -124,7 +105,7 @@ func TestAdapterSignatures(t *testing.T) {
 			t.Errorf("package workload has no method %s", m[1])
 		}
 	}
-	if len(methods) < 11 {
+	if len(methods) < 8 {
 		t.Errorf("the guide shows only %d methods", len(methods))
 	}
 }

@@ -92,7 +92,7 @@ func faultHelp(name string) string {
 			text += column(row[0], 19, row[1])
 		}
 	}
-	return text + "\ndocs/faults.md explains the needs. Run go tool distkit help faults for the other kinds.\n"
+	return text + "\ndocs/reference/fault-kinds.md explains the needs. Run go tool distkit help faults for the other kinds.\n"
 }
 
 func gapsHelp() string {

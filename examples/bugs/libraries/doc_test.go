@@ -1,5 +1,5 @@
 // Package libraries sweeps released drivers, job queues, locks and migrators with explore.Exchanges.
-// A test passes if it finds what docs/reference/bugs.md lists, and its control finds nothing.
+// A test passes if it finds what examples/bugs/README.md lists, and its control finds nothing.
 // The subtests named "directed" confirm a finding without a sweep.
 //
 // The module is outside the workspace, which would otherwise select its versions. With PostgreSQL's

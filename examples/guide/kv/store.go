@@ -1,4 +1,4 @@
-// Package kv is a key-value store that spreads its keys over several nodes.
+// Package kv is a key-value store that spreads its keys over several nodes. docs/tutorial.md finds and fixes its bug.
 package kv
 
 import (

@@ -2,7 +2,7 @@
 // without a row here fails the test.
 //
 // A search counts the excuses that it uses, and its summary has a line for each. The tables in
-// docs/reference/verdicts.md are generated from [Table] and [CrashStates].
+// docs/reference/gaps.md are generated from [Table] and [CrashStates].
 package excuse
 
 import (
@@ -56,7 +56,7 @@ var (
 	}
 	Known = &Excuse{
 		Name: "known", Forgives: "A failure of a trial",
-		Evidence: "A saved plan with `known` has [the same identity](explore.md#identity). Nothing else has failed in the trial, except waits and requests that got no answer while a known crash had a node down.",
+		Evidence: "A saved plan with `known` has [the same identity](plans.md#identity). Nothing else has failed in the trial, except waits and requests that got no answer while a known crash had a node down.",
 		Noun:     "trial", Outcome: "hit a known failure",
 	}
 	CutOff = &Excuse{

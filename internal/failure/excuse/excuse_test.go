@@ -8,10 +8,10 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-var update = flag.Bool("update", false, "rewrite the table in docs/reference/verdicts.md")
+var update = flag.Bool("update", false, "rewrite the table in docs/reference/gaps.md")
 
 func TestManual(t *testing.T) {
-	testenv.CheckGenerated(t, "../../../docs/reference/verdicts.md", "excuses", markdown(), *update)
+	testenv.CheckGenerated(t, "../../../docs/reference/gaps.md", "excuses", markdown(), *update)
 }
 
 func markdown() string {

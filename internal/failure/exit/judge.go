@@ -13,7 +13,7 @@ type Rules struct {
 	OutagesExcuse    bool // a node may give up when it loses a dependency
 }
 
-// The rules of each kind of test. docs/reference/verdicts.md describes them to users.
+// The rules of each kind of test. docs/reference/tests.md#exits describes them to users.
 var (
 	// Ordinary tests have a script, so their own code judges the errors that it gets.
 	Ordinary = Rules{JobsMayFinish: true, ServersMayFinish: true, WaitExcuses: true, NoticeExcuses: true}

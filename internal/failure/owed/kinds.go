@@ -76,7 +76,7 @@ var (
 	}
 	Hit = &Kind{
 		Name: "hit", SearchOnly: true,
-		Missed: "A kind of fault that was drawn, or that you asked for, never [hits](hits.md), or an action is never called.",
+		Missed: "A kind of fault that was drawn, or that you asked for, never [hits](fault-kinds.md#hits), or an action is never called.",
 		Remedy: "search longer, or add work that it can hit",
 	}
 	Faultless = &Kind{
@@ -101,12 +101,12 @@ var (
 	}
 	Assertion = &Kind{
 		Name: "assertion", SearchOnly: true,
-		Missed: "A [`Sometimes` or `Reachable`](assertions.md) never holds.",
+		Missed: "A [`Sometimes` or `Reachable`](workloads.md#assertions-inside-a-program) never holds.",
 		Remedy: "search longer, or add requests that lead there",
 	}
 	Cause = &Kind{
 		Name: "cause", SearchOnly: true,
-		Missed: "A failure counts as [known](explore.md#known-failures), although its trial has disk errors, damage or clock faults that the marked plan lacks.",
+		Missed: "A failure counts as [known](plans.md#known-failures), although its trial has disk errors, damage or clock faults that the marked plan lacks.",
 		Remedy: "fix the known bug, or search without its faults",
 	}
 )
@@ -214,7 +214,7 @@ var (
 	}
 	Way = &Kind{
 		Name: "way", Advisory: true,
-		Missed: "As for `refusal`, but only after the way `repeated-error` or `deadlock`.",
+		Missed: "After the way `repeated-error` or `deadlock`, the service gives up on the request, but your check assumes that every request succeeds.",
 		Remedy: Refusal.Remedy,
 	}
 	Order = &Kind{
@@ -284,7 +284,7 @@ var (
 	}
 )
 
-// Table has all kinds, in the order of docs/reference/verdicts.md, whose table is generated from it.
+// Table has all kinds, in the order of docs/reference/gaps.md, whose table is generated from it.
 var Table = []*Kind{
 	Begun, Action, Method,
 	Option, Search, Plan, Step, Schedule, Simulation, Faked, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,

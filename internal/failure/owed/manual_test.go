@@ -7,7 +7,7 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-var update = flag.Bool("update", false, "rewrite the table in docs/reference/verdicts.md")
+var update = flag.Bool("update", false, "rewrite the table in docs/reference/gaps.md")
 
 func TestManual(t *testing.T) {
 	table := "| Kind | Not met if | Result |\n|---|---|---|\n"
@@ -24,5 +24,5 @@ func TestManual(t *testing.T) {
 		}
 		table += "| `" + k.Name + "` | " + k.Missed + " | " + result + " |\n"
 	}
-	testenv.CheckGenerated(t, "../../../docs/reference/verdicts.md", "owed", table, *update)
+	testenv.CheckGenerated(t, "../../../docs/reference/gaps.md", "owed", table, *update)
 }

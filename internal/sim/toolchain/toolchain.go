@@ -1,5 +1,5 @@
 // Package toolchain holds the source of the -toolexec program that turns Go's runtime into a simulator.
-// docs/reference/simulator.md explains its design, and how to add a release of Go.
+// docs/contributing/simulator.md explains its design, and how to add a release of Go.
 package toolchain
 
 import (

@@ -17,14 +17,14 @@ import (
 
 const root = "../../.."
 
-var update = flag.Bool("update", false, "rewrite the table in docs/reference/configuration.md")
+var update = flag.Bool("update", false, "rewrite the table in docs/reference/variables.md")
 
 func TestManual(t *testing.T) {
 	table := "| variable | meaning |\n|---|---|\n"
 	for _, v := range envvar.Table {
 		table += "| `" + v.Name + "=" + strings.ReplaceAll(v.Value, "|", `\|`) + "` | " + v.Doc + " |\n"
 	}
-	testenv.CheckGenerated(t, root+"/docs/reference/configuration.md", "variables", table, *update)
+	testenv.CheckGenerated(t, root+"/docs/reference/variables.md", "variables", table, *update)
 }
 
 func TestMeant(t *testing.T) {

@@ -5,6 +5,7 @@ package snippet
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"io"
