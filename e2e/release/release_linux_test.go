@@ -142,6 +142,18 @@ func TestRelease(t *testing.T) {
 		w.sh(t, "user", "go generate ./readme; go test -v ./readme", "dist.nodes 3", "--- PASS: Test")
 	})
 
+	t.Run("simulate", func(t *testing.T) {
+		if err := os.CopyFS(filepath.Join(w.dir, "shop"), os.DirFS(checkout+"/cmd/dist/guide/testdata/shop")); err != nil {
+			t.Fatal(err)
+		}
+		w.sh(t, ".", `GOBIN="$PWD/bin" go install `+module+"/cmd/distkit@"+version)
+		w.sh(t, "shop", "go mod init example.com/shop; cp go.mod ../shop.mod")
+		// The module has the flake that the README shows.
+		w.sh(t, "shop", `PATH="$PWD/../bin:$PATH" distkit simulate -for=1m ./... || echo "status $?"`,
+			"a ticket was sold twice", "it needs a goroutine that yields", "replay: distkit simulate", "status 1")
+		w.sh(t, "shop", "cmp go.mod ../shop.mod; test ! -e go.sum")
+	})
+
 	t.Run("container", func(t *testing.T) {
 		if out, err := w.try(".", "docker version"); err != nil {
 			t.Skipf("needs a Docker daemon: %v\n%s", err, out)
