@@ -19,7 +19,8 @@ type Fault struct {
 	// stands for [Cluster.Client].
 	Nodes []string
 	// Hits counts the fault's effects so far, such as connections held or file operations failed. It is
-	// -1 if dist cannot count.
+	// -1 if dist cannot count. For a failpoint it is a lower bound, because the count ends when the
+	// node is told to stop, or exits.
 	Hits int64
 }
 

@@ -27,6 +27,8 @@
 //   - .Addrs "port": a list of those of all nodes, by index.
 //   - .Cluster, .Size: the id of the cluster, and the number of its nodes.
 //   - .Nodes: all nodes, for range. Each has Name, Index, Dir, Listen and Addr.
+//   - .Beside: the directory of distributed.toml.
+//   - .Group "name": another group, which has Name, Size, Nodes, Addrs and URL.
 //
 // if, with, range, break, continue and variables work as in text/template. The
 // functions are:
@@ -36,6 +38,7 @@
 //   - add N…: a sum, for programs that count from 1.
 //   - index LIST N: an element, counted from 0.
 //   - quote X: a text in double quotes, as Go writes it.
+//   - omit: drops the whole argument in which it stands.
 //   - print, printf, len, and, or, not, eq, ne, lt, le, gt, ge.
 //
 // The language is stricter than text/template. An unknown field, function or

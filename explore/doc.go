@@ -13,7 +13,8 @@
 //		})
 //	}
 //
-// Plain go test replays the saved plans and runs one trial. DIST_EXPLORE=5m go test searches.
+// Plain go test replays the saved plans and runs one trial, or five in a simulation.
+// DIST_EXPLORE=5m go test searches.
 //
 // [Crashes] tries every crash point of a short workload on a storage library, and [DiskErrors] makes its file operations fail:
 //

@@ -21,7 +21,8 @@ import (
 // Damage is never undone. A damaged node may stay down or exit; neither that nor an error from
 // Options.Started for it ends the schedule. It counts toward the minority for the rest of the test:
 // [Any] and [Minority] leave a majority that is not damaged, replaced or targeted, and [Halves]
-// puts it on the smaller side.
+// puts it on the smaller side. Once one of three nodes is damaged, Any and Minority can choose only
+// that node, so use five.
 //
 // Other faults prefer live nodes. A fault that never hits a live node fails the test, unless the schedule's own
 // damage is the cause.
