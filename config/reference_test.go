@@ -92,7 +92,9 @@ func referenceTable(prefix string, fields []field) string {
 		}
 		def := f.to.literal()
 		switch {
-		case prefix != "" && (def == `""` || def == "[]" || def == "{}" || def == `"0s"` || def == "0.0"):
+		case def == "[]": // an empty list can mean something else than no key
+			def = ""
+		case prefix != "" && (def == `""` || def == "{}" || def == `"0s"` || def == "0.0"):
 			def = ""
 		case def != "":
 			def = "`" + def + "`"
