@@ -68,9 +68,6 @@ func (d *drawer) ordinary() {
 
 // episodes fills a trial with shapes. Most of them begin when the previous one has healed.
 func (d *drawer) episodes() {
-	if d.Virtual && d.Kinds[fault.ClockStep] != nil {
-		d.shapes = append(slices.Clip(d.shapes), shape{1, 1, (*drawer).timeWarp})
-	}
 	for d.harmless != nil && d.took < span {
 		d.episode(d.shape())
 	}

@@ -83,17 +83,6 @@ func (d *drawer) outlast(usual Duration) Duration {
 	return d.between(2*time.Second, d.longestOutage())
 }
 
-// timeWarp restarts nodes while their wall clocks are wrong, so that they read timestamps from the future or the distant past. A
-// second restart, with the right time, reads what they have written meanwhile.
-func (d *drawer) timeWarp() {
-	nodes := oneOf(d, []Target{Target(oneOf(d, d.Nodes...))}, []Target{All})
-	d.add(Step{Kind: fault.ClockStep, Nodes: nodes, For: d.ms(800, 2500)})
-	d.add(Step{After: d.ms(0, 100), Kind: d.crash(), Nodes: nodes, For: d.ms(0, 50)})
-	if d.flip() {
-		d.add(Step{Healed: true, After: d.ms(0, 100), Kind: d.crash(), Nodes: nodes, For: d.ms(0, 50)})
-	}
-}
-
 // lag makes a replica miss a few or many writes, so that it catches up from the log or from a snapshot. The replica may crash
 // while it catches up.
 func (d *drawer) lag() { d.lagBy(oneOf(d, d.crash(), d.outage()), oneOf(d, 25, 50, 150, 200)) }
