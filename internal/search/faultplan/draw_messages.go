@@ -54,11 +54,11 @@ func (d *drawer) messages() {
 
 // intercept delays or loses one kind of message. Rare messages need a cause, and many bugs need something to happen meanwhile.
 func (d *drawer) intercept() {
-	switch {
-	case d.Actions != nil:
-		d.add(d.action())
-	case d.flip():
+	if d.flip() {
 		d.add(Step{Kind: d.outage(), Nodes: d.anyNode(), For: d.outageLength()})
+	}
+	if d.Actions != nil {
+		d.add(d.action())
 	}
 
 	s := d.messageStep()
@@ -88,14 +88,14 @@ func (d *drawer) intercept() {
 	d.add(meanwhile)
 }
 
-// messageStep returns a step that delays or loses a message, and perhaps its retries.
+// messageStep returns a step that delays a message, or loses it and its retries for a while.
 func (d *drawer) messageStep() Step {
 	s := Step{Kind: d.messageKind(), Nodes: []Target{All}, Aim: point.Working, Args: fault.Args{Message: point.AnyMessage}}
 	if s.Kind == fault.LateMessage || d.flip() {
 		s.Args.Delay = d.lateness()
 	}
 	long := &s.Args.Delay
-	if d.flip() {
+	if s.Kind == fault.LostMessage { // a late message does its harm after its retry, so that has to pass
 		s.Aim = point.Retrying
 		s.Args.Window = time.Duration(d.between(200*time.Millisecond, d.longestOutage()-time.Millisecond))
 		s.Args.Delay = min(s.Args.Delay, d.longestOutage()-s.Args.Window) // together they are an outage
