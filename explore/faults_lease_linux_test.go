@@ -40,7 +40,7 @@ func TestLeaseExpiresOnTheNode(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	const lease = 2 * time.Second
-	const seed = 2 // only about half of the seeds outlast a lease
+	const seed = 1 // only about half of the seeds outlast a lease
 	var gap time.Duration
 	o := runTrial(t.Context(), t, trial.Spec{Name: "trial", Discard: true, Plan: faultplan.Plan{Seed: seed}}, func(t *T) {
 		c := dist.Require(t)
