@@ -75,7 +75,7 @@ func (d *drawer) echo() {
 // relapse interrupts a replica that is catching up: it falls behind again, or its source changes, or both. A slow link
 // or disk keeps the transfer going until then.
 func (d *drawer) relapse() {
-	node := []Target{Target(oneOf(d, d.Nodes...))} // a node, since a role would move
+	node := d.anyNode() // a node, since a role would move
 	behind := Step{Kind: cmp.Or(d.kind(fault.Sever), d.outage()), Nodes: node, Until: Event{Answers: oneOf(d, 20, 70, 120)}, For: d.ms(20, 40)}
 	d.add(behind)
 	transfer := d.ms(80, 300)
