@@ -60,6 +60,20 @@ func TestStepsAimAtTheLeastTriedMessage(t *testing.T) {
 	})
 }
 
+func TestStepsOfARecoveryLetOrdinaryWorkPass(t *testing.T) {
+	const work, recovery = "GET /work from node to node", "GET /recovery from node to node"
+	for aim, want := range map[point.Situation]string{point.Working: work, point.Recovering: recovery} {
+		inWorld(t, func(w *world) {
+			w.requests = []string{"/work", "/work", "/recovery"}
+			steps := w.prepare(`{"after":"1500ms","kind":"lost-message","nodes":["all"],"aim":"` + string(aim) + `","args":{"message":"*"}}`)
+			w.x.Points = point.Table{point.Anywhere: {fault.LostMessage: {work: 1, recovery: 1}}}
+			space, _ := w.x.Survey([]string{fault.LostMessage})
+			w.x.Explore(space, steps, nil)
+			w.want("the plan's message", w.x.Report().Steps[0].Args.Message, want)
+		})
+	}
+}
+
 func TestWait(t *testing.T) {
 	inWorld(t, func(w *world) {
 		r := w.replay(`{"kind":"wait","for":"1m"},{"healed":true,"kind":"pause","nodes":["a1"]}`)

@@ -54,8 +54,10 @@ func (d *drawer) messages() {
 
 // intercept delays or loses one kind of message. Rare messages need a cause, and many bugs need something to happen meanwhile.
 func (d *drawer) intercept() {
-	if d.flip() {
-		d.add(Step{Kind: d.outage(), Nodes: d.anyNode(), For: d.outageLength()})
+	outage := d.outage()
+	hasOutage := outage != "" && d.flip()
+	if hasOutage {
+		d.add(Step{Kind: outage, Nodes: oneOf(d, d.holder(), d.holder(), d.anyNode()), For: d.pastTimeouts()})
 	}
 	if d.Actions != nil {
 		d.add(d.action())
@@ -81,7 +83,10 @@ func (d *drawer) intercept() {
 		meanwhile = d.messageStep()
 		meanwhile.Nodes = victim
 	}
-	if TakesAway(meanwhile.Kind) {
+	switch {
+	case hasOutage:
+		s.Aim = point.Recovering
+	case TakesAway(meanwhile.Kind):
 		s.Aim = point.Failing
 	}
 	d.add(s)

@@ -253,6 +253,27 @@ func TestLengthsInTrialsOfMessages(t *testing.T) {
 	}
 }
 
+func TestMessagesOfARecoveryHaveACause(t *testing.T) {
+	space := spaceOf("a-1 a-2 b-1", "", fault.Kill, fault.LateMessage)
+	space.Virtual, space.Lease = true, 2*time.Second
+	recoveries := 0
+	for seed := range uint64(20) {
+		steps := Draw(Messages.Seed(seed), space)
+		for i, s := range steps {
+			if s.Aim != point.Recovering {
+				continue
+			}
+			recoveries++
+			if cause := steps[max(i-1, 0)]; !s.With || cause.Kind != fault.Kill || cause.For <= Duration(space.Lease) {
+				t.Fatalf("seed %d: %v follows %v", seed, s, cause)
+			}
+		}
+	}
+	if recoveries == 0 {
+		t.Error("no step waits for the messages of a recovery")
+	}
+}
+
 func TestSlowNetworkCoversItsWave(t *testing.T) {
 	space := spaceOf("node-1 node-2 node-3", "leader", fault.Kill, fault.Cut, fault.Delay)
 	space.Virtual, space.Lease = true, time.Second

@@ -31,11 +31,21 @@ func (d *drawer) longestOutage() time.Duration {
 // cheapLease is the longest Lease that a simulated trial may outlast many times.
 const cheapLease = time.Minute
 
+func (d *drawer) hasCheapLease() bool { return d.Virtual && 0 < d.Lease && d.Lease <= cheapLease }
+
 func (d *drawer) outageLength() Duration {
-	if isCheap := d.Virtual && 0 < d.Lease && d.Lease <= cheapLease; isCheap && d.flip() {
+	if d.hasCheapLease() && d.flip() {
 		return d.pastLease()
 	}
 	return d.between(50*time.Millisecond, d.longestOutage())
+}
+
+// pastTimeouts returns the length of an outage that the other nodes probably notice, and recover from.
+func (d *drawer) pastTimeouts() Duration {
+	if d.hasCheapLease() {
+		return d.pastLease()
+	}
+	return d.between(time.Second, d.longestOutage()/2)
 }
 
 // pastLease returns a duration after which a lease has expired, and another node has had time to take over.

@@ -42,16 +42,16 @@ var Themes = []*Theme{Ordinary, races, Messages, damage, Storm, mixedStorm, defa
 
 var (
 	// Ordinary trials are quick, and find most shallow bugs.
-	Ordinary = &Theme{Name: "ordinary", share: shares{20, 35}, plain: true, fits: Space.hasHarmless, draw: (*drawer).ordinary}
+	Ordinary = &Theme{Name: "ordinary", share: shares{15, 35}, plain: true, fits: Space.hasHarmless, draw: (*drawer).ordinary}
 
 	// Storm has many overlapping faults on a slow network.
-	Storm      = &Theme{Name: "storm", share: shares{25, 12}, fits: Space.hasStorms, lean: true, draw: (*drawer).storm}
-	mixedStorm = &Theme{Name: "mixed-storm", share: shares{20, 6}, fits: Space.hasStorms, lean: true, draw: (*drawer).mixedStorm}
+	Storm      = &Theme{Name: "storm", share: shares{22, 12}, fits: Space.hasStorms, lean: true, draw: (*drawer).storm}
+	mixedStorm = &Theme{Name: "mixed-storm", share: shares{13, 6}, fits: Space.hasStorms, lean: true, draw: (*drawer).mixedStorm}
 
 	// Messages aims at single messages.
-	Messages = &Theme{Name: "messages", share: shares{25, 5}, fits: Space.HasMessages, lean: true, draw: (*drawer).messages}
+	Messages = &Theme{Name: "messages", share: shares{45, 5}, fits: Space.HasMessages, lean: true, draw: (*drawer).messages}
 
-	intricate = &Theme{Name: "intricate", share: shares{6, 25}, fits: Space.hasHarmless, draw: (*drawer).intricate}
+	intricate = &Theme{Name: "intricate", share: shares{5, 25}, fits: Space.hasHarmless, draw: (*drawer).intricate}
 	tour      = &Theme{Name: "tour", share: shares{3, 14}, fits: Space.hasCrashPoints, lean: true, draw: (*drawer).tour}
 	longLag   = &Theme{Name: "long-lag", share: shares{1, 3}, fits: Space.hasReplicas, draw: (*drawer).longLag}
 

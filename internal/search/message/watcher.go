@@ -17,7 +17,7 @@ type Watcher struct {
 	remembers bool
 
 	mu       sync.Mutex // also guards the connections and the traps
-	points   map[string]bool
+	points   map[string]time.Time // when each was last passed
 	count    int
 	traps    []*Trap
 	passages []Passage
@@ -25,7 +25,7 @@ type Watcher struct {
 
 // NewWatcher returns a Watcher for a cluster with these nodes. Unless it remembers, it has no Passages.
 func NewWatcher(nodes []fault.Node, remembers bool) *Watcher {
-	return &Watcher{nodes: nodes, remembers: remembers, points: make(map[string]bool)}
+	return &Watcher{nodes: nodes, remembers: remembers, points: make(map[string]time.Time)}
 }
 
 // Points returns the points of the messages between nodes so far, up to point.Max.
@@ -33,6 +33,18 @@ func (w *Watcher) Points() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Collect(maps.Keys(w.points))
+}
+
+// HasPassed reports whether a message has matched a pattern since some time.
+func (w *Watcher) HasPassed(pattern string, since time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for name, last := range w.points {
+		if last.After(since) && point.Matches(pattern, name) {
+			return true
+		}
+	}
+	return false
 }
 
 // Count returns the number of reads so far, which is a measure of what the traffic costs.
@@ -99,8 +111,8 @@ func (w *Watcher) pass(m Message, link fault.Target) string {
 		return ""
 	}
 	name := point.Message(m.Label, w.nodes[link.From].Group, w.nodes[link.To].Group)
-	if len(w.points) < point.Max {
-		w.points[name] = true
+	if _, isKnown := w.points[name]; isKnown || len(w.points) < point.Max {
+		w.points[name] = time.Now()
 	}
 	return name
 }
