@@ -105,8 +105,13 @@ func startMembers(t *explore.T, members int) (_ *dist.Cluster, options []explore
 	if !*upgrade {
 		program, env = "etcd", append(env, "ETCD_EXPERIMENTAL_COMPACTION_BATCH_LIMIT=1", "ETCD_EXPERIMENTAL_SNAPSHOT_CATCHUP_ENTRIES="+catchUp)
 	}
+	heartbeat, timeout := "20", "200"
+	if *production {
+		heartbeat, timeout = "100", "1000"
+		options = append(options, explore.Lease(2*time.Second)) // a follower waits for up to twice the timeout
+	}
 	c := dist.Require(t, dist.Nodes(members), dist.Program(program), dist.Env(env...),
-		dist.Args("--heartbeat-interval=20", "--election-timeout=200",
+		dist.Args("--heartbeat-interval="+heartbeat, "--election-timeout="+timeout,
 			"--strict-reconfig-check=false", // it refuses changes of membership for 5 s after any fault
 			"--snapshot-count="+snapshotCount,
 			choose(t, "--backend-batch-interval=1ms", "--backend-batch-interval=10ms", "--backend-batch-interval=10s")))
@@ -132,6 +137,8 @@ var (
 	omit    = flag.String("omit", "", "choices that a search avoids, to search past a bug that it has found; as in history,single,no-snapshots")
 	faults  = flag.String("faults", "", "the only kinds of fault that a search injects; as in pause,sever")
 	upgrade = flag.Bool("upgrade", false, "have TestExplore start on the program \"previous\", and upgrade one member after the other")
+
+	production = flag.Bool("production", false, "search with etcd's default timeouts, which are five times as long")
 
 	// A member that loses power soon after it has received a snapshot may serve stale data from then on, and 3.7.3 has
 	// no fix: see TestEtcdLostSnapshot in examples/bugs. So by default a cluster that may send snapshots has no power failures.

@@ -2,14 +2,19 @@ package gossip
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"maps"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/memberlist"
+
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
 )
+
+var production = flag.Bool("production", false, "keep the timeouts of memberlist.DefaultLANConfig in TestExplore")
 
 // TestExplore checks that after any faults all members know each other again, and what each has said last.
 //
@@ -17,10 +22,16 @@ import (
 func TestExplore(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
-		dist.Serve(t.Context(), c, startAndJoin, explore.Choose(t, hasty, patient))
-		t.Faults(c, explore.Also("loss", "reorder-datagrams", "duplicate-datagrams", "partition"), explore.Action("say", func(ctx context.Context, n *dist.Node) error {
+		with := timing{probe, explore.Choose(t, hasty, patient)}
+		options := []explore.Option{explore.Also("loss", "reorder-datagrams", "duplicate-datagrams", "partition")}
+		if *production {
+			lan := memberlist.DefaultLANConfig()
+			with, options = timing{Suspicion: lan.SuspicionMult}, append(options, explore.Lease(lan.GossipToTheDeadTime))
+		}
+		dist.Serve(t.Context(), c, startAndJoin, with)
+		t.Faults(c, append(options, explore.Action("say", func(ctx context.Context, n *dist.Node) error {
 			return dist.Do(ctx, n, say, fmt.Sprint("it is ", time.Now().UnixNano()))
-		}))
+		}))...)
 		dist.Eventually(t, time.Minute, func(t testing.TB) {
 			views, err := dist.CallAll(t.Context(), c, view, struct{}{})
 			if err != nil {
@@ -36,8 +47,8 @@ func TestExplore(t *testing.T) {
 }
 
 // startAndJoin keeps trying each other node until it has reached it once: after a restart, a member knows nobody.
-func startAndJoin(ctx context.Context, suspicion int) error {
-	if err := start(ctx, suspicion); err != nil {
+func startAndJoin(ctx context.Context, with timing) error {
+	if err := startWith(ctx, with); err != nil {
 		return err
 	}
 	for _, addr := range dist.Self(ctx).Addrs("gossip") {

@@ -21,7 +21,7 @@ type Config struct {
 	Name      string        // unlike all others'
 	Listen    string        // host:port that it binds, for UDP and TCP
 	Advertise string        // host:port under which others reach it; Listen, if it is empty
-	Probe     time.Duration // how often one of the others is asked whether it is there
+	Probe     time.Duration // how often one of the others is asked whether it is there; 0 keeps all of memberlist's intervals
 	Suspicion int           // for how many times Probe, and more in large groups, one that does not answer may say that it is there
 	Log       io.Writer
 }
@@ -47,11 +47,13 @@ func Open(c Config) (*Group, error) {
 	if c.Advertise == "" {
 		c.Advertise = c.Listen
 	}
-	g := &Group{name: c.Name, patience: 10 * c.Probe, members: make(map[string]string), dead: make(map[string]string), changed: make(chan struct{})}
 	m := memberlist.DefaultLANConfig()
+	if c.Probe != 0 {
+		m.ProbeInterval, m.ProbeTimeout, m.GossipInterval = c.Probe, c.Probe/2, c.Probe/5
+		m.PushPullInterval = 10 * c.Probe
+	}
+	g := &Group{name: c.Name, patience: 10 * m.ProbeInterval, members: make(map[string]string), dead: make(map[string]string), changed: make(chan struct{})}
 	m.Name, m.LogOutput = c.Name, c.Log
-	m.ProbeInterval, m.ProbeTimeout, m.GossipInterval = c.Probe, c.Probe/2, c.Probe/5
-	m.PushPullInterval = 10 * c.Probe
 	m.SuspicionMult = c.Suspicion
 	m.Delegate, m.Events = delegate{g}, events{g}
 	var err error
@@ -66,7 +68,7 @@ func Open(c Config) (*Group, error) {
 	}
 	var ctx context.Context
 	ctx, g.stop = context.WithCancel(context.Background())
-	go g.reconnect(ctx, 10*c.Probe)
+	go g.reconnect(ctx, m.PushPullInterval)
 	return g, nil
 }
 

@@ -20,14 +20,22 @@ var (
 const probe = 100 * time.Millisecond
 
 // start starts the node's member, on its own.
-func start(ctx context.Context, suspicion int) error {
+func start(ctx context.Context, suspicion int) error { return startWith(ctx, timing{probe, suspicion}) }
+
+// timing is the part of a Config that tests vary.
+type timing struct {
+	Probe     time.Duration
+	Suspicion int
+}
+
+func startWith(ctx context.Context, with timing) error {
 	self := dist.Self(ctx)
 	g, err := Open(Config{
 		Name:      self.Name(),
 		Listen:    self.ListenAddr("gossip"),
 		Advertise: self.Addr("gossip"),
-		Probe:     probe,
-		Suspicion: suspicion,
+		Probe:     with.Probe,
+		Suspicion: with.Suspicion,
 		Log:       os.Stderr, // shown with a test that fails
 	})
 	if err != nil {

@@ -32,6 +32,8 @@ var handOvers = flag.Bool("hand-overs", false, "also transfer leadership to give
 // With the library's default of pipelining, a follower's disk error can lead to https://github.com/hashicorp/raft/issues/612.
 var pipelining = flag.Bool("pipelining", false, "pipeline replication in TestExplore, and add disk errors")
 
+var production = flag.Bool("production", false, "keep the timeouts of raft.DefaultConfig in TestExplore")
+
 // TestExplore checks that the store is linearizable and that its replicas converge, under any faults and
 // maintenance. DIST_EXPLORE=5m searches.
 //
@@ -41,6 +43,10 @@ func TestExplore(t *testing.T) {
 		c := dist.Require(t)
 		with := settings{Heartbeat: explore.Choose(t, 2*heartbeat, 4*heartbeat), TrailingLogs: *trailingLogs, QueueHeartbeats: !*fastHeartbeats}
 		var options []explore.Option
+		if *production {
+			with.Heartbeat = raft.DefaultConfig().HeartbeatTimeout     // Open derives the others, in the default's proportions
+			options = append(options, explore.Lease(3*with.Heartbeat)) // a follower may take that long to miss its leader
+		}
 		if *pipelining {
 			with.Pipeline, options = 1, append(options, explore.Also("disk-fail"))
 		}

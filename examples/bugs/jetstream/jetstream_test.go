@@ -3,6 +3,7 @@ package jetstream
 import (
 	"cmp"
 	"context"
+	"flag"
 	"os"
 	"strings"
 	"testing"
@@ -33,6 +34,8 @@ func chosenFaults(t *testing.T) explore.Option {
 	return kinds
 }
 
+var production = flag.Bool("production", false, "do not speed up the servers' clocks in TestExplore")
+
 // TestExplore checks that a stream with three replicas, which sync each write, keeps and delivers what it
 // has acknowledged.
 //
@@ -46,6 +49,11 @@ func TestExplore(t *testing.T) {
 			t.Fatalf("NATS_ACTIONS has %q: set it to none or to some of %s, or unset it", name, allActions)
 		}
 	}
+	var patience []workload.Option
+	if *production {
+		patience = append(patience, workload.Liveness(150*time.Second)) // what the default amounts to for fast clocks
+		options = append(options, explore.Lease(10*time.Second))        // a leader without a quorum steps down after that
+	}
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
 		use := explore.Choose(t, "log with consumers", "log with direct gets", "work queue")
@@ -54,18 +62,20 @@ func TestExplore(t *testing.T) {
 			config.Retention = jetstream.WorkQueuePolicy
 		}
 		create(t, c.Node(0), config)
-		c.Clock().Rate(5) // an election takes 4 to 9 s, and no setting changes that
+		if !*production {
+			c.Clock().Rate(5) // an election takes 4 to 9 s, and no setting changes that
+		}
 		var w *workload.Workload
 		if config.Retention == jetstream.LimitsPolicy {
 			w = workload.Set(t, c, func(n *dist.Node) (workload.SetClient, error) {
 				client, err := dial(n)
 				return set{client, config.AllowDirect}, err
-			})
+			}, patience...)
 		} else {
 			w = workload.Queue(t, c, workload.AtLeastOnce, func(n *dist.Node) (workload.QueueClient, error) {
 				client, err := dial(n)
 				return queue{client}, err
-			})
+			}, patience...)
 		}
 		t.Faults(c, append([]explore.Option{explore.Role("leader", leader(c))}, options...)...)
 		w.Check()
