@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -107,23 +106,18 @@ func (g *Group) Join(addrs ...string) error {
 }
 
 // Say has all members learn what this one says, instead of what it said before.
-func (g *Group) Say(ctx context.Context, text string) error {
+func (g *Group) Say(text string) {
 	g.mu.Lock()
 	g.says = text
 	g.mu.Unlock()
-	for {
+	for said := false; !said; {
 		// An update is dropped, and its end never told, where in the same moment the
-		// member has to deny that it is dead: then it is made again.
-		err := g.list.UpdateNode(g.patience)
+		// member has to deny that it is dead: then it is made again, even if
+		// nobody waits for it any more, or the others would never learn of it.
+		g.list.UpdateNode(g.patience)
 		g.mu.Lock()
-		said := g.members[g.name] == text
+		said = g.members[g.name] == g.says
 		g.mu.Unlock()
-		if said {
-			return nil
-		}
-		if ctx.Err() != nil {
-			return errors.Join(ctx.Err(), err)
-		}
 	}
 }
 

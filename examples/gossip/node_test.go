@@ -57,8 +57,9 @@ func members(ctx context.Context, names []string) error {
 }
 
 // say has the node say something to all.
-func say(ctx context.Context, text string) error {
-	return group().Say(ctx, text)
+func say(_ context.Context, text string) error {
+	group().Say(text)
+	return nil
 }
 
 // A saying is what a member says.
