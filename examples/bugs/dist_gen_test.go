@@ -33,6 +33,7 @@ func init() {
 			{Name: "TestEtcd19179", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_17", Nodes: 1, Program: "etcd-3_5_17"}, {Name: "etcd-3_5_22", Nodes: 1, Program: "etcd-3_5_22"}}}},
 			{Name: "TestEtcd20221", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_17", Nodes: 1, Program: "etcd-3_5_17"}, {Name: "etcd-3_5_22", Nodes: 1, Program: "etcd-3_5_22"}}}},
 			{Name: "TestKine568", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "kine-0_14_6", Nodes: 1, Program: "kine-0_14_6"}, {Name: "kine-0_14_12", Nodes: 1, Program: "kine-0_14_12"}}}},
+			{Name: "TestNATSSlowRollback", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_15_3", Nodes: 3, Program: "nats-2_15_3"}, {Name: "control", Nodes: 3, Program: "nats-2_15_3"}}}, Faults: true},
 			{Name: "TestNATS6999", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_10_28", Nodes: 3, Program: "nats-2_10_28"}, {Name: "nats-2_12_1", Nodes: 3, Program: "nats-2_12_1"}}}},
 			{Name: "TestNATS7549", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_12_1", Nodes: 3, Program: "nats-2_12_1"}, {Name: "nats-2_12_1-undamaged", Nodes: 3, Program: "nats-2_12_1"}}}},
 			{Name: "TestNATS7556", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "nats-2_12_1", Nodes: 3, Program: "nats-2_12_1"}, {Name: "nats-2_15_3", Nodes: 3, Program: "nats-2_15_3"}}}},
@@ -46,7 +47,7 @@ func init() {
 			{Name: "TestRaft697", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "raft-1_8_0", Nodes: 3, Ports: []string{"raft"}}, {Name: "control", Nodes: 3, Ports: []string{"raft"}}}}, Faults: true},
 			{Name: "TestRaft696", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "raft-1_8_0", Nodes: 3, Ports: []string{"raft"}}, {Name: "control", Nodes: 3, Ports: []string{"raft"}}}}, Faults: true},
 		},
-		Digest: "41e2a774b4f2db95",
+		Digest: "7aa30744a39f0b74",
 	})
 	runtime.Func("github.com/distkit/dist/examples/bugs.appendUncommitted", appendUncommitted)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs.commitAroundSnapshot", commitAroundSnapshot) // undefined? run: go generate
