@@ -38,6 +38,7 @@ type Group struct {
 	dead    map[string]string // addresses of those who still are, by name
 	changed chan struct{}     // closed, and made anew, when any of these has changed
 
+	open context.Context    // ends at Close
 	stop context.CancelFunc // of what goes on in the background
 }
 
@@ -65,9 +66,8 @@ func Open(c Config) (*Group, error) {
 	if g.list, err = memberlist.Create(m); err != nil {
 		return nil, err
 	}
-	var ctx context.Context
-	ctx, g.stop = context.WithCancel(context.Background())
-	go g.reconnect(ctx, m.PushPullInterval)
+	g.open, g.stop = context.WithCancel(context.Background())
+	go g.reconnect(g.open, m.PushPullInterval)
 	return g, nil
 }
 
@@ -106,19 +106,33 @@ func (g *Group) Join(addrs ...string) error {
 }
 
 // Say has all members learn what this one says, instead of what it said before.
-func (g *Group) Say(text string) {
+func (g *Group) Say(ctx context.Context, text string) error {
 	g.mu.Lock()
 	g.says = text
 	g.mu.Unlock()
-	for said := false; !said; {
-		// An update is dropped, and its end never told, where in the same moment the
-		// member has to deny that it is dead: then it is made again, even if
-		// nobody waits for it any more, or the others would never learn of it.
+	done := make(chan error, 1)
+	go func() { done <- g.announce() }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// announce repeats an update until it takes effect, or the member is closed. memberlist drops an update that races with a
+// refutation, and then never sends it, so this has to go on even if the caller of Say has given up.
+func (g *Group) announce() error {
+	for g.open.Err() == nil {
 		g.list.UpdateNode(g.patience)
 		g.mu.Lock()
-		said = g.members[g.name] == g.says
+		said := g.members[g.name] == g.says
 		g.mu.Unlock()
+		if said {
+			return nil
+		}
 	}
+	return net.ErrClosed
 }
 
 // WaitMembers returns when just the members with some names are there, this one

@@ -57,9 +57,8 @@ func members(ctx context.Context, names []string) error {
 }
 
 // say has the node say something to all.
-func say(_ context.Context, text string) error {
-	group().Say(text)
-	return nil
+func say(ctx context.Context, text string) error {
+	return group().Say(ctx, text)
 }
 
 // A saying is what a member says.
