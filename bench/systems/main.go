@@ -132,40 +132,26 @@ func run(ctx context.Context, args []string, stdout io.Writer) error {
 // measure prints a row for each subject as soon as it is measured, and then their sums. A missed bug is a result, but a failure
 // of a correct system is an error.
 func (w *workshop) measure(ctx context.Context, subjects []subject, stdout io.Writer) error {
-	t := newTable(stdout, w.variants(), w.seeds)
-	var accused []error
-	for _, s := range subjects {
-		counts, err := w.measureRow(ctx, s)
-		if err != nil {
-			return fmt.Errorf("search %v: %w", s, err)
-		}
-		t.add(s, counts)
-		for i, c := range counts {
-			if s.bug == noBug && c.failing > 0 {
-				accused = append(accused, fmt.Errorf("%v has failed with %v: see why with -logs", s, w.variants()[i]))
+	variants := w.variants()
+	t := newTable(stdout, subjects, variants, w.seeds)
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(w.parallel)
+	for row, s := range subjects {
+		for seed := range uint64(w.seeds) {
+			for column, v := range variants { // the variants take turns, so that they meet the same load
+				g.Go(func() error {
+					c, err := w.search(ctx, s, v, w.seed+seed)
+					if err != nil {
+						return fmt.Errorf("search %v: %w", s, err)
+					}
+					t.add(row, column, c)
+					return nil
+				})
 			}
 		}
 	}
-	t.finish()
-	return errors.Join(accused...)
-}
-
-// measureRow returns a count for each variant. The variants take turns, so that they meet the same load.
-func (w *workshop) measureRow(ctx context.Context, s subject) ([]count, error) {
-	variants := w.variants()
-	searches := make([]count, w.seeds*len(variants))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(w.parallel)
-	for i := range searches {
-		g.Go(func() (err error) {
-			searches[i], err = w.search(ctx, s, variants[i%len(variants)], w.seed+uint64(i/len(variants)))
-			return err
-		})
+	if err := g.Wait(); err != nil {
+		return err
 	}
-	err := g.Wait()
-	counts := make([]count, len(variants))
-	for i, c := range searches {
-		counts[i%len(variants)].add(c)
-	}
-	return counts, err
+	return t.finish()
 }

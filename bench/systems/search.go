@@ -66,7 +66,7 @@ func (w *workshop) search(ctx context.Context, s subject, v variant, seed uint64
 		return c, errors.Join(err, fmt.Errorf("the search with %v has ended early, or without a result: see why with -logs", v))
 	}
 	totals := in.Results[0].Totals
-	c = count{trials: totals.Trials(), cpu: used}
+	c = count{searches: 1, trials: totals.Trials(), cpu: used}
 	c.failing = totals.With(judge.Failed) + totals.With(judge.Known) // a failure is known from its second time on
 	if c.failing > 0 {
 		c.finds = 1

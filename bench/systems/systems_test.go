@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -21,15 +22,20 @@ func TestRateHasPoissonsInterval(t *testing.T) {
 	}
 }
 
-func TestSumsLeaveOutTheCorrectSystem(t *testing.T) {
+func TestTable(t *testing.T) {
+	log := system{name: "log"}
 	var out strings.Builder
-	table := newTable(&out, []variant{{theme: allThemes}}, 2)
-	for failing, bug := range []string{noBug, "first", "second"} {
-		table.add(subject{system{name: "log"}, bug}, []count{{trials: 10, failing: failing, finds: failing, cpu: time.Minute}})
+	table := newTable(&out, []subject{{log, noBug}, {log, "first"}, {log, "second"}}, []variant{{theme: allThemes}}, 2)
+	for _, row := range []int{2, 1, 0, 2, 0, 1} { // searches end in any order
+		table.add(row, 0, count{searches: 1, trials: 10, failing: 1 + row, finds: 1, cpu: time.Minute})
 	}
-	table.finish()
-	if want := "3/4; 3/20; 1.5 (0.3 to 4.4)\n"; !strings.HasSuffix(out.String(), want) {
-		t.Errorf("got\n%swant it to end with %q", &out, want)
+	err := table.finish()
+	const want = `log/none +2/2; 2/20; .*\nlog/first +2/2; 4/20; .*\nlog/second +2/2; 6/20; .*\nall bugs +4/4; 10/40; 2.5 .*\n$`
+	if !regexp.MustCompile(want).MatchString(out.String()) {
+		t.Errorf("got\n%swant it to match %s", &out, want)
+	}
+	if !strings.Contains(fmt.Sprint(err), "log/none has failed") {
+		t.Errorf("the error for a correct system that fails is %v", err)
 	}
 }
 

@@ -1,21 +1,26 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
 // A count is the result of some searches.
 type count struct {
+	searches        int
 	trials, failing int
 	finds           int // the searches that had a failing trial
 	cpu             time.Duration
 }
 
 func (c *count) add(other count) {
+	c.searches += other.searches
 	c.trials += other.trials
 	c.failing += other.failing
 	c.finds += other.finds
@@ -34,19 +39,26 @@ func (c count) rate() (rate, low, high float64) {
 	return n / minutes, low / minutes, bound(n+1, z) / minutes
 }
 
-// A table prints a row for each subject, with a column for each variant.
+// A table prints a row for each subject, with a column for each variant. It is safe for concurrent use.
 type table struct {
-	out   io.Writer
-	seeds int
-	sums  []count // of the subjects with a bug
-	bugs  int
+	out      io.Writer
+	subjects []subject
+	variants []variant
+	seeds    int
+
+	mu      sync.Mutex
+	rows    [][]count
+	printed int // rows
 }
 
 const nameWidth, cellWidth = 34, 38
 
 // newTable prints the heading.
-func newTable(out io.Writer, variants []variant, seeds int) *table {
-	t := &table{out: out, seeds: seeds, sums: make([]count, len(variants))}
+func newTable(out io.Writer, subjects []subject, variants []variant, seeds int) *table {
+	t := &table{out: out, subjects: subjects, variants: variants, seeds: seeds}
+	for range subjects {
+		t.rows = append(t.rows, make([]count, len(variants)))
+	}
 	fmt.Fprintln(out, "Each cell has: searches that fail; trials that fail; those for each CPU minute (95% confidence interval).")
 	var names []string
 	for _, v := range variants {
@@ -56,28 +68,42 @@ func newTable(out io.Writer, variants []variant, seeds int) *table {
 	return t
 }
 
-func (t *table) add(s subject, counts []count) {
-	t.print(s.String(), cells(counts, t.seeds))
-	if s.bug == noBug {
-		return
-	}
-	t.bugs++
-	for i, c := range counts {
-		t.sums[i].add(c)
-	}
-}
-
-// finish prints the sums.
-func (t *table) finish() {
-	if t.bugs > 1 {
-		t.print("all bugs", cells(t.sums, t.bugs*t.seeds))
+// add enters the result of a search, and prints the rows that are complete, in order.
+func (t *table) add(row, column int, c count) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.rows[row][column].add(c)
+	isIncomplete := func(c count) bool { return c.searches < t.seeds }
+	for ; t.printed < len(t.rows) && !slices.ContainsFunc(t.rows[t.printed], isIncomplete); t.printed++ {
+		t.print(t.subjects[t.printed].String(), cells(t.rows[t.printed]))
 	}
 }
 
-func cells(counts []count, searches int) (texts []string) {
+// finish prints the sums of the bugs, and returns an error if a correct system has failed.
+func (t *table) finish() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	sums := make([]count, len(t.variants))
+	var accused []error
+	for row, s := range t.subjects {
+		for column, c := range t.rows[row] {
+			if s.bug != noBug {
+				sums[column].add(c)
+			} else if c.failing > 0 {
+				accused = append(accused, fmt.Errorf("%v has failed with %v: see why with -logs", s, t.variants[column]))
+			}
+		}
+	}
+	if slices.ContainsFunc(sums, func(c count) bool { return c.searches > t.seeds }) {
+		t.print("all bugs", cells(sums))
+	}
+	return errors.Join(accused...)
+}
+
+func cells(counts []count) (texts []string) {
 	for _, c := range counts {
 		rate, low, high := c.rate()
-		texts = append(texts, fmt.Sprintf("%d/%d; %d/%d; %.1f (%.1f to %.1f)", c.finds, searches, c.failing, c.trials, rate, low, high))
+		texts = append(texts, fmt.Sprintf("%d/%d; %d/%d; %.1f (%.1f to %.1f)", c.finds, c.searches, c.failing, c.trials, rate, low, high))
 	}
 	return texts
 }
