@@ -102,8 +102,8 @@ func (x *Executor) aimAtMessages(s *step) {
 		s.Args.Window = x.affordable(s.Args.Window)
 	}
 	expected := x.notePassedMessages()
-	if quiet := x.quiet(expected); s.Aim == point.Recovering && len(quiet) > 0 {
-		expected = quiet
+	if s.Aim == point.Recovering {
+		expected = x.preferQuiet(expected)
 	}
 	x.journal.update(func(r *Report) {
 		if picked := point.Sum(x.Points, r.Points).Pick(x.chance(s), s.Aim, s.Kind, expected); picked != nil {
@@ -112,11 +112,15 @@ func (x *Executor) aimAtMessages(s *step) {
 	})
 }
 
-// quiet returns those of some points that the nodes have not passed lately. Heartbeats and ordinary work would spring a trap before
-// a recovery has sent its first message.
-func (x *Executor) quiet(points []string) []string {
+// preferQuiet returns those of some points that the nodes have not passed lately, or else all. Heartbeats and ordinary work would
+// spring a trap before a recovery has sent its first message.
+func (x *Executor) preferQuiet(points []string) []string {
 	since := time.Now().Add(-time.Second)
-	return slices.DeleteFunc(slices.Clone(points), func(p string) bool { return x.messages.watcher.HasPassed(p, since) })
+	quiet := slices.DeleteFunc(slices.Clone(points), func(p string) bool { return x.messages.watcher.HasPassed(p, since) })
+	if len(quiet) == 0 {
+		return points
+	}
+	return quiet
 }
 
 // noteCatch records the outcome of a step that was aimed. c is nil if it has missed.
