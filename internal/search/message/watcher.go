@@ -16,7 +16,7 @@ type Watcher struct {
 	nodes     []fault.Node
 	remembers bool
 
-	mu       sync.Mutex // also guards the connections and the traps
+	mu       sync.Mutex           // also guards the connections and the traps
 	points   map[string]time.Time // when each was last passed
 	count    int
 	traps    []*Trap
