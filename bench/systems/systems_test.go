@@ -30,7 +30,7 @@ func TestTable(t *testing.T) {
 		table.add(row, 0, count{searches: 1, trials: 10, failing: 1 + row, finds: 1, cpu: time.Minute})
 	}
 	err := table.finish()
-	const want = `log/none +2/2; 2/20; .*\nlog/first +2/2; 4/20; .*\nlog/second +2/2; 6/20; .*\nall bugs +4/4; 10/40; 2.5 .*\n$`
+	const want = `log/none +2/2; 2/20; .*\nlog/first +2/2; 4/20; .*\nlog/second +2/2; 6/20; .*\nall bugs +4/4; 10/40; 2.5 \(1.2 to 4.6\)\n$`
 	if !regexp.MustCompile(want).MatchString(out.String()) {
 		t.Errorf("got\n%swant it to match %s", &out, want)
 	}

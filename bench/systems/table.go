@@ -94,7 +94,8 @@ func (t *table) finish() error {
 			}
 		}
 	}
-	if slices.ContainsFunc(sums, func(c count) bool { return c.searches > t.seeds }) {
+	ofSeveralBugs := func(sum count) bool { return sum.searches > t.seeds }
+	if slices.ContainsFunc(sums, ofSeveralBugs) {
 		t.print("all bugs", cells(sums))
 	}
 	return errors.Join(accused...)
