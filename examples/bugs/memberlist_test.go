@@ -2,7 +2,6 @@ package bugs
 
 import (
 	"io"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,21 +15,10 @@ import (
 //
 // Here a member has restarted, and refutes what its peer remembers of it. The control updates after the refutation.
 func TestMemberlistLostUpdate(t *testing.T) {
-	const tries = 200
 	for _, release := range []string{"memberlist-0_7_0", "control"} {
 		t.Run(release, func(t *testing.T) {
 			bad := release != "control"
-			var seen symptom
-			begin, try := time.Now(), 0
-			for ; seen == "" && try < tries; try++ {
-				seen = updateAfterRestart(t, bad)
-			}
-			if bad && seen == "" {
-				t.Errorf("the bug has not shown in %d tries", tries)
-			} else if !bad && seen != "" {
-				t.Errorf("the bug is there: %s", seen)
-			}
-			results = append(results, result{"MemberlistLostUpdate/" + release, seen, time.Since(begin), try})
+			judge(t, bad, 200, func() symptom { return updateAfterRestart(t, bad) })
 		})
 	}
 }
@@ -42,7 +30,7 @@ func updateAfterRestart(t *testing.T, whileJoining bool) symptom {
 		transports[name] = network.NewTransport(name)
 	}
 	create := func(name, meta string) (*memberlist.Memberlist, *gossiper) {
-		g, config := new(gossiper), memberlist.DefaultLANConfig()
+		g, config := &gossiper{asked: make(chan bool, 1)}, memberlist.DefaultLANConfig()
 		g.meta.Store(meta)
 		config.Name, config.Transport, config.Delegate, config.Alive, config.LogOutput = name, transports[name], g, g, io.Discard
 		config.GossipInterval = 10 * time.Millisecond
@@ -71,11 +59,9 @@ func updateAfterRestart(t *testing.T, whileJoining bool) symptom {
 	done := make(chan error, 1)
 	update := sync.OnceFunc(func() {
 		g.meta.Store("updated")
-		asked := g.asked.Load()
+		<-g.asked // by Create
 		go func() { done <- self.UpdateNode(time.Second) }()
-		for g.asked.Load() == asked {
-			runtime.Gosched()
-		}
+		<-g.asked
 	})
 	if whileJoining {
 		g.onPeer.Store(update)
@@ -92,12 +78,12 @@ func updateAfterRestart(t *testing.T, whileJoining bool) symptom {
 // A gossiper supplies a member's metadata, and calls onPeer when the member hears that its peer is alive.
 type gossiper struct {
 	meta   atomic.Value
-	asked  atomic.Int32 // for meta
+	asked  chan bool    // gets a value for each call of NodeMeta
 	onPeer atomic.Value // a func(), which runs under the lock on the members
 }
 
 func (g *gossiper) NodeMeta(int) []byte {
-	defer g.asked.Add(1)
+	g.asked <- true
 	return []byte(g.meta.Load().(string))
 }
 

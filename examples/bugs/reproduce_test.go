@@ -27,25 +27,29 @@ func reproduce(t *testing.T, tries int, scenario func(t *testing.T, c *dist.Clus
 		release := n.Name()[:strings.LastIndexByte(n.Name(), '-')] // the group's name, which is the program's
 		t.Run(release, func(t *testing.T) {
 			c := both.Group(release)
-			var seen symptom
-			begin, try := time.Now(), 0
-			for seen == "" && try < tries {
-				seen = scenario(t, c)
-				try++
-			}
-			took := time.Since(begin)
+			judge(t, bad, tries, func() symptom { return scenario(t, c) })
 			for _, n := range c.Nodes() {
 				n.Kill() // the other release has the machine for itself
 			}
-			switch {
-			case bad && seen == "":
-				t.Errorf("the bug has not shown in %d tries", tries)
-			case !bad && seen != "":
-				t.Errorf("the bug is there: %s", seen)
-			}
-			results = append(results, result{strings.TrimPrefix(t.Name(), "Test"), seen, took, try})
 		})
 	}
+}
+
+// judge repeats a scenario until it has a symptom, and fails unless it has one exactly if the release is bad.
+func judge(t *testing.T, bad bool, tries int, scenario func() symptom) {
+	var seen symptom
+	begin, try := time.Now(), 0
+	for seen == "" && try < tries {
+		seen = scenario()
+		try++
+	}
+	switch {
+	case bad && seen == "":
+		t.Errorf("the bug has not shown in %d tries", tries)
+	case !bad && seen != "":
+		t.Errorf("the bug is there: %s", seen)
+	}
+	results = append(results, result{strings.TrimPrefix(t.Name(), "Test"), seen, time.Since(begin), try})
 }
 
 type result struct {
