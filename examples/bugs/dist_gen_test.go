@@ -26,6 +26,7 @@ func init() {
 			{Name: "TestEtcd14370", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_2", Nodes: 1, Program: "etcd-3_5_2"}, {Name: "etcd-3_5_5", Nodes: 1, Program: "etcd-3_5_5"}}}},
 			{Name: "TestEtcd14685", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_5", Nodes: 1, Program: "etcd-3_5_5"}, {Name: "etcd-3_5_8", Nodes: 1, Program: "etcd-3_5_8"}}}},
 			{Name: "TestEtcd17780", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_8", Nodes: 1, Program: "etcd-3_5_8"}, {Name: "etcd-3_5_22", Nodes: 1, Program: "etcd-3_5_22"}}}},
+			{Name: "TestEtcd15247", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_7_3", Nodes: 3, Program: "etcd-3_7_3"}, {Name: "control", Nodes: 3, Program: "etcd-3_7_3"}}}},
 			{Name: "TestEtcd15220", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_5", Nodes: 1, Program: "etcd-3_5_5"}, {Name: "etcd-3_5_8", Nodes: 1, Program: "etcd-3_5_8"}}}},
 			{Name: "TestEtcd15271", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_5", Nodes: 3, Program: "etcd-3_5_5"}, {Name: "etcd-3_5_8", Nodes: 3, Program: "etcd-3_5_8"}}}, Faults: true},
 			{Name: "TestEtcd17529", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "etcd-3_5_8", Nodes: 1, Program: "etcd-3_5_8"}, {Name: "etcd-3_5_22", Nodes: 1, Program: "etcd-3_5_22"}}}},
@@ -47,7 +48,7 @@ func init() {
 			{Name: "TestRaft697", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "raft-1_8_0", Nodes: 3, Ports: []string{"raft"}}, {Name: "control", Nodes: 3, Ports: []string{"raft"}}}}, Faults: true},
 			{Name: "TestRaft696", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "raft-1_8_0", Nodes: 3, Ports: []string{"raft"}}, {Name: "control", Nodes: 3, Ports: []string{"raft"}}}}, Faults: true},
 		},
-		Digest: "7aa30744a39f0b74",
+		Digest: "984c7a58a0f8d016",
 	})
 	runtime.Func("github.com/distkit/dist/examples/bugs.appendUncommitted", appendUncommitted)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/examples/bugs.commitAroundSnapshot", commitAroundSnapshot) // undefined? run: go generate

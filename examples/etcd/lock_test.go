@@ -20,7 +20,12 @@ import (
 func TestLocks(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		c, options := startMembers(t, chooseSize(t))
-		w := workload.Lock(t, c, workload.Leased, leaseSeconds*time.Second, func(n *dist.Node) (workload.LockClient, error) {
+		tenure := workload.Leased
+		if c.Size() > 1 {
+			// A former leader may revoke leases that its successor has renewed: see TestEtcd15247 in examples/bugs.
+			tenure = workload.Revocable
+		}
+		w := workload.Lock(t, c, tenure, leaseSeconds*time.Second, func(n *dist.Node) (workload.LockClient, error) {
 			client, err := connect(n)
 			return &locker{client: client}, err
 		})
