@@ -245,20 +245,23 @@ func (c *channel) refuse(fd result) []any {
 func (c *channel) fill(b []byte) []any {
 	c.isVague = c.family != 0
 	var r result
+	isFinal := !c.isTCP() // whether a write that fails would fail later too
 	for c.written < 16<<20 && (c.written < 200_000 || !c.isUDP()) {
 		if r = c.call(unix.SYS_WRITE, c.fds[0], b); r > 0 {
-			c.written += int(r)
+			c.written, isFinal = c.written+int(r), !c.isTCP()
 			continue
 		}
-		if !c.isTCP() || !c.awaitAcks() {
+		if isFinal {
 			break
 		}
+		c.awaitAcks()
+		isFinal = true
 	}
 	return []any{r, c.amount(result(c.written))}
 }
 
-// awaitAcks has b acknowledge what it has received, and reports whether that makes a writable again.
-func (c *channel) awaitAcks() bool {
+// awaitAcks has b acknowledge what it has received. That may make room for a write, even if it is too little for POLLOUT.
+func (c *channel) awaitAcks() {
 	for range 30_000 {
 		c.setOption(c.fds[1], unix.IPPROTO_TCP, unix.TCP_QUICKACK, 1)
 		var unacknowledged, unsent int32
@@ -268,7 +271,6 @@ func (c *channel) awaitAcks() bool {
 		}
 		time.Sleep(time.Millisecond)
 	}
-	return c.poll(c.fds[0], unix.POLLOUT, 0) != 0
 }
 
 // drain reads all that has been written, and tells whether any of it is lost.
