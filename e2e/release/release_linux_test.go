@@ -154,6 +154,16 @@ func TestRelease(t *testing.T) {
 		w.sh(t, "shop", "cmp go.mod ../shop.mod; test ! -e go.sum")
 	})
 
+	t.Run("sweep without tools", func(t *testing.T) {
+		if err := os.CopyFS(filepath.Join(w.dir, "sweep"), os.DirFS("testdata/sweep")); err != nil {
+			t.Fatal(err)
+		}
+		out := w.sh(t, "sweep", "go mod init example.com/sweep; go mod tidy; ! go test", "the key was claimed twice", "report: ")
+		_, report, _ := strings.Cut(out, "report: ")
+		report, _, _ = strings.Cut(report, "\n")
+		w.sh(t, "sweep", report, "report.html")
+	})
+
 	t.Run("container", func(t *testing.T) {
 		if out, err := w.try(".", "docker version"); err != nil {
 			t.Skipf("needs a Docker daemon: %v\n%s", err, out)

@@ -130,5 +130,5 @@ func distkitIn(dir string) string {
 	if !isInModule { // so the command has to be run elsewhere anyway
 		return "go tool distkit"
 	}
-	return "go run " + distkitPath
+	return "go run -mod=mod " + distkitPath // a tidy go.sum lacks what only the tool needs
 }

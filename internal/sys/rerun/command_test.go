@@ -29,7 +29,7 @@ func TestDistkitIsAToolOnlyWhereItIsListed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for pkg, want := range map[string]string{"listed/pkg": "go tool distkit", "listed/nested/pkg": "go run " + distkitPath, "work/c": "go tool distkit"} {
+	for pkg, want := range map[string]string{"listed/pkg": "go tool distkit", "listed/nested/pkg": "go run -mod=mod " + distkitPath, "work/c": "go tool distkit"} {
 		if got := distkitIn(filepath.Join(dir, pkg)); got != want {
 			t.Errorf("in %s: got %q, want %q", pkg, got, want)
 		}
