@@ -79,7 +79,21 @@ func (t *Totals) Items() owed.List {
 		items = append(items, owed.Fault.Unmet(text, "left out of some or all trials"))
 	}
 	items = t.Owed.With(items...)
-	return items.With(t.drawnKinds(items)...)
+	return items.With(slices.Concat(t.drawnKinds(items), idleDiskKinds(items))...)
+}
+
+// idleDiskKinds meets the Hit items of the disk faults if no node has written to its disk. That is a single gap, so accepting it
+// has to be enough.
+func idleDiskKinds(items owed.List) (met owed.List) {
+	if !items.Unmet().Has(owed.Disk.Unmet("", "")) {
+		return nil
+	}
+	for _, k := range fault.Kinds {
+		if hit := owed.Hit.Item(k.Name, true, ""); k.Needs&fault.NeedDisk != 0 && items.Has(hit) {
+			met = append(met, hit)
+		}
+	}
+	return met
 }
 
 // drawnKinds meets the Undrawn items of the kinds that a search has tried, and of those that have a gap of their own among items.

@@ -42,3 +42,17 @@ func TestWhatIsNeverDrawnIsAGap(t *testing.T) {
 		}
 	}
 }
+
+func TestUnusedDisksAreOneGap(t *testing.T) {
+	for wrote, want := range map[bool]string{false: "[hit:cut]", true: "[hit:cut, hit:disk-slow]"} {
+		r := NewTally(Goal{For: time.Minute})
+		r.add(judged(trial.Result{
+			Hits: map[string]int64{"kill": 1, "cut": 0, "disk-slow": 0},
+			Owed: owed.List{owed.Disk.Item("", wrote, "no node wrote")},
+		}))
+		gaps := owed.Policy{Accept: []string{"disk"}}.Settle("", r.Due()).Gaps
+		if len(gaps) != 1 || !strings.HasSuffix(gaps[0], want) {
+			t.Errorf("if a node wrote is %v: got %q, want one line that ends with %s", wrote, gaps, want)
+		}
+	}
+}
