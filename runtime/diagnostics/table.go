@@ -862,7 +862,7 @@ var table = sync.OnceValue(func() []*row {
 			causes:   []string{"{err}", "dist_gen_test.go was generated before {name} needed a cluster", "dist_gen_test.go was generated from a different version of the tests"},
 			explain:  "The test asks for a cluster, but the generated bootstrap does not list this test, or lists a different requirement (the cluster that the test needs). The test, its directive or a helper function changed after dist_gen_test.go was generated. dist checks sizes and limits against the bootstrap before any test runs, so the bootstrap has to be current.",
 			evidence: "the test's name, the cluster that it asks for, and the cluster that the bootstrap lists for it",
-			remedies: always("regenerate the bootstrap, with the build tags of the tests: go tool distgen -tags={tags} .", "regenerate the bootstrap: go generate ./..., or go tool distgen .{if-not-tagged}", "run distvet to find this before the tests run: go vet -vettool=\"$(go tool -n distvet)\" ./...", "if a suite's method, a Ginkgo spec or a function value calls Require, distgen cannot see it: write //dist:nodes=N above the TestXxx function that runs them, such as the one that calls suite.Run or RunSpecs"),
+			remedies: always("regenerate the bootstrap, with the build tags of the tests: go tool distgen -tags={tags} .", "regenerate the bootstrap: go generate ./..., or go tool distgen .{if-not-tagged}", "run distvet to find this before the tests run: go run github.com/distkit/dist/cmd/distvet ./...", "if a suite's method, a Ginkgo spec or a function value calls Require, distgen cannot see it: write //dist:nodes=N above the TestXxx function that runs them, such as the one that calls suite.Run or RunSpecs"),
 		}, {
 			code:     BootstrapTestMain,
 			title:    "the package's own TestMain does not call dist.Main",
@@ -1262,7 +1262,7 @@ var table = sync.OnceValue(func() []*row {
 			causes:   []string{"{name} would keep its cluster while it is paused, and tests that wait for a cluster could wait forever", "the test would keep its cluster while it is paused, and tests that wait for a cluster could wait forever"},
 			explain:  "t.Parallel pauses a test until all serial tests in the package have finished. If the test already has a cluster, it holds the cluster all that time, and a serial test that needs one may wait forever.",
 			evidence: "the test, and where it called Require",
-			remedies: always("call t.Parallel first, then dist.Require", "distvet reports this with the position: go vet -vettool=\"$(go tool -n distvet)\" ."),
+			remedies: always("call t.Parallel first, then dist.Require", "distvet reports this with the position: go run github.com/distkit/dist/cmd/distvet ."),
 		}, {
 			code:     UseFuzz,
 			title:    "Require is called inside f.Fuzz",
@@ -1318,7 +1318,7 @@ var table = sync.OnceValue(func() []*row {
 			causes:   []string{"{err}", "the type has parts that have no meaning in another process"},
 			explain:  "dist encodes arguments and results, and sends copies. Channels, functions, unexported fields and interfaces that hold unknown types have no meaning in another process.",
 			evidence: "the type, and the part of it that cannot be sent",
-			remedies: always("pass plain data: numbers, strings, slices, maps, structs with exported fields, and generated protobuf messages", "give the type MarshalBinary and UnmarshalBinary methods", "distvet reports such types before the test runs: go vet -vettool=\"$(go tool -n distvet)\" ."),
+			remedies: always("pass plain data: numbers, strings, slices, maps, structs with exported fields, and generated protobuf messages", "give the type MarshalBinary and UnmarshalBinary methods", "distvet reports such types before the test runs: go run github.com/distkit/dist/cmd/distvet ."),
 		},
 
 		// LEFT
@@ -1378,5 +1378,5 @@ var mainRemedies = always(
 		"type withSetUp struct{ *testing.M }\n"+
 		"func (m withSetUp) Run() int { /* set up, and defer the cleanup */ return m.M.Run() }\n"+
 		"func TestMain(m *testing.M) { os.Exit(dist.Main(withSetUp{M: m})) }",
-	"go vet -vettool=\"$(go tool -n distvet)\" -fix . makes either of these changes in a simple TestMain",
+	"go run github.com/distkit/dist/cmd/distvet -fix . makes either of these changes in a simple TestMain",
 )
