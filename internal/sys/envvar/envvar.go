@@ -31,7 +31,7 @@ var Table = []Variable{
 	{"DIST_EXPLORE_PARALLEL", "N",
 		"Run N trials at once. By default, the number adapts to the machine."},
 	{"DIST_EXPLORE_SHRINK", "DURATION",
-		"Limit the time for shrinking a failure. The default is 90 s to 5 minutes, depending on the trial. With `0`, failures are neither saved nor shrunk."},
+		"Limit the time for shrinking a failure. Under `DIST_EXPLORE`, the default is 90 s to 5 minutes, depending on the trial. With `0`, failures are neither saved nor shrunk."},
 	{"DIST_CRASH", "all|DIR",
 		"Choose what a storage sweep verifies. `all` makes `Crashes` and `DiskErrors` leave nothing out to save time. A directory, which a failure prints, is the one state to verify."},
 	{"DIST_EXCHANGE", "all|RUN",
