@@ -301,6 +301,7 @@ func TestInProcessRefuses(t *testing.T) {
 type soldOut struct{ error }
 
 func TestInProcessKeepsTheTypesOfErrors(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	plain := tallyService(t, startTallies(t))
 	plain.Before(addOne).Before(addOne).Interleavings(t, addOne, addOne, tallyIs(4))
@@ -345,6 +346,7 @@ func TestInProcessSkips(t *testing.T) {
 }
 
 func TestInProcessNoticesAServerWithoutVia(t *testing.T) {
+	testenv.NeedExtended(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux shows which connections are in use")
 	}
