@@ -170,6 +170,8 @@ func statistics(f *campaign.Failure) (lines []string) {
 	switch r := f.Repeats; {
 	case r.Exact:
 		lines = append(lines, fmt.Sprintf("repeats exactly until the code changes, and with %s schedules", cmp.Or(r.Share, "an unknown share of all")))
+	case r.Share != "" && r.Stored && f.Trial.IsSimulated() && f.Trial.Simulation.Fingerprint == f.Saved.Fingerprint:
+		lines = append(lines, "repeats exactly until the code changes, and with "+r.Share+" schedules, as measured when it was saved")
 	case r.Share != "" && r.Stored:
 		lines = append(lines, "repeats "+r.Share+" times, as measured when it was saved")
 	case r.Share != "":
