@@ -20,9 +20,18 @@
 // before. Words that were taken away, and directives above the package clause, are for
 // distgen -diff and distvet to notice.
 //
+// # Files that are no longer needed
+//
+// distgen removes them. But go generate lists its files before it runs any command, and
+// fails if one is then missing. So distgen empties a file that go generate may have yet to
+// read, and leaves only go:generate lines in it that remove the file. The file stays if
+// go generate does not read it afterwards: because it is in another package, or behind a
+// tag that is not set. It has no code, and -diff ignores it. The next go generate of its
+// package removes it, and so does a run of distgen outside go generate.
+//
 // # Output
 //
-// There is one line for each file written or removed. The patch of -diff fits git
+// There is one line for each file written, emptied or removed. The patch of -diff fits git
 // apply. Mistakes are told all at once, as file:line:col: text, and the packages
 // without any are generated all the same. These are mistakes:
 //

@@ -85,17 +85,28 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 				continue
 			}
 			name := c.name(f.Path)
+			isUnneeded := f.New == nil
+			mustStay := isUnneeded && c.mayBeReadLater(f)
 			switch {
+			case isUnneeded && isPlaceholder(f.Old) && (c.diff || mustStay):
+				continue // it has no code, and -diff has to pass after go generate
 			case c.diff:
 				stdout.Write(unified(name, f))
 				status = max(status, exitDiffers)
 				continue
 			case !c.dryRun:
+				if mustStay {
+					f.New = placeholder(f)
+				}
 				if err := f.Commit(); err != nil {
 					report(stderr, err)
 					status = exitError
 					continue
 				}
+			}
+			if isPlaceholder(f.New) {
+				fmt.Fprintf(stdout, "emptied %s, which go generate removes when it reads the file\n", name)
+				continue
 			}
 			fmt.Fprintf(stdout, "%s %s\n", c.verb(f), name)
 		}
@@ -145,6 +156,11 @@ stands for all its modules; if that root is a module itself, use the pattern "wo
 Add this line to a package, and go generate keeps its files up to date:
 
   //go:generate go tool distgen
+
+go generate fails if a file that it has listed is missing. So under go generate,
+distgen may empty an unneeded file instead, and go generate removes the file when it
+reads it. If an emptied file is left, as in a package that go generate did not visit
+afterwards, it is harmless: -diff ignores it, and you can delete it.
 
 In CI, distgen -diff ./... checks that the files are up to date. For tests behind
 build tags, run distgen with the same -tags. go generate -tags is enough if the

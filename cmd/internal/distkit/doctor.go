@@ -164,7 +164,7 @@ func (e *examination) print(s streams) {
 			details = append(details, strings.Split(rest, "\n")...)
 		}
 		for _, line := range details {
-			fmt.Fprintf(s.out, "      %s\n", line)
+			fmt.Fprintf(s.out, "      %s\n", strings.ReplaceAll(line, "go tool distkit", ownCommand()))
 		}
 	}
 	if !e.OK {

@@ -19,8 +19,9 @@ import (
 const helpHelp = `usage: go tool distkit help [topic]
 
 Explains a command, a word of a directive, an environment variable, a kind of fault
-or of gap, the code of a diagnosis, or a finding of distvet. The topics directives,
-env, faults and gaps are overviews. Without an argument, lists the commands.
+or of gap, a term of simulation, the code of a diagnosis, or a finding of distvet. The
+topics simulation, directives, env, faults and gaps are overviews. Without an argument,
+lists the commands.
 
 Examples:
 
@@ -31,6 +32,7 @@ Examples:
   go tool distkit help DIST_EXPLORE
   go tool distkit help power-off
   go tool distkit help tear
+  go tool distkit help yield
   go tool distkit help DIST-NODE-INIT-PANIC
   go tool distkit help beforeparallel
 
@@ -85,11 +87,8 @@ func helpOn(topic string) string {
 		return plain(f.Entry())
 	}
 	kind, _, _ := strings.Cut(strings.Trim(topic, "[]"), ":") // as copied from a gap's line
-	asFault, asGap := faultHelp(topic), gapHelp(kind)
-	if asFault != "" && asGap != "" {
-		asFault += "\n"
-	}
-	return asFault + asGap
+	meanings := []string{termHelp(topic), faultHelp(topic), gapHelp(kind)}
+	return strings.Join(slices.DeleteFunc(meanings, func(text string) bool { return text == "" }), "\n")
 }
 
 // overviews are the topics that list other topics.
@@ -159,7 +158,7 @@ func helpTopics() []string {
 	for _, f := range analyzer.Findings {
 		topics = append(topics, string(f.Code))
 	}
-	for _, name := range entryNames() {
+	for _, name := range append(termNames(), entryNames()...) {
 		if !slices.Contains(topics, name) {
 			topics = append(topics, name)
 		}
@@ -220,7 +219,10 @@ func wrap(lead, paragraph string) string {
 	var b strings.Builder
 	b.WriteString(lead)
 	column := len(lead)
+	// asCalled would miss the command if a line ended within it.
+	paragraph = strings.ReplaceAll(paragraph, "go tool distkit", "go\x00tool\x00distkit")
 	for i, word := range strings.Fields(paragraph) {
+		word = strings.ReplaceAll(word, "\x00", " ")
 		n := utf8.RuneCountInString(word)
 		switch {
 		case i == 0:
@@ -247,18 +249,20 @@ func listCommands(w io.Writer) {
 			fmt.Fprintf(&b, "  %-12s%s\n", c.name, c.short)
 		}
 	}
-	b.WriteString("Distkit runs tests against clusters of real processes.\n\nusage: go tool distkit <command> [arguments]\n\n")
+	b.WriteString("Distkit finds bugs in concurrent and distributed Go programs. It runs tests in a\n" +
+		"deterministic simulation, or against clusters of real processes.\n\nusage: go tool distkit <command> [arguments]\n\n")
 	list(commands[:commonCommands])
 	b.WriteString("\nMore commands:\n\n")
 	list(commands[commonCommands:])
 	b.WriteString("\nRun go tool distkit help <topic> for a command, the code of a diagnosis or finding, or:\n\n")
+	fmt.Fprintf(&b, "  %-12s%s\n", "simulation", "trials, seeds, yields and leaks")
 	for _, o := range overviews {
 		fmt.Fprintf(&b, "  %-12s%s\n", o.name, o.short)
 	}
 	b.WriteString(`
 Examples:
 
-  go tool distkit simulate ./...                   any project's tests, with five seeds each
+  go tool distkit simulate ./...                   this module's tests, with five seeds each
   go tool distkit test ./...                       all tests; nothing has to be generated first
   go tool distkit test -run TestLeader -count=10   go test flags are passed through
   go tool distkit search -for=5m ./...             look for bugs with the tests that call explore.Run

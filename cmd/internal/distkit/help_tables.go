@@ -27,7 +27,11 @@ func envHelp() string {
 	}
 	b.WriteString("\nEach of these overrides a key of distributed.toml, shown here with its default:\n\n")
 	for _, s := range config.Default().Settings() {
-		fmt.Fprintf(&b, "  %-37s%s = %s\n", s.Env, s.Key, s.Value)
+		if isUnsetList(s) {
+			fmt.Fprintf(&b, "  %-37s%s (not set)\n", s.Env, s.Key)
+		} else {
+			fmt.Fprintf(&b, "  %-37s%s = %s\n", s.Env, s.Key, s.Value)
+		}
 	}
 	b.WriteString(`
 Likewise, DIST_PROGRAM_ETCD_COMMAND overrides command in [program.etcd]. An empty variable
@@ -36,6 +40,9 @@ counts as unset. Run go tool distkit help <variable> for details, and go tool di
 `)
 	return b.String()
 }
+
+// isUnsetList reports whether a key must not be shown as [], because an empty list can mean something other than no key.
+func isUnsetList(s config.Setting) bool { return s.Value == "[]" && s.Source == "default" }
 
 // variableHelp returns "" for a variable that users do not set.
 func variableHelp(name string) string {
@@ -48,6 +55,9 @@ func variableHelp(name string) string {
 	for _, s := range config.Default().Settings() {
 		if s.Env == name {
 			key := fmt.Sprintf("It overrides the key %s of distributed.toml, whose default is %s.", s.Key, s.Value)
+			if isUnsetList(s) {
+				key = fmt.Sprintf("It overrides the key %s of distributed.toml, which is not set by default.", s.Key)
+			}
 			return name + "\n\n" + plain(s.Doc()+" "+key) + others
 		}
 	}

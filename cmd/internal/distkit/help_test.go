@@ -2,10 +2,17 @@ package distkit
 
 import (
 	"flag"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -33,6 +40,7 @@ func TestHelp(t *testing.T) {
 // TestHelpTopics: every topic has a text of its own, without Markdown.
 func TestHelpTopics(t *testing.T) {
 	markdown := regexp.MustCompile("(?m)^#|\\*\\*|`|\\]\\(")
+	splitCommand := regexp.MustCompile(`go\n\s*tool distkit|go tool\n\s*distkit`)
 	topicOf := make(map[string]string)
 	for _, topic := range helpTopics() {
 		text := helpOn(topic)
@@ -40,6 +48,9 @@ func TestHelpTopics(t *testing.T) {
 			t.Errorf("help %s is empty, or the same as help %s", topic, other)
 		}
 		topicOf[text] = topic
+		if splitCommand.MatchString(text) {
+			t.Errorf("help %s breaks a line within the command, which asCalled then cannot replace:\n%s", topic, text)
+		}
 		if mark := markdown.FindString(text); mark != "" {
 			t.Errorf("help %s has the Markdown %q:\n%s", topic, mark, text)
 		}
@@ -71,12 +82,71 @@ func TestHelpFromTables(t *testing.T) {
 		"[fault:power-off]": {"The gap fault"},
 		"search:":           {"The gap search"},
 		"search":            {"usage: "},
+		"simulation":        {"A simulation runs a test", "The gap simulation"},
+		"yield":             {"overtake", "atomic"},
+		"yields":            {"overtake"},
+		"seed":              {"-seed=N", "DIST_SEED=N"},
+		"leaks":             {"has leaked", "-leaks"},
+		"short-read":        {"The variation short-read", "recv(2)"},
 	} {
 		text := helpOn(topic)
 		for _, part := range want {
 			if !strings.Contains(text, part) {
 				t.Errorf("help %s lacks %q:\n%s", topic, part, text)
 			}
+		}
+	}
+}
+
+// Writing the defaults that the help shows into distributed.toml changes nothing.
+func TestHelpShowsTrueDefaults(t *testing.T) {
+	var file strings.Builder
+	for _, s := range config.Default().Settings() {
+		t.Setenv(s.Env, "")
+		_, value, hasDefault := strings.Cut(strings.Join(strings.Fields(helpOn(s.Env)), " "), "whose default is ")
+		value, _, _ = strings.Cut(value, ". Run ")
+		if isListed := strings.Contains(helpOn("env"), " "+s.Key+" = "+value); isListed != hasDefault {
+			t.Errorf("help env and help %s disagree about the default", s.Env)
+		}
+		if hasDefault {
+			file.WriteString(s.Key + " = " + value + "\n")
+		}
+	}
+	load := func(text string) *config.Config {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, config.FileName), []byte(text), 0o666); err != nil {
+			t.Fatal(err)
+		}
+		c, err := config.Load(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.File = ""
+		return c
+	}
+	if diff := cmp.Diff(load(""), load(file.String()), cmpopts.IgnoreUnexported(config.Config{})); diff != "" || file.Len() == 0 {
+		t.Errorf("the defaults change the configuration (-empty +written):\n%s\n%s", diff, &file)
+	}
+}
+
+// The help prints a gap's remedy alone, so it cannot continue or point into the line that reports the gap.
+func TestRemediesStandAlone(t *testing.T) {
+	dangling := regexp.MustCompile(`^(or|and|but) |^\w+ (it|that|this|them)\b|\b(to|does|do) that\b|\bthere\b|\bsuch an? `)
+	for _, k := range owed.Table {
+		if words := dangling.FindString(k.Remedy); words != "" {
+			t.Errorf("the remedy of %s depends on another text in %q: %s", k.Name, words, k.Remedy)
+		}
+	}
+}
+
+func TestIsBuiltOnDemand(t *testing.T) {
+	for executable, want := range map[string]bool{
+		"/tmp/go-build123/b001/exe/distkit":                    true,
+		"/cache/ab/" + strings.Repeat("ab", 32) + "-d/distkit": true,
+		"/home/me/r-and-d/distkit":                             false,
+	} {
+		if got := isBuiltOnDemand(filepath.FromSlash(executable)); got != want {
+			t.Errorf("%s: got %t, want %t", executable, got, want)
 		}
 	}
 }

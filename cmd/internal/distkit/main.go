@@ -107,7 +107,7 @@ var commands []*command
 
 func init() {
 	commands = []*command{
-		{"simulate", "find the flakes of any Go project's tests, in a simulation", simulateHelp, nil, true, setupSimulate},
+		{"simulate", "find the flakes of ordinary Go tests, in a simulation", simulateHelp, nil, true, setupSimulate},
 		{"test", "run go test and manage the tests' clusters", testHelp, nil, true, setupTest},
 		{"search", "run the searches of some packages for a given time", searchHelp, nil, false, setupSearch},
 		{"report", "render a run as an HTML timeline", reportHelp, reportedPackages, false, setupReport},
@@ -187,7 +187,7 @@ func asCalled(text string) string {
 	if name := installedAs(); name != "" {
 		return strings.NewReplacer("go tool distkit", name, "distkit ", name+" ").Replace(text)
 	}
-	return text
+	return strings.ReplaceAll(text, "go tool distkit", ownCommand())
 }
 
 // installedAs is the name by which PATH has this executable; "" if it does not.

@@ -145,6 +145,9 @@ func showConfig(asJSON bool, s streams) error {
 	tw := tabwriter.NewWriter(s.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(tw, "KEY\tVALUE\tFROM")
 	for _, k := range cfg.Settings() {
+		if isUnsetList(k) {
+			k.Value = "(not set)"
+		}
 		fmt.Fprintf(tw, "%s\t%s\t%s\n", k.Key, k.Value, k.Source)
 	}
 	if err := tw.Flush(); err != nil {

@@ -43,6 +43,9 @@ is still in progress, or was killed, the page ends at the last recorded event. T
 page contains the nodes' logs, so review it before you publish it. Its "?" button
 explains the symbols and keyboard shortcuts.
 
+Only tests that use dist keep a run. For other tests, distkit simulate prints all that
+it knows, and there is no report.
+
 If several packages failed in one distkit test or go test, each has its own run.
 The other runs are listed, and -all renders them all.
 
@@ -63,6 +66,9 @@ Examples:
 Exit status: 0, whatever the tests did; 1 if no such run was kept, 2 for usage
 and environment.
 `
+
+// onlyWithDist is for those who ask for a report after distkit simulate.
+const onlyWithDist = "tests that do not use dist have no report"
 
 // reportName is the page's file in the directory of a run.
 const reportName = "report.html"
@@ -212,7 +218,7 @@ func listOthers(w io.Writer, r *kept.Run, others []*kept.Run) {
 			fmt.Fprintln(w, "distkit report:", what, asCalled("were kept too (go tool distkit report -all renders them all):"))
 		}
 		for _, arg := range args {
-			fmt.Fprintf(w, asCalled("    go tool distkit report %s\n"), inert.Line(arg))
+			fmt.Fprintln(w, asCalled("    go tool distkit report"), inert.Line(arg))
 		}
 	}
 	list("other packages of the same test run", packages)
@@ -281,12 +287,12 @@ func chooseRun(ctx context.Context, arg string) (r *kept.Run, others []*kept.Run
 		if cfg.Artifacts.Keep == "never" {
 			return nil, nil, nothingKept(`nothing is kept: keep = "never" in [artifacts]; DIST_ARTIFACTS_KEEP=failed go tool distkit test keeps what fails`)
 		}
-		return nil, nil, nothingKept(fmt.Sprintf("nothing kept yet: no run in %s has events; tests leave events there if they fail, or always with DIST_ARTIFACTS_KEEP=always", base))
+		return nil, nil, nothingKept(fmt.Sprintf("nothing kept yet: no run in %s has events; tests leave events there if they fail, or always with DIST_ARTIFACTS_KEEP=always; %s", base, onlyWithDist))
 	}
 	here, elsewhere := ofModule(ctx, runs)
 	if arg == "" {
 		if len(here) == 0 {
-			return nil, nil, nothingKept(fmt.Sprintf("no run of this module was kept in %s, only runs of %s: name one of these packages", base, strings.Join(packagesIn(elsewhere), ", ")))
+			return nil, nil, nothingKept(fmt.Sprintf("no run of this module was kept in %s, only runs of %s: name one of these packages; %s", base, strings.Join(packagesIn(elsewhere), ", "), onlyWithDist))
 		}
 		r = withFailure(here[0], runs)
 		return r, r.Together(runs), nil

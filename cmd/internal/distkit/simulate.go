@@ -2,6 +2,7 @@ package distkit
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -29,7 +30,8 @@ const simulateHelp = `usage: go tool distkit simulate [flags] [packages] [-- go 
 Runs the tests that a project already has in a deterministic simulation, to find their
 flakes, leaks and deadlocks. Sleeps take no time, each seed gives the goroutines another
 schedule, and a failure prints a command that replays it exactly. The module need not
-mention dist, and none of its files changes.
+mention dist, and none of its files changes. In such a module, go tool cannot find this
+command. Run "go install ./cmd/distkit" in dist's checkout, and use the installed copy.
 
 Each test runs alone, with five seeds. What cannot be simulated runs once on real Go,
 and that verdict counts. The summary lists those tests, and why.
@@ -112,10 +114,17 @@ func ownCommand() string {
 	if name := installedAs(); name != "" {
 		return name
 	}
-	if self, _ := os.Executable(); strings.Contains(self, "go-build") { // go run or go tool
+	if self, _ := os.Executable(); isBuiltOnDemand(self) {
 		return rerun.Distkit()
 	}
 	return shellword.QuoteIfNeeded(os.Args[0])
+}
+
+// isBuiltOnDemand reports whether an executable is one that go run or go tool has built. It is then in a
+// temporary directory, or in an entry of the build cache, which GOCACHE may have moved.
+func isBuiltOnDemand(executable string) bool {
+	hash, isEntry := strings.CutSuffix(filepath.Base(filepath.Dir(executable)), "-d")
+	return isEntry && len(hash) == 2*sha256.Size || strings.Contains(executable, "go-build")
 }
 
 func (r *simulateRun) start(ctx context.Context) (err error) {

@@ -270,7 +270,7 @@ func (u *upping) tell(c owned, how string) error {
 	if err := c.printNodes(u.out); err != nil {
 		return fmt.Errorf("print the cluster: %w", err)
 	}
-	fmt.Fprintf(u.out, asCalled("to stop it: go tool distkit down %s\n"), c.ID)
+	fmt.Fprintln(u.out, asCalled("to stop it: go tool distkit down"), c.ID)
 	return nil
 }
 

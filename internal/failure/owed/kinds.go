@@ -37,7 +37,7 @@ var (
 	Search = &Kind{
 		Name: "search", SearchOnly: true,
 		Missed: "A search in the source is skipped, skips most trials, needs a build tag, or has no result.",
-		Remedy: "run it where it has what it needs",
+		Remedy: "run the search on a machine, and with the build tags, that it needs",
 	}
 	Plan = &Kind{
 		Name:   "plan",
@@ -57,12 +57,12 @@ var (
 	Simulation = &Kind{
 		Name:   "simulation",
 		Missed: "A test with `simulate` in its directive [has to run on real processes, or is skipped](simulation.md#what-cannot-be-simulated).",
-		Remedy: "or set DIST_SIMULATE=off",
+		Remedy: "remove what prevents the simulation, or set DIST_SIMULATE=off to ask for real processes",
 	}
 	Faked = &Kind{
 		Name: "faked", Advisory: true,
 		Missed: "A simulated test passes, but uses [something that the model fakes](simulation.md#what-the-runtime-fakes), such as the count of allocations.",
-		Remedy: "check that in a test that is not simulated",
+		Remedy: "run the test without the simulation too",
 	}
 	Outage = &Kind{
 		Name:   "outage",
@@ -77,7 +77,7 @@ var (
 	Hit = &Kind{
 		Name: "hit", SearchOnly: true,
 		Missed: "A kind of fault that was drawn, or that you asked for, never [hits](fault-kinds.md#hits), or an action is never called.",
-		Remedy: "search longer, or add work that it can hit",
+		Remedy: "search longer, or add work that the fault can hit",
 	}
 	Faultless = &Kind{
 		Name: "faultless", SearchOnly: true, Advisory: true,
@@ -92,7 +92,7 @@ var (
 	Disk = &Kind{
 		Name: "disk", SearchOnly: true,
 		Missed: "No node writes to its own directory, so disk faults and power failures have nothing to break.",
-		Remedy: "keep the data there, or accept this gap for a system that has none",
+		Remedy: "keep the data in the node's directory, or accept this gap for a system that has none",
 	}
 	Link = &Kind{
 		Name: "link", SearchOnly: true,
@@ -102,7 +102,7 @@ var (
 	Assertion = &Kind{
 		Name: "assertion", SearchOnly: true,
 		Missed: "A [`Sometimes` or `Reachable`](workloads.md#assertions-inside-a-program) never holds.",
-		Remedy: "search longer, or add requests that lead there",
+		Remedy: "search longer, or add requests that make the assertion hold",
 	}
 	Cause = &Kind{
 		Name: "cause", SearchOnly: true,
@@ -116,7 +116,7 @@ var (
 	Method = &Kind{
 		Name: "method", Required: true,
 		Missed: "A method of an [adapter](workloads.md#adapters) never succeeds, not even after healing.",
-		Remedy: "fix that method of the adapter, or remove it if it is optional",
+		Remedy: "fix the adapter's method, or remove it if it is optional",
 	}
 	Request = &Kind{
 		Name:   "request",
@@ -146,7 +146,7 @@ var (
 	Size = &Kind{
 		Name:   "size",
 		Missed: "Publishing large values to a [stream](streams.md#the-clients) always fails, but not with `history.ErrNotDone`.",
-		Remedy: "if the system limits their size, have Publish reject them with history.ErrNotDone",
+		Remedy: "if the system limits the size of values, have Publish reject larger ones with history.ErrNotDone",
 	}
 )
 
@@ -165,12 +165,12 @@ var (
 	Server = &Kind{
 		Name:   "server",
 		Missed: "In `Exchanges` or `Interleavings`, the group dials a server that is not a node.",
-		Remedy: "run that server as a node, or its handler with stub.Serve; for a server of your own, use explore.InProcess",
+		Remedy: "run the server as a node, or its handler with stub.Serve; for a server of your own, use explore.InProcess",
 	}
 	Exchange = &Kind{
 		Name:   "exchange",
 		Missed: "`explore.Except` leaves an exchange out. This gap is always accepted.",
-		Remedy: "remove it from explore.Except",
+		Remedy: "remove the exchange from explore.Except",
 	}
 	Unnamed = &Kind{
 		Name:   "unnamed",
@@ -180,17 +180,17 @@ var (
 	Refusal = &Kind{
 		Name:   "refusal",
 		Missed: "In `Exchanges`, the service gives up after an injected error reply, but your check assumes that every request succeeds.",
-		Remedy: "retry after such an error, or pass explore.AllowErrors and judge by calls",
+		Remedy: "have the service retry after an error reply, or pass explore.AllowErrors and judge by calls",
 	}
 	Worker = &Kind{
 		Name:   "worker",
 		Missed: "`Exchanges` cannot tell whether a [worker](exchanges.md#workers) has recovered.",
-		Remedy: "see to that, or sweep a group of one node",
+		Remedy: "make sure that dist can restart the workers, that one of them can serve alone, and that explore.Lease is longer than a takeover; or sweep a group of one node",
 	}
 	Redelivery = &Kind{
 		Name:   "redelivery",
 		Missed: "`Exchanges` loses a worker's acknowledgment, and has no `explore.Lease` that says how long to wait for redelivery.",
-		Remedy: "pass explore.Lease with the time after which the broker does that",
+		Remedy: "pass explore.Lease with the time after which the broker redelivers a message",
 	}
 	Encrypted = &Kind{
 		Name:   "encrypted",
@@ -230,7 +230,7 @@ var (
 	Stray = &Kind{
 		Name:   "stray",
 		Missed: "In `Interleavings`, a node of any group sends messages with the requests' id while it serves neither request, as an outbox relay or a worker does.",
-		Remedy: "if that work cannot race, name it in explore.Except; otherwise make it one of the two requests",
+		Remedy: "if the node's background work cannot race, name it in explore.Except; otherwise make it one of the two requests",
 	}
 	Together = &Kind{
 		Name: "together", Advisory: true,
@@ -240,7 +240,7 @@ var (
 	Late = &Kind{
 		Name: "late", Advisory: true,
 		Missed: "In `Exchanges` or `Interleavings`, the work for an id goes on when the next run has begun.",
-		Remedy: "have the request function wait for that work, or name it in explore.Except",
+		Remedy: "have the request function wait for the work that it starts, or name that work in explore.Except",
 	}
 	Transport = &Kind{
 		Name: "transport", Advisory: true,
@@ -255,7 +255,7 @@ var (
 	Subsector = &Kind{
 		Name:   "subsector",
 		Missed: "In `Crashes`, `verify` fails only after [a tear within a sector](crashes.md#the-states).",
-		Remedy: "other sizes may put a boundary there: drop an incomplete last record, or accept this gap if the store checks whole sectors",
+		Remedy: "values of other sizes may put a sector boundary at the tear: drop an incomplete last record, or accept this gap if the store checks whole sectors",
 	}
 	Recovery = &Kind{
 		Name:   "recovery",
@@ -265,7 +265,7 @@ var (
 	Verify = &Kind{
 		Name:   "verify",
 		Missed: "A storage sweep's `verify` passes even without the data that `fill` wrote.",
-		Remedy: "have it look up each acknowledged key",
+		Remedy: "have verify look up each acknowledged key",
 	}
 	Ack = &Kind{
 		Name: "ack", Advisory: true,
