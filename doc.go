@@ -1,4 +1,5 @@
-// Package dist runs a test against a cluster of real processes.
+// Package dist runs a test against a cluster of nodes, which are real processes or run in a
+// deterministic simulation.
 //
 // A directive above the test says what the test needs, and [Require] returns the cluster:
 //
@@ -15,6 +16,13 @@
 // function to completion, and [Call] also returns its result. On the node, [Self] tells the
 // function which node it is on, where to listen and where to keep data. Nodes can also run any
 // server binary or container image: see [Program].
+//
+// # Simulation
+//
+// Add the word simulate to the directive, and the same test runs with a simulated scheduler, clock,
+// network and disks. Sleeps then take no time, each seed gives the goroutines another schedule, and
+// a failure replays exactly. This works for pure Go on Linux. The command "distkit simulate" does
+// the same for ordinary tests that do not use dist. docs/simulation.md is the guide.
 //
 // # Packages
 //
