@@ -29,6 +29,7 @@ var dist = policy{
 		{commit: "9bd9a933eabe6ca97cebd450ca20cc59d8eae834"},
 		{commit: "c6e1504b417587d826d8032bb7d68a05b4e7d770"},
 		{commit: "799609a97988af85a74bd8ac729756747e014336"},
+		{commit: "cbb455839ff8ecdaac8912b6911ee80393bfd351"},
 	},
 	planned: []string{"analyzer/golangci", "examples/...", "stub"},
 	moves:   moves,
