@@ -118,7 +118,7 @@ func TestReleasedPlansWithStatements(t *testing.T) {
 	})
 }
 
-// The simulated plans of c6e1504b and 799609a9 are written back byte for byte. Otherwise their
+// The simulated plans of c6e1504b and later releases are written back byte for byte. Otherwise their
 // checksums would change, and they would count as edited. Package e2e/simulation replays them.
 func TestReleasedSimulatedPlans(t *testing.T) {
 	for _, name := range []string{
@@ -128,6 +128,12 @@ func TestReleasedSimulatedPlans(t *testing.T) {
 		"799609a9/search/testdata/dist/TestLateMessage/bfff57b8.json",
 		"799609a9/search/testdata/dist/TestYield/dc9bfe65.json",
 		"799609a9/search/testdata/dist/TestKnown/9aece158.json",
+		"cbb45583/search/testdata/dist/TestStorm/62e75381.json",
+		"cbb45583/search/testdata/dist/TestStorm/71830ed4.json",
+		"cbb45583/search/testdata/dist/TestStream/259f9653.json",
+		"cbb45583/search/testdata/dist/TestCrashPoint/85dbf18e.json",
+		"cbb45583/search/testdata/dist/TestCrashPoint/aac84e7e.json",
+		"cbb45583/search/testdata/dist/TestPause/b64ce485.json",
 	} {
 		text := readReleased(t, name)
 		plan, err := faultplan.Parse(name, []byte(text))
@@ -289,7 +295,7 @@ func TestReleasedFiles(t *testing.T) {
 	same(strings.Replace(text, `"version": 1`, `"version": 3`, 1), json.RawMessage(plan.Format()))
 
 	plans, err := fs.Glob(os.DirFS(released("")), "*/search/testdata/dist/*/*.json")
-	if err != nil || len(plans) != 12 {
+	if err != nil || len(plans) != 18 {
 		t.Fatalf("plans %q, %v", plans, err)
 	}
 	for _, name := range plans {

@@ -18,6 +18,9 @@ var (
 	releasedV5 = e2e.Tests("testdata/released/799609a9/search")
 )
 
+// releasedStorms has plans of version 5 too, from the first release with storms and InProcess.
+var releasedStorms = e2e.Tests("testdata/released/cbb45583/search")
+
 const noShrink = "DIST_EXPLORE_SHRINK=0 "
 
 // newReleasedProject returns a project with copies of a release's plans, because a replay may rewrite a plan to shrink it.
@@ -108,4 +111,53 @@ func TestReleasedOrders(t *testing.T) {
 		}
 	}
 	p.run(replays[0][3], replays[0][2]+" FIXED=1", 0, `--- PASS: TestOrders`)
+}
+
+// The plans of cbb45583 have storms, later messages of a stream, crash points, and yields that pause.
+func TestReleasedPlansWithStorms(t *testing.T) {
+	t.Parallel()
+	// A replay adapts a plan only if its own point or site does not bring the failure back.
+	const asSaved = `!adapted:`
+	const simulated = "DIST_SIMULATE=on " // on real processes, the storms would take minutes and prove nothing
+	for _, c := range []struct {
+		name, plan string
+		failure    []string
+		fixed      string // what the replay prints once the bug is fixed
+	}{
+		{"whole storm", "TestStorm/62e75381", []string{`the settings are empty`}, `hits: delay [1-9].*kill [1-9]`},
+		{"shrunk storm", "TestStorm/71830ed4", []string{`the settings are empty`}, `hits: delay [1-9].*kill [1-9]`},
+		{"stream", "TestStream/259f9653", []string{`gone back to an older version`, `later message of GET /watch`, asSaved}, `hits: late-message [1-9]`},
+		{"crash point", "TestCrashPoint/85dbf18e", []string{`the books do not balance`, asSaved}, `hits: kill-at [1-9]`},
+		{"counted operation", "TestCrashPoint/aac84e7e", []string{`the books do not balance`, asSaved}, `hits: kill-at [1-9]`},
+		{"pause", "TestPause/b64ce485", []string{`the label is stale`, asSaved}, `replayed testdata`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			p := newReleasedProject(t, releasedStorms)
+			p.run(c.plan, simulated+noShrink, 1, append(c.failure, `--- FAIL: `+c.plan, `the saved plan fails`)...)
+			p.run(c.plan, simulated+"FIXED=1 DIST_STRICT=1", 0, `--- PASS: `+c.plan, c.fixed)
+		})
+	}
+}
+
+// Each replay command that InProcess printed in cbb45583 runs its own order, or breaks its own
+// exchange, and no other. Like the sweep above, these share a binary with the searches.
+func TestReleasedInProcess(t *testing.T) {
+	p := newProject(t, releasedStorms)
+	printed, err := os.ReadFile(filepath.Join(releasedStorms.Dir(), "../sweeps.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const symptom = "the seat is sold twice" // followed by the calls that the database saw
+	replays := regexp.MustCompile(`(`+symptom+`.+\n)(?s:.*?)replay: (DIST_EXCHANGE=\S+) go test -v -run '(.+)'`).FindAllStringSubmatch(string(printed), -1)
+	if len(replays) != 14 {
+		t.Fatalf("sweeps.txt has %d replay commands, want 14", len(replays))
+	}
+	for _, replay := range replays {
+		failure, env, pattern := replay[1], replay[2], replay[3]
+		out := p.run(pattern, env, 1, regexp.QuoteMeta(failure))
+		if strings.Contains(strings.ReplaceAll(out, failure, ""), symptom) {
+			t.Errorf("%s %s has other failures too:\n%s", env, pattern, out)
+		}
+		p.run(pattern, env+" FIXED=1", 0, `--- PASS: `+strings.Trim(pattern, "^$"))
+	}
 }
