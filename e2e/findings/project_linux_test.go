@@ -8,9 +8,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/search/faultplan"
 )
 
-var whole = flag.Bool("whole", false, "run the long forms, which build with -race, -trimpath and instrumentation")
+var whole = flag.Bool("whole", false, "run the long forms, which search with fresh seeds, and build with -race, -trimpath and instrumentation")
 
 // A project is a user's directory, and the test binary that runs there.
 type project struct {
@@ -89,6 +91,20 @@ func (p *project) editPlans(test, old, new string) {
 	for _, path := range p.plans(test) {
 		p.must(os.WriteFile(path, []byte(strings.Replace(p.read(path), old, new, 1)), 0o600))
 	}
+}
+
+// replaceSteps gives the only plan of a test other steps. It renews the checksum, since a search does not shrink an edited plan.
+func (p *project) replaceSteps(test string, steps []faultplan.Step) {
+	p.Helper()
+	paths := p.plans(test)
+	if len(paths) != 1 {
+		p.Fatalf("saved plans: %q, want one", paths)
+	}
+	file, err := faultplan.Parse(paths[0], []byte(p.read(paths[0])))
+	p.must(err)
+	file.Steps = steps
+	file.Checksum = file.Sum()
+	p.must(file.Write(paths[0]))
 }
 
 // shifted returns Go source with a comment after each line, and a new literal at the start of each function.

@@ -9,9 +9,12 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )
@@ -23,7 +26,7 @@ type story struct {
 	bug, wrongFix []string
 	symptom       string
 	adapted       string // what the replay says after the right fix
-	long          bool
+	long          bool   // finding the bug takes luck; otherwise every step of the kind causes it
 }
 
 const locked = "\tmu.Lock()\n\tdefer mu.Unlock()\n"
@@ -51,6 +54,13 @@ var stories = map[string]story{
 		// The caller holds the lock, but still releases it in between.
 		wrongFix: []string{"\t\tfill(", "\t\tmu.Unlock()\n\t\tmu.Lock()\n\t\tfill("},
 	},
+}
+
+// threeKills has one step more than a shrunk plan may have, and the crash needs only any one of them.
+var threeKills = []faultplan.Step{killAt(100 * time.Millisecond), killAt(400 * time.Millisecond), killAt(700 * time.Millisecond)}
+
+func killAt(at time.Duration) faultplan.Step {
+	return faultplan.Step{At: faultplan.Duration(at), Kind: fault.Kill, Nodes: []faultplan.Target{"node-1"}, For: faultplan.Duration(100 * time.Millisecond)}
 }
 
 func TestStory(t *testing.T) {
@@ -91,7 +101,15 @@ func (s story) tell(p *project) {
 	p.write("distributed.toml", "[program.server]\npackage = \".\"\nargs = ['{{.Listen \"kv\"}}']\nports = [\"kv\"]\n"+s.config)
 	p.run("git", "init", "-q")
 
-	step("found", buggy, "", `found a failure.*`+s.symptom, "DIST_EXPLORE=10m", "DIST_EXPLORE_SHRINK=1ns")
+	found := `found a failure.*` + s.symptom
+	if *whole {
+		step("found", buggy, "", found, "DIST_EXPLORE=10m", "DIST_EXPLORE_SHRINK=1ns")
+	} else {
+		// The one trial of a plain go test is enough, whatever it draws. But the time for shrinking would depend on that.
+		step("found", buggy, "", found, "DIST_EXPLORE_SHRINK=1ns")
+		p.replaceSteps("TestServer", threeKills)
+	}
+	// DIST_EXPLORE resumes the shrinking. No search follows, because the plan fails.
 	step("shrunk", buggy, "", `shrinking.*repeats.*\n +[12] steps?[,:]`, "DIST_EXPLORE=10m")
 	p.run("git", "add", "testdata")
 
