@@ -40,9 +40,8 @@ func TestLeaseExpiresOnTheNode(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	const lease = 2 * time.Second
-	const seed = 1 // only about half of the seeds outlast a lease
 	var gap time.Duration
-	o := runTrial(t.Context(), t, trial.Spec{Name: "trial", Discard: true, Plan: faultplan.Plan{Seed: seed}}, func(t *T) {
+	body := func(t *T) {
 		c := dist.Require(t)
 		c.Serve(t.Context(), renewLease)
 		t.Faults(c, Only("pause"), Lease(lease))
@@ -50,15 +49,29 @@ func TestLeaseExpiresOnTheNode(t *testing.T) {
 		if gap, err = dist.Call(t.Context(), c.Node(0), longestGap, struct{}{}); err != nil {
 			t.Fatal(err)
 		}
-	})
+	}
+	space := replaySteps(t, `{"kind":"pause","nodes":["all"]}`, body).Space
+	o := runTrial(t.Context(), t, trial.Spec{Name: "trial", Discard: true, Plan: faultplan.Plan{Seed: seedThatOutlasts(t, space, lease)}}, body)
 	wantVerdict(t, o, judge.Passed, "")
 	if gap <= lease {
 		t.Errorf("the node has renewed its lease of %v at least every %v, so it never expired; the steps: %v", lease, gap, o.Plan.Steps)
 	}
+}
 
-	// It is the option that has caused the outage, and not the seed.
-	o.Space.Lease = 0
-	if steps := faultplan.Draw(seed, o.Space); slices.ContainsFunc(steps, func(s faultplan.Step) bool { return s.For > faultplan.Duration(lease/2) }) {
-		t.Errorf("the seed has long outages even without a lease, so choose another: %v", steps)
+// seedThatOutlasts returns a seed that draws an outage longer than a lease, and only because the space has that lease.
+func seedThatOutlasts(t *testing.T, space faultplan.Space, lease time.Duration) uint64 {
+	t.Helper()
+	outlasts := func(seed uint64, space faultplan.Space, d time.Duration) bool {
+		return slices.ContainsFunc(faultplan.Draw(seed, space), func(s faultplan.Step) bool { return s.For > faultplan.Duration(d) })
 	}
+	leaseless := space
+	leaseless.Lease = 0
+	const seeds = 1000 // about half of them qualify
+	for seed := uint64(1); seed <= seeds; seed++ {
+		if outlasts(seed, space, lease) && !outlasts(seed, leaseless, lease/2) {
+			return seed
+		}
+	}
+	t.Fatalf("none of %d seeds has an outage of over %v because of the lease, in the space %+v", seeds, lease, space)
+	return 0
 }

@@ -51,7 +51,8 @@ func TestSearchVisitsCrashPoints(t *testing.T) {
 		t.Skip(err)
 	}
 	s, only := newSubject(t), "-test.run=^TestSubjectWithPoints$"
-	s.run("in place", exitFail, `crash points: \d of 5 hit.*the settings are empty`, only, "-test.v", "DIST_EXPLORE=3m", "DIST_EXPLORE_SHRINK=0")
+	const budget = 150 // ten times the most that any of ten seeds has needed
+	s.match(s.find("in place", budget, only), `crash points: \d of 5 hit.*the settings are empty`)
 }
 
 func TestReplayOfCrashPoint(t *testing.T) {

@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -24,6 +26,14 @@ import (
 // envSubject tells TestSubject how to behave. It runs only as a child of the other tests here.
 const envSubject = "EXPLORE_TEST_SUBJECT"
 
+// Variables that leave TestSubject nothing to draw, for tests that have too few trials to rely on chance.
+const (
+	onlyKills = "EXPLORE_TEST_ONLY_KILLS=1"
+	alternate = "EXPLORE_TEST_ALTERNATE=1" // the trials are small and large in turn
+)
+
+func isSet(variable string) bool { return slices.Contains(os.Environ(), variable) }
+
 var remembered atomic.Bool
 
 // remember is a store whose data a kill erases.
@@ -35,13 +45,21 @@ func TestSubject(t *testing.T) {
 	if mode == "" {
 		t.Skip("other tests run this one")
 	}
+	kinds := []string{"kill", "pause"}
+	if isSet(onlyKills) {
+		kinds = []string{"kill"}
+	}
+	var trials atomic.Int64
 	explore.Run(t, func(t *explore.T) {
 		size := explore.Choose(t, "small", "large")
+		if isSet(alternate) {
+			size = []string{"small", "large"}[trials.Add(1)%2]
+		}
 		switch mode {
 		case "forgets", "fixed", "broken edit":
 			c := dist.Require(t)
 			dist.Call(t.Context(), c.Node(0), remember, struct{}{})
-			t.Faults(c, explore.Only("kill", "pause"), explore.Started(func(context.Context, *dist.Node) error { return nil }))
+			t.Faults(c, explore.Only(kinds...), explore.Started(func(context.Context, *dist.Node) error { return nil }))
 			if kept, err := dist.Call(t.Context(), c.Node(0), remember, struct{}{}); err != nil || !kept && mode == "forgets" || mode == "broken edit" {
 				t.Errorf("the write is lost: %v", err)
 			}
@@ -180,7 +198,7 @@ func TestRunFindsShrinksAndReplays(t *testing.T) {
 func TestPlainRunFailsWithoutShrinking(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
-	m := s.run("forgets", exitFail, `--- FAIL.*the write is lost.*DIST_EXPLORE_SHRINK=5m may reduce.*plan: +(\S+).*report: go tool distkit report '?([^'\n]+)'?\n`)
+	m := s.run("forgets", exitFail, `--- FAIL.*the write is lost.*DIST_EXPLORE_SHRINK=5m may reduce.*plan: +(\S+).*report: go tool distkit report '?([^'\n]+)'?\n`, onlyKills)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "replay.txt")))), `^go test [^\n]*\n`+m[1]+`\n$`)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "output.txt")))), `the write is lost.*repeats \d+ of \d+ times.*shrink: DIST_EXPLORE_SHRINK=5m go test.*hits: kill`)
 	s.match(string(must(os.ReadFile(filepath.Join(m[2], "plan.json")))), `"nodes": \["node-1"\],.*"kind":"kill"`)
@@ -237,7 +255,7 @@ func TestPlansOfATestThatDidNotRunAreAGap(t *testing.T) {
 func TestRunShowsItsOneTrial(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
-	m := s.run("fixed", exitPass, `1 trial, .*\n +1\. .*: kill .*report: go tool distkit report '?([^'\n]+)'?\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always")
+	m := s.run("fixed", exitPass, `1 trial, .*\n +1\. .*: kill .*report: go tool distkit report '?([^'\n]+)'?\n.*PASS\n`, "-test.v", "DIST_ARTIFACTS_KEEP=always", onlyKills)
 	if _, err := os.Stat(filepath.Join(m[1], "events.jsonl")); err != nil {
 		t.Errorf("no artifacts: %v", err)
 	}
@@ -346,6 +364,23 @@ func TestRunAndTestCache(t *testing.T) {
 // interrupt sends ^C when a line of the output has the text, checks the exit status, and returns the output.
 func (s subject) interrupt(mode string, status int, after string, args ...string) string {
 	s.Helper()
+	return s.interruptIf(mode, status, func(line string) bool { return strings.Contains(line, after) }, args...)
+}
+
+var progress = regexp.MustCompile(`: elapsed: [^,]*, (\d+) trial`)
+
+// find searches for a failure, and returns the output. Its budget is a number of trials, which a busy machine does not reduce.
+func (s subject) find(mode string, budget int, args ...string) string {
+	s.Helper()
+	isSpent := func(line string) bool {
+		m := progress.FindStringSubmatch(line)
+		return m != nil && must(strconv.Atoi(m[1])) >= budget
+	}
+	return s.interruptIf(mode, exitFail, isSpent, append(args, "-test.v", "-test.timeout=0", "DIST_EXPLORE=24h", "DIST_SEED=1", "DIST_EXPLORE_SHRINK=0")...)
+}
+
+func (s subject) interruptIf(mode string, status int, isDue func(line string) bool, args ...string) string {
+	s.Helper()
 	cmd := s.command(mode, args...)
 	pipe := must(cmd.StdoutPipe())
 	cmd.Stderr = cmd.Stdout
@@ -354,7 +389,7 @@ func (s subject) interrupt(mode string, status int, after string, args ...string
 	}
 	var out strings.Builder
 	for lines, sent := bufio.NewScanner(pipe), false; lines.Scan(); {
-		if out.WriteString(lines.Text() + "\n"); !sent && strings.Contains(lines.Text(), after) {
+		if out.WriteString(lines.Text() + "\n"); !sent && isDue(lines.Text()) {
 			sent = true
 			cmd.Process.Signal(os.Interrupt)
 		}
@@ -404,9 +439,9 @@ func TestRunGoesPastKnownFailures(t *testing.T) {
 	marked := strings.Replace(found, "{", `{"known": "issue 7",`, 1)
 	for _, plan := range []string{regexp.MustCompile(`"signature".*`).ReplaceAllString(marked, ""), marked} {
 		write(path, []byte(plan))
-		// A busy machine runs only the six trials that start at once. With this seed, they include both sizes.
+		// A busy machine runs only the six trials that start at once, and they have to include both sizes.
 		s.run("large fails", exitPass, `is a known failure: issue 7.*\(\d+ known\).*excused: \d+ trials? hit a known failure.*--- PASS: TestSubject/search`,
-			"-test.v", "DIST_EXPLORE=300ms", "DIST_SEED=1")
+			"-test.v", "DIST_EXPLORE=300ms", alternate)
 	}
 	s.run("large fails twice", exitFail, `found a failure.*another bug.*\nFAIL\n`, "-test.run=^TestSubject$/search", "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
 	s.run("passes", exitPass, `no longer fails \(\d+ tries passed.*remove "known".*\nPASS\n`)
