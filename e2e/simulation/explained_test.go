@@ -93,13 +93,16 @@ func TestDelve(t *testing.T) {
 
 func TestLeaseOfHours(t *testing.T) {
 	p := newProject(t, searches)
-	out := p.run("TestLongLease", "", 0, `longest outage.* 22h`, `!not covered`)
-	if operations, _ := strconv.Atoi(regexp.MustCompile(`(\d+) operations`).FindStringSubmatch(out)[1]); operations > 20_000 {
+	// Not every trial outlasts the lease, so let a search find one that does.
+	found := p.run("TestLongLease", search+"WAY=expire", 1, `the lease has expired`, replayCommand.String())
+	seed := replayCommand.FindStringSubmatch(found)[1]
+	out := p.run("TestLongLease", seed, 0, `longest outage.* 22h`, `!not covered`)
+	if operations, _ := strconv.Atoi(regexp.MustCompile(`(\d+) operations`).FindStringSubmatch(out)[1]); operations > 4000 {
 		t.Errorf("the clients have not rested:\n%s", out)
 	}
 	p.run("TestLongLease", "DIST_SIMULATE=off", 0, `not covered: .*no outage has outlasted the lease of 20h`)
 	p.run("TestLongLease", "WAY=clocks DIST_SEED=1", 0, `not covered: .*no outage has outlasted`)
-	p.run("TestLongLease", "WAY=expire", 1, `the lease has expired`)
+	p.run("TestLongLease", seed+" WAY=expire", 1, `the lease has expired`)
 	p.run("TestLongLease", "DIST_SIMULATE=off", 0, `not covered: .*take too long for real processes`, `!the saved plan fails`)
 }
 

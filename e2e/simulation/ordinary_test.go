@@ -87,7 +87,7 @@ func TestOrdinaryTestsThatFail(t *testing.T) {
 			p := newProject(t, searches)
 			env := "DIST_STRICT=1 DIST_EXPLORE_SHRINK=5m WAY=" + way
 			if way == "yield" { // five seeds miss that race one time in four
-				env += " DIST_EXPLORE=5m"
+				env = search + env
 			}
 			p.run("TestWay", env, 1, append(want, `--- FAIL: TestWay`)...)
 			if p.plans() != nil {
@@ -122,12 +122,26 @@ func TestTimeoutShowsTheLineOfOrdinaryTest(t *testing.T) {
 
 func TestRareFailureOfOrdinaryTestRepeats(t *testing.T) {
 	p := newProject(t, searches)
-	p.run("TestWay", "WAY=rare DIST_SEED=2", 0)
-	found := p.run("TestWay", "WAY=rare DIST_SEED=2 DIST_EXPLORE=10m", 1, `one seed in fifty`, `fails without any variation`, replayCommand.String(), fingerprint.String())
+	found := p.run("TestWay", p.passingSeed("TestWay", "WAY=rare")+" WAY=rare DIST_EXPLORE=10m", 1, `one seed in fifty`, `fails without any variation`, replayCommand.String(), fingerprint.String())
 	command := replayCommand.FindStringSubmatch(found)
 	for range 3 {
 		p.run(command[2], "WAY=rare "+command[1], 1, `after 1 seed`, fingerprint.FindString(found))
 	}
+}
+
+// passingSeed returns a setting of DIST_SEED with which a test passes. It is for tests that rarely fail.
+func (p project) passingSeed(pattern, env string) string {
+	p.t.Helper()
+	var out []byte
+	for n := range 10 {
+		seed := fmt.Sprint("DIST_SEED=", n+1)
+		var err error
+		if out, err = p.command(pattern, env+" DIST_EXPLORE_SHRINK=0 "+seed).CombinedOutput(); err == nil {
+			return seed
+		}
+	}
+	p.t.Fatalf("%s %s fails with each of ten seeds:\n%s", env, pattern, out)
+	return ""
 }
 
 func TestAllWithCoverage(t *testing.T) {

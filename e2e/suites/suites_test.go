@@ -173,7 +173,8 @@ var replay = regexp.MustCompile(`(?m)^replay: (.*TestFlakyTickets.*)`)
 func TestFlakesAreGroupedAndReplayed(t *testing.T) {
 	s := newShop(t)
 	summary := filepath.Join(t.TempDir(), "summary.md")
-	out := s.run("GITHUB_ACTIONS=true GITHUB_STEP_SUMMARY='"+summary+"' "+simulate+"-run=Flaky", 1,
+	// Each test stops at its first failure, so a wide margin of 200 seeds costs nothing.
+	out := s.run("GITHUB_ACTIONS=true GITHUB_STEP_SUMMARY='"+summary+"' "+simulate+"-count=40 -run=Flaky", 1,
 		`TestFlakyTickets in example.com/shop: the test fails with -seed=\d+, .*\n  flaky_test.go:27: sold twice: \d+\nit needs a goroutine that yields\n`,
 		`the same line fails TestFlakyTicketsAgain \(-seed=\d+\), TestFlakyOnAFake`,
 		`flaky_test.go:48: too slow\nit needs only a goroutine that pauses.* quick machine`,
