@@ -12,22 +12,25 @@ permissions:
   contents: read
 
 jobs:
+  # The commands are steps of .ci/steps.toml. Each job gets a new machine, which remembers no earlier pass.
+
   # The runner as users have it: no root, and no unprivileged user namespaces.
+  # For a change, the job checks runs the extended tests; at night they run here too.
   test:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-24.04, ubuntu-latest]
-        go: ["1.26", "1.27"]
+        include:
+          - { os: ubuntu-24.04, go: "1.26" }
+          - { os: ubuntu-latest, go: "1.27" }
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
           go-version: ${{ matrix.go }}
-      # dist behaves differently under CI. Its own tests set these variables where they test that.
-      - run: env -u CI -u GITHUB_ACTIONS DISTKIT_TEST_EXTENDED=1 go test -timeout=30m ./...
+      - run: .ci/run "hosted/${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || 'quick' }} tests"
       - uses: actions/upload-artifact@v6
         if: failure()
         with:
@@ -45,23 +48,17 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: go install github.com/go-delve/delve/cmd/dlv@v1.27.2
-      - run: env -u CI -u GITHUB_ACTIONS DISTKIT_TEST_EXTENDED=1 go test -timeout=30m ./internal/sim/... ./e2e/simulation
+      - run: .ci/run hosted/arm64
 
-  # What docs/reference/limits.md says works there. Most of dist's own tests need Linux.
   macos:
     runs-on: macos-latest
     timeout-minutes: 30
-    env:
-      DISTKIT_TEST_EXTENDED: "1"
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: go test -count=100 ./examples/note ./examples/quickstart ./examples/guide/calls
-      - run: go test -count=10 -run='^Test(Nodes|Serve|ProgramAndDamage|Explore)$' ./internal/engine/process/testdata/macos
-      - run: go test ./internal/sys/allowance
+      - run: .ci/run hosted/macOS
       - uses: actions/upload-artifact@v6
         if: failure()
         with:
@@ -71,7 +68,7 @@ jobs:
 
   checks:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v6
         with:

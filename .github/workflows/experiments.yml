@@ -17,6 +17,9 @@ jobs:
       names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
       - id: list
         shell: bash
         run: |
@@ -41,5 +44,5 @@ jobs:
       - uses: ./.github/actions/as-root
         with:
           script: .ci/nightly
-          argument: ^${{ matrix.name }}$
+          argument: ${{ matrix.name }}
           artifact: artifacts-experiment-${{ strategy.job-index }}

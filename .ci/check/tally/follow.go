@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,11 +16,11 @@ import (
 type event struct{ Action, Package, Test, Output string }
 
 // A skip is a test or a check that has not run.
-type skip struct{ step, test, message string }
+type skip struct{ test, message string }
 
-// follow prints what go test would have printed without -json, and returns the skipped tests. To run none counts as a skip.
+// follow prints what go test would have printed without -json, and returns the skipped tests. To pass none counts as a skip.
 func follow(w io.Writer, events io.Reader, verbose bool) ([]skip, error) {
-	f := follower{w: w, verbose: verbose, pending: make(map[string][]event)}
+	f := follower{w: w, verbose: verbose, pending: make(map[string][]event), parents: make(map[string]bool)}
 	lines := bufio.NewScanner(events)
 	lines.Buffer(nil, 64<<20)
 	for lines.Scan() {
@@ -33,8 +34,8 @@ func follow(w io.Writer, events io.Reader, verbose bool) ([]skip, error) {
 	for pkg := range f.pending { // go test was killed
 		f.flush(pkg)
 	}
-	if !f.ran {
-		f.skips = append(f.skips, skip{message: "go test has run no test"})
+	if !f.passed {
+		f.skips = append(f.skips, skip{message: "go test has passed no test"})
 	}
 	return f.skips, lines.Err()
 }
@@ -43,7 +44,8 @@ type follower struct {
 	w       io.Writer
 	verbose bool
 	pending map[string][]event // by package, the output that is shown if that fails
-	ran     bool
+	parents map[string]bool    // the tests that have subtests, each after its package
+	passed  bool               // a test without subtests has passed
 	skips   []skip
 }
 
@@ -53,12 +55,15 @@ func (f *follower) handle(e event) {
 	}
 	switch e.Action {
 	case "run":
-		f.ran = true
+		for parent := path.Dir(e.Test); parent != "." && parent != "/"; parent = path.Dir(parent) {
+			f.parents[e.Package+" "+parent] = true
+		}
 	case "output":
 		if !strings.HasPrefix(e.Output, "=== ") {
 			f.pending[e.Package] = append(f.pending[e.Package], e)
 		}
 	case "pass", "skip", "fail":
+		f.passed = f.passed || e.Action == "pass" && e.Test != "" && !f.parents[e.Package+" "+e.Test]
 		f.end(e)
 	}
 }

@@ -1,0 +1,8 @@
+module github.com/distkit/dist/internal/cicheck
+
+go 1.26.0
+
+require (
+	github.com/pelletier/go-toml/v2 v2.4.3
+	golang.org/x/sys v0.44.0
+)
