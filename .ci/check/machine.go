@@ -18,7 +18,16 @@ var goLocations = []string{
 	"GOPROXY", "GOSUMDB", "GOTELEMETRY", "GOTELEMETRYDIR", "GOTMPDIR",
 }
 
-// describeMachine returns what any verdict may depend on besides the checkout: the host, its kernel, the user and Go.
+// machineFiles identify the machine, and say whether tests can have user namespaces and ptrace, or are skipped.
+var machineFiles = []string{
+	"/etc/machine-id",
+	"/proc/sys/kernel/apparmor_restrict_unprivileged_userns",
+	"/proc/sys/kernel/unprivileged_userns_clone",
+	"/proc/sys/kernel/yama/ptrace_scope",
+	"/proc/sys/user/max_user_namespaces",
+}
+
+// describeMachine returns what any verdict may depend on besides the checkout: the host, its kernel, the user, what they may do, and Go.
 func describeMachine() (string, error) {
 	var goEnv map[string]string
 	out, err := output("go", "env", "-json")
@@ -38,8 +47,12 @@ func describeMachine() (string, error) {
 	if err := unix.Uname(&system); err != nil {
 		return "", fmt.Errorf("read the version of the kernel: %w", err)
 	}
-	id, _ := os.ReadFile("/etc/machine-id") // many containers have none; their caches are their own
-	return fmt.Sprintf("%q %s %d:%d %q", id, unix.ByteSliceToString(system.Release[:]), os.Geteuid(), os.Getegid(), goEnv), nil
+	facts := []any{goEnv, unix.ByteSliceToString(system.Release[:]), os.Geteuid(), os.Getegid(), unix.Access("/dev/fuse", unix.W_OK)}
+	for _, file := range machineFiles {
+		text, _ := os.ReadFile(file) // to lack one is a fact too
+		facts = append(facts, string(text))
+	}
+	return fmt.Sprintln(facts...), nil
 }
 
 func sameFile(a, b string) bool {

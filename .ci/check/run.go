@@ -31,7 +31,9 @@ func (r *runner) cheapestFirst(steps []*step) []*step {
 	})
 }
 
-func (r *runner) usualTime(s *step) time.Duration { return r.store.load(timingKey(s.name)).Wall }
+func (r *runner) usualTime(s *step) time.Duration {
+	return r.store.load(timingKey(s.name, r.budget)).Wall
+}
 
 // recall returns the record of a step for its present inputs, and whether that makes it needless to run the step.
 func (r *runner) recall(s *step) (last record, settled bool) {
@@ -117,8 +119,10 @@ func (r *runner) runTier(ctx context.Context, steps []*step) (results []result, 
 		steps = steps[1:]
 		last, settled := r.recall(s)
 		switch hasTime := r.hasTimeFor(s, last); {
-		case settled, !hasTime && last.Verdict != "": // a failure stands until there is time to try again
+		case settled:
 			results = append(results, result{record: last, remembered: true})
+		case !hasTime && last.Verdict != "":
+			results = append(results, result{record: last, remembered: true, note: "no time to try again"})
 		case ctx.Err() != nil:
 			results = append(results, result{record: record{Step: s.name}, note: "interrupted"})
 		case !hasTime:
@@ -145,7 +149,7 @@ func (r *runner) hasTimeFor(s *step, last record) bool {
 	if r.limit == 0 || s.tier.always || !r.progressed && last.Verdict == "" {
 		return true
 	}
-	return time.Since(r.began)+r.usualTime(s) <= r.limit
+	return time.Since(r.began)+max(r.usualTime(s), last.Wall) <= r.limit
 }
 
 func (r *runner) begin(s *step) (*attempt, error) {
@@ -219,5 +223,5 @@ func (r *runner) remember(a *attempt) error {
 	if err := r.store.save(key, a.record); err != nil || a.record.Verdict != passed {
 		return err
 	}
-	return r.store.save(timingKey(a.step.name), a.record)
+	return r.store.save(timingKey(a.step.name, r.budget), a.record)
 }

@@ -44,7 +44,7 @@ func TestSelection(t *testing.T) {
 func (f *fixture) took(step string, d time.Duration) {
 	s := store{filepath.Join(f.home, ".cache", "dist-ci")}
 	f.must(os.MkdirAll(s.dir, 0o700))
-	f.must(s.save(timingKey(step), record{Wall: d}))
+	f.must(s.save(timingKey(step, ""), record{Wall: d}))
 }
 
 func TestRunWithATime(t *testing.T) {
@@ -60,7 +60,7 @@ func TestRunWithATime(t *testing.T) {
 func TestRunsWithATimeGetPastAFailure(t *testing.T) {
 	f := newFixture(t, rowOf("lint", "broken", "false")+rowOf("test", "test", "")+rowOf("slow", "slow", ""))
 	f.run(exitFailed, "broken test", "-for=1ns")
-	f.run(exitFailed, "test slow", "-for=1ns").has(`^FAILED .* broken +ran `)
+	f.run(exitFailed, "test slow", "-for=1ns").has(`^FAILED .* broken +ran .*no time to try again`)
 }
 
 func TestFreshRunCanBeContinued(t *testing.T) {

@@ -54,7 +54,9 @@ func openStore() (store, error) {
 }
 
 // timingKey is the key of a step's latest pass, whatever its inputs were. That record only says how long the step takes.
-func timingKey(step string) string { return fmt.Sprintf("timing-%x", sha256.Sum256([]byte(step))) }
+func timingKey(step, budget string) string {
+	return fmt.Sprintf("timing-%x", sha256.Sum256([]byte(step+"\n"+budget)))
+}
 
 func (s store) file(key string) string { return filepath.Join(s.dir, key+".record") }
 

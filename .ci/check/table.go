@@ -25,10 +25,10 @@ type tier struct {
 }
 
 var (
-	lintTier = &tier{name: "lint", lanes: 1, env: []string{"CI=true", "DISTKIT_TEST_EXTENDED=1", "GOGC=400"}}
-	testTier = &tier{name: "test", lanes: 1, always: true, env: []string{"CI=true", "DISTKIT_TEST_EXTENDED="}}
+	lintTier = &tier{name: "lint", lanes: 1, env: slices.Concat(withCI, []string{"GOGC=400"})}
+	testTier = &tier{name: "test", lanes: 1, always: true, env: slices.Concat(withCI, []string{"DISTKIT_TEST_EXTENDED="})}
 	// These tests often wait, for elections or for a daemon.
-	slowTier       = &tier{name: "slow", lanes: 2, env: []string{"CI=true", "DISTKIT_TEST_EXTENDED=1"}}
+	slowTier       = &tier{name: "slow", lanes: 2, env: withCI}
 	hostedTier     = &tier{name: "hosted", lanes: 1, byName: true, env: withoutCI}
 	gateTier       = &tier{name: "gate", lanes: 1, nightly: true, env: withoutCI}
 	experimentTier = &tier{name: "experiment", lanes: 1, nightly: true, env: withoutCI}
@@ -36,6 +36,7 @@ var (
 	tiers = []*tier{lintTier, testTier, slowTier, hostedTier, gateTier, experimentTier}
 
 	// dist allows fewer nodes under CI, and waits longer.
+	withCI    = []string{"CI=true", "GITHUB_ACTIONS=", "DISTKIT_TEST_EXTENDED=1"}
 	withoutCI = []string{"CI=", "GITHUB_ACTIONS=", "DISTKIT_TEST_EXTENDED=1"}
 )
 
@@ -194,7 +195,7 @@ func (t *table) dependsOn(s *step, file string) bool {
 }
 
 // selected returns the steps of .ci/nightly or of .ci/run that any selector matches, or all if there is no selector.
-// A selector is a job, the name of a step or, if it is neither, a regular expression for names.
+// A selector is a job or else a regular expression for names. A step of a tier with byName needs its job or its whole name.
 func (t *table) selected(nightly bool, selectors []string) ([]*step, error) {
 	steps := filter(t.steps, func(s *step) bool { return s.tier.nightly == nightly })
 	if len(selectors) == 0 {
@@ -202,13 +203,13 @@ func (t *table) selected(nightly bool, selectors []string) ([]*step, error) {
 	}
 	var chosen []*step
 	for _, selector := range selectors {
-		matches := filter(steps, func(s *step) bool { return s.name == selector || slices.Contains(s.jobs, selector) })
+		matches := filter(steps, func(s *step) bool { return slices.Contains(s.jobs, selector) })
 		if len(matches) == 0 {
 			pattern, err := regexp.Compile(selector)
 			if err != nil {
 				return nil, fmt.Errorf("select steps: %w", err)
 			}
-			matches = filter(steps, func(s *step) bool { return !s.tier.byName && pattern.MatchString(s.name) })
+			matches = filter(steps, func(s *step) bool { return s.name == selector || !s.tier.byName && pattern.MatchString(s.name) })
 		}
 		if len(matches) == 0 {
 			return nil, fmt.Errorf("no job or step matches %q; -list prints their names", selector)

@@ -44,5 +44,5 @@ jobs:
       - uses: ./.github/actions/as-root
         with:
           script: .ci/nightly
-          argument: ${{ matrix.name }}
+          argument: ^${{ matrix.name }}$
           artifact: artifacts-experiment-${{ strategy.job-index }}

@@ -24,6 +24,15 @@ var pages = map[string]string{
 	"tutorial.md":   "",
 }
 
+// TestOtherPagesHaveNoCommands is quick, so that an edit of any page need not run TestGuide.
+func TestOtherPagesHaveNoCommands(t *testing.T) {
+	for name, text := range manual(t, script.Repository(t)) {
+		if _, ok := pages[name]; !ok && slices.ContainsFunc(blocksOf(text), func(b block) bool { return b.runs() }) {
+			t.Errorf("%s has commands, and is not in the table of TestGuide", name)
+		}
+	}
+}
+
 // TestGuide does what the pages say, to the letter: commands of a block "sh" have to
 // succeed; a block "console" has commands, after "$ ", and lines that each of them
 // prints. What only takes time is left out: see replace. TestWorkflow runs the CI workflow.
@@ -36,9 +45,6 @@ func TestGuide(t *testing.T) {
 	for name, text := range manual(t, root) {
 		dir, ok := pages[name]
 		if !ok {
-			if slices.ContainsFunc(blocksOf(text), func(b block) bool { return b.runs() }) {
-				t.Errorf("%s has commands, and is not in the table of this test", name)
-			}
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
