@@ -115,7 +115,7 @@ func TestFailureIsNotRememberedAndReplacesAPass(t *testing.T) {
 func TestSkippedStepIsNotRemembered(t *testing.T) {
 	f := newFixture(t, rowOf("slow", "browser", `give_up "no browser"; false`))
 	for range 2 {
-		f.run(0, "browser").has(`^NOT CHECKED: browser: : no browser$`, `^skipped .* browser +no browser`, `0 passed, 0 failed, 1 skipped`)
+		f.run(0, "browser").has(`^NOT CHECKED: no browser\n +browser$`, `^skipped .* browser +no browser`, `0 passed, 0 failed, 1 skipped`)
 	}
 	f.run(exitFailed, "browser", "-strict").has(`allows no unexpected skip`)
 }
@@ -123,9 +123,9 @@ func TestSkippedStepIsNotRemembered(t *testing.T) {
 func TestSkippedTestsOfARememberedStepAreListed(t *testing.T) {
 	f := newFixture(t, rowOf("slow", "tests", `printf 'TestC\tno compiler\n' >>"$TALLY_FILE"`, `inputs = []`))
 	f.run(0, "tests", "-strict")
-	f.run(0, "", "-strict").has(`^skipped as expected: It is optional.\n +TestC$`)
+	f.run(0, "", "-strict").has(`^skipped as expected: It is optional.\n +tests: TestC$`)
 	f.sh("echo >.ci/skips")
-	f.run(exitFailed, "tests", "-strict").has(`^NOT CHECKED: tests: TestC: no compiler$`)
+	f.run(exitFailed, "tests", "-strict").has(`^NOT CHECKED: no compiler\n +tests: TestC$`)
 }
 
 func TestDailyStep(t *testing.T) {

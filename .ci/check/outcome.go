@@ -88,7 +88,7 @@ func (o *outcome) print(w io.Writer, expected expectations) {
 	table.Flush()
 
 	if len(o.changed) > 0 {
-		fmt.Fprintf(w, "\nFAILED: files of the checkout changed during the run. If you did not edit them, a step has:\n%s", indented(o.changed))
+		fmt.Fprintf(w, "\nFAILED: files of the checkout changed during the run. If you did not edit them, a step has:\n%s", indented(firstFew(o.changed)))
 	}
 	if left := o.count(""); left > 0 {
 		fmt.Fprintf(w, "\nsteps left: %d; run the command again, without -fresh\n", left)
@@ -96,11 +96,13 @@ func (o *outcome) print(w io.Writer, expected expectations) {
 	fmt.Fprintf(w, "\nthis run took %s\nsteps: %d passed, %d failed, %d skipped\n", seconds(o.wall), o.count(passed), o.count(failed), o.count(skipped))
 }
 
-// indented returns the first few items on a line each, and the number of the others.
-func indented(items []string) string {
+// firstFew returns the first few items, and one more that counts the others.
+func firstFew(items []string) []string {
 	const shown = 8
-	if len(items) > shown+1 {
-		items = append(items[:shown:shown], fmt.Sprintf("and %d more", len(items)-shown))
+	if len(items) <= shown+1 {
+		return items
 	}
-	return "    " + strings.Join(items, "\n    ") + "\n"
+	return append(items[:shown:shown], fmt.Sprintf("and %d more", len(items)-shown))
 }
+
+func indented(lines []string) string { return "    " + strings.Join(lines, "\n    ") + "\n" }

@@ -174,10 +174,10 @@ func (r *runner) execute(ctx context.Context, a *attempt) {
 		return
 	}
 	a.record.Verdict = failed
-	switch unexpected := r.expected.unexpected(a.step.name, skips); {
+	switch {
 	case err != nil || readErr != nil:
 		a.why = errors.Join(err, readErr).Error()
-	case r.strict && len(unexpected) > 0:
+	case r.strict && !r.expected.cover(a.step.name, skips):
 		a.why = "-strict allows no unexpected skip: install what is missing, or give the reason in " + skipsFile
 	case slices.ContainsFunc(skips, skip.isCheck):
 		a.record.Verdict = skipped

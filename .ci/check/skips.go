@@ -1,11 +1,11 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -18,9 +18,6 @@ const skipsFile = ".ci/skips"
 type skip struct{ Test, Message string }
 
 func (s skip) isCheck() bool { return s.Test == "" }
-
-// in returns the text that the patterns of .ci/skips are for.
-func (s skip) in(step string) string { return step + ": " + s.Test + ": " + s.Message }
 
 // readSkips reads the file to which tally and the function skip of .ci/tools append. If there is none, nothing was skipped.
 func readSkips(file string) (skips []skip, err error) {
@@ -75,38 +72,38 @@ func readExpectations(path string) (list expectations, err error) {
 
 // reason returns why a skip of a step is expected, or "" if it is not.
 func (list expectations) reason(step string, s skip) string {
+	text := step + ": " + s.Test + ": " + s.Message
 	for _, e := range list {
-		if slices.ContainsFunc(e.patterns, func(p *regexp.Regexp) bool { return p.MatchString(s.in(step)) }) {
+		if slices.ContainsFunc(e.patterns, func(p *regexp.Regexp) bool { return p.MatchString(text) }) {
 			return e.reason
 		}
 	}
 	return ""
 }
 
-// unexpected returns those of a step's skips that have no reason.
-func (list expectations) unexpected(step string, skips []skip) []skip {
-	return filter(skips, func(s skip) bool { return list.reason(step, s) == "" })
+// cover reports whether each of a step's skips is expected.
+func (list expectations) cover(step string, skips []skip) bool {
+	return !slices.ContainsFunc(skips, func(s skip) bool { return list.reason(step, s) == "" })
 }
 
-// report prints the skips under their reasons, and the unexpected ones last. It includes those of remembered steps.
+// report prints the skips under their reasons, and then the unexpected ones under their messages.
+// It includes those of remembered steps.
 func (list expectations) report(w io.Writer, results []result) {
-	byReason := make(map[string][]string)
+	expected, unexpected := make(map[string][]string), make(map[string][]string)
 	for _, r := range results {
 		for _, s := range r.Skips {
+			name := strings.TrimSuffix(r.Step+": "+s.Test, ": ")
 			if reason := list.reason(r.Step, s); reason != "" {
-				byReason[reason] = append(byReason[reason], cmp.Or(s.Test, r.Step))
+				expected[reason] = append(expected[reason], name)
+			} else {
+				unexpected[s.Message] = append(unexpected[s.Message], name)
 			}
 		}
 	}
-	for _, e := range list {
-		if tests := byReason[e.reason]; tests != nil {
-			slices.Sort(tests)
-			fmt.Fprintf(w, "skipped as expected:%s\n%s", e.reason, indented(slices.Compact(tests)))
-		}
+	for _, reason := range slices.Sorted(maps.Keys(expected)) {
+		fmt.Fprintf(w, "skipped as expected:%s\n%s", reason, indented(firstFew(expected[reason])))
 	}
-	for _, r := range results {
-		for _, s := range list.unexpected(r.Step, r.Skips) {
-			fmt.Fprintf(w, "NOT CHECKED: %s\n", s.in(r.Step))
-		}
+	for _, message := range slices.Sorted(maps.Keys(unexpected)) {
+		fmt.Fprintf(w, "NOT CHECKED: %s\n%s", message, indented(unexpected[message]))
 	}
 }
