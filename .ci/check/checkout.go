@@ -55,7 +55,8 @@ func readState(name string) (fileState, error) {
 	case unix.S_IFLNK:
 		var target string
 		target, err = os.Readlink(name)
-		data = []byte(target)
+		data, _ = os.ReadFile(name) // it need not lead to a file
+		data = append(data, target...)
 	}
 	return fileState{fmt.Sprintf("%o %x", stat.Mode&(unix.S_IFMT|unix.S_IXUSR), sha256.Sum256(data)), stat.Ctim}, err
 }

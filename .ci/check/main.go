@@ -32,7 +32,7 @@ for as long as it finds nothing.
   -strict    fail a step that skips a test or a check, unless .ci/skips gives the reason
 
 The exit status is 1 if a step fails or the checkout changes, 2 if the steps cannot be run,
-and 3 if some are left for the next run.
+and 3 if some are left for the next run, as after an interrupt.
 `
 
 const (
@@ -82,6 +82,9 @@ func parseOptions(args []string) (o options) {
 
 // check does what o asks for in the checkout that is the working directory, and returns the exit status.
 func check(ctx context.Context, o options) (status int, err error) {
+	if o.limit < 0 {
+		return 0, fmt.Errorf("-for=%s is negative", o.limit)
+	}
 	r := &runner{options: o, began: time.Now()}
 	if r.table, err = readTable(tableFile); err != nil {
 		return 0, err

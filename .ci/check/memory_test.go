@@ -71,6 +71,14 @@ func TestStepWithoutInputsDependsOnEveryFile(t *testing.T) {
 	f.run(0, "") // the earlier record is still there
 }
 
+func TestLinkStandsForItsTarget(t *testing.T) {
+	f := newFixture(t, appRow)
+	f.sh("ln -s ../other/other.go lib/link.go")
+	f.run(0, "app")
+	f.sh("echo >>other/other.go")
+	f.run(0, "app")
+}
+
 func TestClonesShareRecords(t *testing.T) {
 	f := newFixture(t, appRow)
 	f.env = append(f.env, "GOWORK=")
@@ -121,7 +129,7 @@ func TestSkippedStepIsNotRemembered(t *testing.T) {
 }
 
 func TestSkippedTestsOfARememberedStepAreListed(t *testing.T) {
-	f := newFixture(t, rowOf("slow", "tests", `printf 'TestC\tno compiler\n' >>"$TALLY_FILE"`, `inputs = []`))
+	f := newFixture(t, rowOf("slow", "tests", `printf 'TestC\tno compiler\n' >>"$TALLY_FILE"`, `inputs = ["@lib"]`))
 	f.run(0, "tests", "-strict")
 	f.run(0, "", "-strict").has(`^skipped as expected: It is optional.\n +tests: TestC$`)
 	f.sh("echo >.ci/skips")

@@ -21,7 +21,7 @@ type result struct {
 func (r result) label() string {
 	switch {
 	case r.Verdict == "":
-		return "not run"
+		return "left"
 	case r.Verdict == failed:
 		return "FAILED"
 	case r.Verdict == passed && r.remembered:
@@ -87,13 +87,13 @@ func (o *outcome) print(w io.Writer, expected expectations) {
 	}
 	table.Flush()
 
+	fmt.Fprintf(w, "\nthis run took %s\nsteps: %d passed, %d failed, %d skipped\n", seconds(o.wall), o.count(passed), o.count(failed), o.count(skipped))
 	if len(o.changed) > 0 {
 		fmt.Fprintf(w, "\nFAILED: files of the checkout changed during the run. If you did not edit them, a step has:\n%s", indented(firstFew(o.changed)))
 	}
 	if left := o.count(""); left > 0 {
-		fmt.Fprintf(w, "\nsteps left: %d; run the command again, without -fresh\n", left)
+		fmt.Fprintf(w, "\nsteps left: %d; to go on, run the command again (but not with -fresh)\n", left)
 	}
-	fmt.Fprintf(w, "\nthis run took %s\nsteps: %d passed, %d failed, %d skipped\n", seconds(o.wall), o.count(passed), o.count(failed), o.count(skipped))
 }
 
 // firstFew returns the first few items, and one more that counts the others.

@@ -109,6 +109,9 @@ func (r *runner) runTier(ctx context.Context, steps []*step) (results []result, 
 		if len(steps) == 0 || running == steps[0].tier.lanes {
 			a := <-ended
 			running--
+			if err := r.store.checkSpace(); err != nil {
+				return nil, err
+			}
 			if r.world, err = r.table.observe(); err != nil {
 				return nil, err
 			}

@@ -52,7 +52,7 @@ func TestRunWithATime(t *testing.T) {
 	f.took("longest", 3*time.Hour)
 	f.took("long", 2*time.Hour)
 	f.took("short", time.Minute)
-	f.run(exitUnfinished, "short", "-nightly", "-for=1h").has(`^not run .* long +no time left`, `^steps left: 2;`)
+	f.run(exitUnfinished, "short", "-nightly", "-for=1h").has(`^left .* long +no time left`, `^steps left: 2;`)
 	f.run(exitUnfinished, "long", "-nightly", "-for=1h")
 	f.run(0, "longest", "-nightly", "-for=1h")
 }
@@ -122,14 +122,27 @@ func TestKillInTheMiddle(t *testing.T) {
 	}
 }
 
+func TestFullStoreIsNotBlamedOnAStep(t *testing.T) {
+	f := newFixture(t, rowOf("lint", "chatty", "head -c 1M /dev/zero"))
+	// To a writer, a limit on the size of files is like a full disk.
+	cmd, out := f.command("bash", "-c", `ulimit -f 32; exec "$0"`, os.Args[0])
+	if cmd.Run(); cmd.ProcessState.ExitCode() != exitError {
+		t.Errorf("got %v, want exit status %d", cmd.ProcessState, exitError)
+	}
+	printed{t, out.String()}.has(`keep the output of a step: .*free some space`)
+}
+
 func TestMistakesInTheTable(t *testing.T) {
 	for want, rows := range map[string]string{
-		`steps.toml:11: `:                     "[[slow]]\nname = 'a'\ninput = []\n",
-		`step "a": it needs a name and a`:     "[[slow]]\nname = 'a'\n",
-		`another step has that name`:          rowOf("lint", "a", "") + rowOf("gate", "a", ""),
-		`there is no area "libs"`:             rowOf("slow", "a", "", `inputs = ["@libs"]`),
-		`there is no \[tools.browser\]`:       rowOf("slow", "a", "", `tools = ["browser"]`),
-		`steps.toml: step "a-x": .*that name`: rowOf("slow", "a-x", "", `each = ["1", "2"]`),
+		`steps.toml:11: .*input`:                "[[slow]]\nname = 'a'\ninput = []\n",
+		`step "a": it needs a name and a`:       "[[slow]]\nname = 'a'\n",
+		`another step has that name`:            rowOf("lint", "a", "") + rowOf("gate", "a", ""),
+		`there is no area "libs"`:               rowOf("slow", "a", "", `inputs = ["@libs"]`),
+		`there is no \[tools.browser\]`:         rowOf("slow", "a", "", `tools = ["browser"]`),
+		`steps.toml: step "a-x": .*in the name`: rowOf("slow", "a-x", "", `each = ["1", "2"]`),
+		`"a{each}": .*needs values`:             rowOf("slow", "a{each}", "", `each = []`),
+		`"a": .*needs values`:                   rowOf("slow", "a", "echo {each}"),
+		`empty list of inputs`:                  rowOf("slow", "a", "", `inputs = []`),
 	} {
 		t.Run(want, func(t *testing.T) { newFixture(t, rows).run(exitError, "").has(want) })
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -85,6 +86,19 @@ func (s store) save(key string, r record) error {
 		return err
 	}
 	return os.WriteFile(s.file(key), fmt.Appendf(checksum(key, body), "\n%s", body), 0o600)
+}
+
+// checkSpace fails if the store is full. Logs and lists of skips are then incomplete, and so no verdict can be trusted.
+func (s store) checkSpace() error {
+	probe, err := os.CreateTemp(s.dir, "*.probe")
+	if err == nil {
+		_, err = probe.Write(make([]byte, 64<<10))
+		err = errors.Join(err, probe.Close(), os.Remove(probe.Name()))
+	}
+	if err != nil {
+		return fmt.Errorf("keep the output of a step: %w; free some space, or set XDG_CACHE_HOME to another directory", err)
+	}
+	return nil
 }
 
 func (s store) forget(key string) error { return os.RemoveAll(s.file(key)) }

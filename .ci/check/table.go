@@ -73,6 +73,19 @@ type row struct {
 	Run    string
 }
 
+func (r row) validate() error {
+	hasEach := len(r.Each) > 0
+	switch {
+	case r.Name == "" || strings.TrimSpace(r.Run) == "":
+		return errors.New("it needs a name and a command")
+	case strings.Contains(r.Name, "{each}") != hasEach, strings.Contains(r.Run, "{each}") && !hasEach:
+		return errors.New("values in the key each need {each} in the name, and {each} needs values")
+	case r.Inputs != nil && len(r.Inputs) == 0:
+		return errors.New("it has an empty list of inputs; without the key, it depends on the whole checkout")
+	}
+	return nil
+}
+
 // A step is a check that has a verdict of its own.
 type step struct {
 	name    string
@@ -94,7 +107,7 @@ func readTable(file string) (*table, error) {
 	err = toml.NewDecoder(bytes.NewReader(text)).DisallowUnknownFields().Decode(t)
 	if at, ok := errors.AsType[*toml.DecodeError](err); ok {
 		line, _ := at.Position()
-		return nil, fmt.Errorf("%s:%d: %w", file, line, at)
+		return nil, fmt.Errorf("%s:%d: %w %s", file, line, at, strings.Join(at.Key(), "."))
 	}
 	if err == nil {
 		err = t.expand()
@@ -109,6 +122,9 @@ func (t *table) expand() error {
 	rows := map[*tier][]row{lintTier: t.Lint, testTier: t.Test, slowTier: t.Slow, hostedTier: t.Hosted, gateTier: t.Gate, experimentTier: t.Experiment}
 	for _, tier := range tiers {
 		for _, r := range rows[tier] {
+			if err := r.validate(); err != nil {
+				return fmt.Errorf("step %q: %w", r.Name, err)
+			}
 			if r.Each == nil {
 				r.Each = []string{""}
 			}
@@ -125,9 +141,6 @@ func (t *table) expand() error {
 func (t *table) add(tier *tier, r row, each string) error {
 	fill := strings.NewReplacer("{each}", each).Replace
 	s := &step{name: fill(r.Name), tier: tier, command: fill(r.Run), tools: append([]string{baseTool}, r.Tools...), daily: r.Daily}
-	if s.name == "" || strings.TrimSpace(s.command) == "" {
-		return errors.New("it needs a name and a command")
-	}
 	if slices.ContainsFunc(t.steps, func(other *step) bool { return other.name == s.name }) {
 		return errors.New("another step has that name")
 	}

@@ -18,8 +18,8 @@ type event struct{ Action, Package, Test, Output string }
 // A skip is a test or a check that has not run.
 type skip struct{ test, message string }
 
-// follow prints what go test would have printed without -json, and returns the skipped tests. To pass none counts as a skip.
-func follow(w io.Writer, events io.Reader, verbose bool) ([]skip, error) {
+// follow prints what go test would have printed without -json, and returns the skipped tests, and whether any has passed.
+func follow(w io.Writer, events io.Reader, verbose bool) (skips []skip, passed bool, err error) {
 	f := follower{w: w, verbose: verbose, pending: make(map[string][]event), parents: make(map[string]bool)}
 	lines := bufio.NewScanner(events)
 	lines.Buffer(nil, 64<<20)
@@ -34,10 +34,7 @@ func follow(w io.Writer, events io.Reader, verbose bool) ([]skip, error) {
 	for pkg := range f.pending { // go test was killed
 		f.flush(pkg)
 	}
-	if !f.passed {
-		f.skips = append(f.skips, skip{message: "go test has passed no test"})
-	}
-	return f.skips, lines.Err()
+	return f.skips, f.passed, lines.Err()
 }
 
 type follower struct {

@@ -3,7 +3,7 @@
 //	tally [-cached] COMMAND test [ARGUMENT...]
 //
 // COMMAND is go, or passes its arguments to go. tally appends a line to the file $TALLY_FILE for each skipped test: the test, a tab,
-// and its message. If no test passes, it appends a line without a test, and the step counts as skipped.
+// and its message. If go test succeeds although no test passes, it appends a line without a test, and the step counts as skipped.
 //
 // Without -cached it adds -count=1, since Go's test cache does not see the servers and tools that are installed,
 // and -vet=off, since the linters are steps of their own.
@@ -64,10 +64,13 @@ func run(argv, flags []string, record *os.File) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	skips, err := follow(os.Stdout, events, slices.Contains(argv, "-v"))
+	skips, passed, err := follow(os.Stdout, events, slices.Contains(argv, "-v"))
+	if err = errors.Join(err, cmd.Wait()); err == nil && !passed {
+		skips = append(skips, skip{message: "go test has passed no test"})
+	}
 	for _, s := range skips {
 		_, writeErr := fmt.Fprintf(record, "%s\t%s\n", s.test, s.message)
 		err = errors.Join(err, writeErr)
 	}
-	return errors.Join(err, cmd.Wait())
+	return err
 }
