@@ -24,7 +24,9 @@ func TestSubtests(t *testing.T) {
 	t.Attr("owner", "the storage team")
 	for _, name := range []string{"same", "same", "", "same/deeper", "two words"} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			if name != "same/deeper" { // going by its name, dist would give it the cluster of a running "same"
+				t.Parallel()
+			}
 			dist.Require(t).Node(0).Kill()
 			t.Run("skipped", func(t *testing.T) { t.Skip("not today") })
 		})
