@@ -95,8 +95,12 @@ const (
 	testLock      = "lock"
 )
 
-// makeTestDir makes the directory of a dist test.
+// makeTestDir makes the directory of a dist test. It first removes those of commands that were killed: they may hold the test
+// binaries of a whole module, and few users run distkit clean.
 func makeTestDir() (dir string, lock *lockfile.File, err error) {
+	for _, dead := range deadTests() {
+		dead.remove() // distkit clean reports what cannot be removed
+	}
 	if dir, err = os.MkdirTemp("", testDirPrefix); err != nil {
 		return "", nil, err
 	}
