@@ -25,6 +25,8 @@ func classify(err error) error {
 	switch {
 	case errors.As(err, new(program.NotSimulable)):
 		return Unavailable{err}
+	case trouble.IsMarked(err):
+		return err
 	case !ok:
 		return troubled(err, remedyOf(err.Error()))
 	}

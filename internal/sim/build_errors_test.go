@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"os/exec"
 	"strings"
@@ -39,6 +40,7 @@ func TestClassify(t *testing.T) {
 		said("go: fork/exec compile: resource temporarily unavailable"):                                       "ulimit -u",
 		said("open /cache/go-build/00/00-a: permission denied"):                                               "GOCACHE",
 		said(`a.go:3:2: example.com/b@v1.0.0: Get "https://example.com": EOF`):                                "network",
+		&engine.Error{Failure: diagnostics.Failure{Err: &trouble.Error{Err: io.EOF, Remedy: "clean"}}}:        "clean",
 		errors.New("an unforeseen error"):                                                                     "again",
 		&engine.Error{Failure: diagnostics.Failure{Code: diagnostics.ProgramBuild, Err: new(exec.ExitError)}}: "again",
 	} {

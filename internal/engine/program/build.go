@@ -330,7 +330,7 @@ func (b *build) compile(ctx context.Context, env *goEnv, output string) (*source
 	if b.isTestBinary() {
 		args = []string{"test", "-c", "-vet=off"}
 	}
-	args = slices.Concat(args, []string{"-o", output}, b.o.Flags.Args, b.coverFlags())
+	flags := slices.Concat(b.o.Flags.Args, b.coverFlags())
 	var l listing
 	var selected instrumentation
 	rewrites := b.p.Failpoints || len(b.p.Instrument) > 0
@@ -340,14 +340,15 @@ func (b *build) compile(ctx context.Context, env *goEnv, output string) (*source
 			dir := filepath.Join(filepath.Dir(output), sourceDir+"-rewritten")
 			os.RemoveAll(dir) // of a build that was killed
 			defer os.RemoveAll(dir)
-			var flags []string
+			var more []string
 			var err error
-			if flags, selected, err = b.rewrite(ctx, env, l.packages, dir); err != nil {
+			if more, selected, err = b.rewrite(ctx, env, l.packages, dir); err != nil {
 				return l.sources, err
 			}
-			args = append(args, flags...)
+			flags = append(flags, more...)
 		}
 	}
+	args = slices.Concat(args, []string{"-o", output}, flags)
 	if !b.isTestBinary() { // for go test, the rest would be arguments of the tests
 		args = append(args, "--")
 	}
@@ -357,6 +358,11 @@ func (b *build) compile(ctx context.Context, env *goEnv, output string) (*source
 	}
 	switch {
 	case err != nil:
+		if b.variant != nil { // its caller may take the failure for a limit
+			if err := b.checkGoCache(ctx, slices.Concat([]string{"-test"}, flags, []string{b.p.Package})...); err != nil {
+				return l.sources, err
+			}
+		}
 		return l.sources, b.compileError(b.explainFolder(lines(out)), err)
 	case l.err != nil:
 		return nil, b.fail("list the source files of program "+b.p.Name, l.err)

@@ -185,7 +185,7 @@ func (b *build) copy(dir, output string) (path, key string, err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return "", "", err
 	}
-	if _, err := os.Stat(path); err == nil {
+	if isIntact(path, key) {
 		return path, key, nil // it may run, and is the same
 	}
 	return path, key, os.Rename(temp.Name(), path)

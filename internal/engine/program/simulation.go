@@ -386,8 +386,8 @@ func (b *build) editToolchain(ctx context.Context, env *goEnv, module map[string
 		return err
 	}
 	packages, err := exec.CommandContext(ctx, toolexec, "packages").Output()
-	if err != nil {
-		return b.buildError(said(err), err)
+	if err != nil { // it needs no input, so this is never a limit
+		return b.fail("run "+toolexec, err)
 	}
 	linkerArgs := []string{"-toolexec=" + goflags.Join([]string{toolexec, "-", "0"})}
 	for line := range strings.Lines(string(packages)) {

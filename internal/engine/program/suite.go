@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/lazy"
 )
 
@@ -71,6 +73,7 @@ func BuildSuite(ctx context.Context, s Suite, o Options) ([]*SuitePackage, error
 	if err := s.Supports(env.goos, env.goarch, env.version); err != nil {
 		return nil, NotSimulable(err.Error())
 	}
+	o.Env = append(o.env(), "GOTMPDIR="+s.Dir) // so a go command that is killed leaves nothing elsewhere
 	if o.Flags.Args, err = b.withOverlay(filepath.Join(s.Dir, "overlay.json")); err != nil {
 		return nil, err
 	}
@@ -195,32 +198,49 @@ func (s Suite) compile(ctx context.Context, b *build, env *goEnv, packages []*Su
 	if err != nil {
 		return err
 	}
-	s.link(ctx, b, packages, sites)
+	if err := s.link(ctx, b, packages, sites); err != nil {
+		return err
+	}
 	// The user has not asked for sites, so they must not be in the way.
-	s.link(ctx, b, slices.DeleteFunc(packages, func(p *SuitePackage) bool { return p.Err == nil }), nil)
-	return ctx.Err()
+	return s.link(ctx, b, slices.DeleteFunc(packages, func(p *SuitePackage) bool { return p.Err == nil }), nil)
 }
 
-// link builds the test binaries of some packages, with some more flags.
-func (s Suite) link(ctx context.Context, b *build, packages []*SuitePackage, flags []string) {
+// link builds the test binaries of some packages, with some more flags. It returns an error, and not only sets an Err, if the
+// machine is at fault: another try with fewer flags might succeed, and the simulation would silently be weaker.
+func (s Suite) link(ctx context.Context, b *build, packages []*SuitePackage, flags []string) error {
+	flags = slices.Concat(b.o.Flags.Args, b.coverFlags(), flags)
 	for len(packages) > 0 {
 		var batch map[string]*SuitePackage
 		batch, packages = distinctBinaries(packages)
 		dir, err := os.MkdirTemp(s.Dir, "bin-")
-		args := slices.Concat([]string{"test", "-c", "-vet=off", "-o", dir + string(filepath.Separator)}, b.o.Flags.Args, b.coverFlags(), flags)
+		if err != nil {
+			return b.fail("create a directory for the test binaries", err)
+		}
+		args := slices.Concat([]string{"test", "-c", "-vet=off", "-o", dir + string(filepath.Separator)}, flags)
 		for _, p := range batch {
 			args = append(args, p.Path)
 		}
-		var out []byte
-		if err == nil {
-			out, err = b.command(ctx, args...).CombinedOutput()
+		out, err := b.command(ctx, args...).CombinedOutput()
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
+		if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || !exit.Exited() || trouble.Remedy(string(out)) != "") {
+			return b.buildError(lines(out), err)
+		}
+		var failed []string
 		for name, p := range batch {
 			if p.Executable, p.Err = existing(dir, name), nil; p.Executable == "" {
 				p.Err = b.compileError(lines(out), errors.Join(err, fmt.Errorf("go test -c has not written %s", name)))
+				failed = append(failed, p.Path)
+			}
+		}
+		if failed != nil {
+			if err := b.checkGoCache(ctx, slices.Concat([]string{"-test"}, flags, failed)...); err != nil {
+				return err
 			}
 		}
 	}
+	return nil
 }
 
 // distinctBinaries returns as many packages as one go test -c can build, by the names of their binaries, and the others.

@@ -1,10 +1,6 @@
 package program
 
-import (
-	"os"
-	"path/filepath"
-	"testing"
-)
+import "testing"
 
 func TestBinariesOfOneBuildHaveDistinctNames(t *testing.T) {
 	var packages []*SuitePackage
@@ -14,16 +10,5 @@ func TestBinariesOfOneBuildHaveDistinctNames(t *testing.T) {
 	batch, others := distinctBinaries(packages)
 	if batch["kv.test"] != packages[0] || batch["v1.test"] != packages[1] || batch["v2.test"] != packages[3] || len(others) != 1 {
 		t.Errorf("got %v, and %v for later", batch, others)
-	}
-}
-
-func TestSavedArchivesMustExist(t *testing.T) {
-	archive := filepath.Join(t.TempDir(), "a=b c")
-	importcfg := []byte("packagefile fmt=" + archive + "\n")
-	if allExist(importcfg) || allExist(nil) {
-		t.Error("an archive that Go has trimmed is taken")
-	}
-	if err := os.WriteFile(archive, nil, 0o600); err != nil || !allExist(importcfg) {
-		t.Error("an archive is not found:", err)
 	}
 }

@@ -1,6 +1,8 @@
 package program
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -8,11 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/internal/sys/nodefiles"
 )
 
 // This file builds the modules that dist carries as source, with the toolchain of the user's build.
@@ -28,13 +28,14 @@ func (b *build) inModule(ctx context.Context, env *goEnv, name string, module ma
 	return tools, unlock, err
 }
 
-// writeModule writes the files that are missing or cut short. It leaves the others alone, since another build may be reading them.
+// writeModule writes the files that are missing or damaged. It leaves the others alone, since another build may be reading them.
 func (b *build) writeModule(dir string, module map[string][]byte) error {
 	for name, text := range module {
 		name = filepath.Join(dir, name)
-		if info, err := os.Stat(name); err == nil && info.Size() == int64(len(text)) {
+		if written, err := os.ReadFile(name); err == nil && bytes.Equal(written, text) {
 			continue
 		}
+		os.RemoveAll(name) // its mode may be what is damaged
 		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o700), os.WriteFile(name, text, 0o600)); err != nil {
 			return b.fail("build the tools for program "+b.p.Name, err)
 		}
@@ -66,14 +67,15 @@ func (b *build) buildTool(ctx context.Context, env *goEnv, tool string, module m
 	}
 	defer unlock()
 	dir := tools.o.Dir
-	if path, _, ok := tools.kept(dir); ok {
-		return tools, path, nil
-	}
-	if err := b.writeModule(dir, module); err != nil {
+	if err := b.writeModule(dir, module); err != nil { // even for a kept tool, since the caller may compile another package there
 		return nil, "", err
 	}
+	if path, key, ok := tools.kept(dir); ok && isIntact(path, key) {
+		return tools, path, nil
+	}
+	os.Remove(outputOf(dir)) // the go command reads only its build ID, and would keep a damaged file
 	if out, err := tools.command(ctx, append([]string{"build", "-ldflags=-s", "-o", outputOf(dir)}, args...)...).CombinedOutput(); err != nil {
-		return nil, "", b.buildError(lines(out), err)
+		return nil, "", cmp.Or(tools.checkGoCache(ctx, args...), b.buildError(lines(out), err))
 	}
 	if path, _, err = tools.keep(dir); err != nil {
 		return nil, "", b.fail("build the tools for program "+b.p.Name, err)
@@ -86,27 +88,20 @@ func (b *build) buildTool(ctx context.Context, env *goEnv, tool string, module m
 func (b *build) archives(ctx context.Context, module *build, pkg string) ([]byte, error) {
 	module.o.Flags = b.in("", "", "off", "readonly").o.Flags
 	saved := filepath.Join(module.o.Dir, fmt.Sprintf("importcfg-%.8x", sha256.Sum256(fmt.Append(nil, b.toolchain, pkg, module.o.Flags.Args))))
-	if archives, err := os.ReadFile(saved); err == nil && allExist(archives) { // which spares a fifth of a small build
+	if archives := readImportcfg(saved); archives != nil { // which spares a fifth of a small build
 		return archives, nil
 	}
-	const format = "-f={{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
-	archives, err := module.command(ctx, slices.Concat([]string{"list", "-export", "-deps", format}, module.o.Flags.Args, []string{pkg})...).Output()
+	args := append(slices.Clip(module.o.Flags.Args), pkg)
+	archives, err := module.command(ctx, slices.Concat([]string{"list", "-export", "-deps", importcfgFormat}, args)...).Output()
 	if err != nil {
-		return nil, b.buildError(said(err), err)
+		return nil, cmp.Or(module.checkGoCache(ctx, args...), b.buildError(said(err), err))
 	}
-	if b.toolchain != "" {
-		nodefiles.Write(saved, archives, 0o600, -1, -1) // only a cache, so a failure does not matter
+	if b.toolchain == "" {
+		return archives, nil
 	}
+	if err := b.checkArchives(archives); err != nil { // or the checksum would vouch for the damage
+		return nil, err
+	}
+	saveImportcfg(saved, archives)
 	return archives, nil
-}
-
-// allExist reports whether Go's cache still has the archives of an importcfg.
-func allExist(importcfg []byte) bool {
-	for line := range strings.Lines(string(importcfg)) {
-		_, archive, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
-		if _, err := os.Stat(archive); err != nil {
-			return false
-		}
-	}
-	return len(importcfg) > 0
 }
