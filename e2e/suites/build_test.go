@@ -5,14 +5,23 @@ package suites
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"golang.org/x/tools/txtar"
 
+	"github.com/distkit/dist/e2e"
+	"github.com/distkit/dist/internal"
+	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/testenv"
 )
 
@@ -154,4 +163,177 @@ func TestNextRunRemovesTheDirectoryOfAKilledOne(t *testing.T) {
 		t.Fatal("it has left nothing to remove")
 	}
 	s.run(simulateFlake, 1, `sold twice`) // which checks that nothing is left
+}
+
+// buildSuite calls sim.BuildSuite as distkit simulate does, and returns the packages by the last elements of their paths.
+func (s shop) buildSuite(suite program.Suite, env []string, flags ...string) map[string]sim.Package {
+	s.t.Helper()
+	suite.Simulator, suite.Machine, suite.Dir = internal.Simulator(), internal.Machine, s.t.TempDir()
+	if suite.Patterns == nil {
+		suite.Patterns = []string{"./..."}
+	}
+	options := program.Options{Dir: s.dir, Env: append(s.command("").Env, env...), Flags: program.Flags{Args: flags}}
+	built, err := sim.BuildSuite(s.t.Context(), suite, options)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	packages := make(map[string]sim.Package)
+	for _, p := range built {
+		packages[path.Base(p.Path)] = p
+	}
+	return packages
+}
+
+func (s shop) appendTo(name, text string) {
+	name = filepath.Join(s.dir, name)
+	old, _ := os.ReadFile(name)
+	writeFile(s.t, name, append(old, text...))
+}
+
+func allCached(*program.SuitePackage) bool { return true }
+
+// keys returns the keys of all packages, and checks that nothing is built for them.
+func (s shop) keys(suite program.Suite, env []string, flags ...string) map[string]string {
+	s.t.Helper()
+	suite.IsCached, suite.Check = allCached, true
+	keys := make(map[string]string)
+	for name, p := range s.buildSuite(suite, env, flags...) {
+		if keys[name] = p.Key; p.Executable != "" || p.Rejection != "" {
+			s.t.Errorf("%s is cached, but has the executable %q and the rejection %q", name, p.Executable, p.Rejection)
+		}
+	}
+	return keys
+}
+
+// changedKeys returns the names of the packages whose keys differ.
+func changedKeys(before, after map[string]string) string {
+	return strings.Join(slices.DeleteFunc(slices.Sorted(maps.Keys(after)), func(name string) bool { return before[name] == after[name] }), " ")
+}
+
+func TestKeyChangesWithItsSources(t *testing.T) {
+	s := newModule(t, "keys")
+	check := func(edits [][2]string) {
+		before := s.keys(program.Suite{}, nil)
+		for _, edit := range edits {
+			file, want := edit[0], edit[1]
+			s.appendTo(file, "\n")
+			after := s.keys(program.Suite{}, nil)
+			if got := changedKeys(before, after); got != want || slices.Contains(slices.Collect(maps.Values(after)), "") {
+				t.Errorf("an edit of %s changes the keys of %q, want %q: %v", file, got, want, after)
+			}
+			before = after
+		}
+	}
+	check([][2]string{
+		{"README.md", ""},
+		{"app/app_test.go", "app"},
+		{"app/external_test.go", "app"},
+		{"app/golden.txt", "app"},
+		{"app/app_windows.go", "app"}, // vet reads it
+		{"lib/lib_test.go", "lib"},
+		{"lib/lib.go", "app lib"},
+		{"lib/page.html", "app lib"},
+		{"lib/lib.s", "app lib"},
+		{"lib/lib.h", "app lib"},
+		{"untested/untested.go", "untested"},
+		{"purego/purego.go", "app purego"}, // only the simulated build imports it
+		{"replaced/replaced.go", "app lib"},
+		{"replaced/go.mod", "app lib"},
+		{"go.mod", "app lib purego untested"},
+	})
+	s.run("go mod vendor", 0)
+	check([][2]string{{"vendor/example.com/replaced/replaced.go", "app lib"}, {"replaced/replaced.go", ""}})
+}
+
+func TestKeyChangesWithItsFlags(t *testing.T) {
+	s := newModule(t, "keys")
+	const all = "app lib purego untested"
+	plain := s.keys(program.Suite{}, nil)
+	dir := t.TempDir()
+	overlay, actual := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "actual.go")
+	writeFile(t, overlay, fmt.Appendf(nil, `{"Replace": {"lib/added.go": %q}}`, actual))
+	writeFile(t, actual, []byte("package lib\n"))
+	overlaid := s.keys(program.Suite{}, nil, "-overlay="+overlay)
+	if got := changedKeys(overlaid, s.keys(program.Suite{}, nil, "-overlay="+overlay)); got != "" || overlaid["lib"] == "" {
+		t.Errorf("with the same overlay, the keys of %q change: %v", got, overlaid)
+	}
+	writeFile(t, actual, []byte("package lib // edited\n"))
+	if got := changedKeys(overlaid, s.keys(program.Suite{}, nil, "-overlay="+overlay)); !strings.Contains(got, "app lib") {
+		t.Errorf("an edit of the overlay changes the keys of %q", got)
+	}
+	for name, test := range map[string]struct {
+		keys map[string]string
+		want string
+	}{
+		"-p":        {s.keys(program.Suite{}, nil, "-p=1"), ""},
+		"a pattern": {s.keys(program.Suite{Patterns: []string{"./app"}}, nil), ""},
+		"a secret":  {s.keys(program.Suite{}, []string{"SECRET=1"}), ""},
+		"-vet":      {s.keys(program.Suite{Vet: "all"}, nil), all},
+		"-debug":    {s.keys(program.Suite{Debug: true}, nil), all},
+		"-cover":    {s.keys(program.Suite{}, nil, "-cover"), all},
+		"GOFLAGS":   {s.keys(program.Suite{}, []string{"GOFLAGS=-trimpath"}), all},
+		"go env":    {s.keys(program.Suite{}, []string{"CGO_CFLAGS=-O0"}), all},
+	} {
+		if got := changedKeys(plain, test.keys); got != test.want {
+			t.Errorf("%s changes the keys of %q, want %q", name, got, test.want)
+		}
+	}
+	for _, flag := range []string{"-a", "-toolexec=env", "-coverpkg=./..."} {
+		if key := s.keys(program.Suite{}, nil, flag)["app"]; key != "" {
+			t.Errorf("with %s the key is %s", flag, key)
+		}
+	}
+}
+
+func TestEditDuringTheBuildLeavesNoKey(t *testing.T) {
+	s := newModule(t, "keys")
+	isCached := func(p *program.SuitePackage) bool {
+		s.appendTo("untested/untested.go", "\n")
+		return p.HasTests
+	}
+	packages := s.buildSuite(program.Suite{IsCached: isCached}, nil)
+	if edited, other := packages["untested"].Key, packages["purego"].Key; edited != "" || other == "" {
+		t.Errorf("the edited package has the key %q, and another has %q", edited, other)
+	}
+}
+
+func TestRejectionsAgreeWithGoTest(t *testing.T) {
+	s := newModule(t, "rejected")
+	patterns := []string{"./...", "./missing"}
+	want := map[string][]string{
+		"fine":         nil,
+		"importsunvet": nil,
+		"copieslock":   nil,
+		"unvetted":     {`unvetted.go:\d+:.*Sprintf format %d`},
+		"bothvet":      {`internal_test.go:\d+:.*Logf format %d`, `external_test.go:\d+:.*Logf format %d`},
+		"uncompiled":   {`uncompiled.go:\d+:.*undefined: nothing`},
+		"importsbad":   {`uncompiled.go:\d+:.*undefined: nothing`},
+		"signature":    {`wrong signature for TestX`},
+		"noimport":     {`example.com/rejected/nowhere`},
+		"missing":      {`directory not found`},
+		"cgotag":       nil,
+		"cgolink":      nil,
+	}
+	if goEnv(t, "CGO_ENABLED") == "1" {
+		want["cgotag"], want["cgolink"] = []string{`cgo_test.go:\d+:.*undefined: nothing`}, []string{`relocation target .*nowhere`}
+	}
+	for _, vet := range []string{"", "off", "all", "copylocks,atomic", ""} { // no run may change what Go's cache tells a later one
+		ofGoTest := s.run("go test -vet="+vet+" "+strings.Join(patterns, " "), 1)
+		packages := s.buildSuite(program.Suite{Patterns: patterns, Check: true, Vet: vet}, nil)
+		for name, details := range want {
+			rejection := packages[name].Rejection
+			isRejected := regexp.MustCompile(`/` + name + ` \[(build|setup) failed\]`).MatchString(ofGoTest)
+			if isRejected != (rejection != "") {
+				t.Errorf("-vet=%s: %s has the rejection %q, but go test prints\n%s", vet, name, rejection, ofGoTest)
+			}
+			if wrong := e2e.Wrong(rejection, details...); vet == "" && (wrong != nil || isRejected != (details != nil)) {
+				t.Errorf("%s has the rejection %q: %v", name, rejection, wrong)
+			}
+		}
+	}
+	for name, p := range s.buildSuite(program.Suite{Patterns: []string{"./bothvet", "./uncompiled"}}, nil) {
+		if p.Rejection != "" {
+			t.Errorf("without Check, %s has the rejection %q", name, p.Rejection)
+		}
+	}
 }

@@ -134,6 +134,8 @@ type listed struct {
 	Imports, TestGoFiles []string
 	DefaultGODEBUG       string
 
+	IgnoredGoFiles, IgnoredOtherFiles []string
+
 	Match   []string // the patterns of the command line that match it
 	ForTest string
 }
@@ -252,12 +254,17 @@ func (p *listed) local() bool {
 
 func (p *listed) vendored() bool { return strings.Contains(filepath.ToSlash(p.Dir), "/vendor/") }
 
+// sourceFiles returns the names of the files from which the package is built, as go list has them.
+func (p *listed) sourceFiles() []string {
+	return slices.Concat(p.GoFiles, p.CgoFiles, p.CFiles, p.CXXFiles, p.MFiles, p.HFiles, p.FFiles, p.SFiles, p.SwigFiles, p.SwigCXXFiles, p.SysoFiles, p.EmbedFiles)
+}
+
 // files returns the files from which the package is built, and its directory, which changes
 // with every file that is added. If the package has errors, the go command may leave files
 // out, so files returns all files in the directory.
 func (p *listed) files() []string {
 	names := []string{p.Dir}
-	for _, name := range slices.Concat(p.GoFiles, p.CgoFiles, p.CFiles, p.CXXFiles, p.MFiles, p.HFiles, p.FFiles, p.SFiles, p.SwigFiles, p.SwigCXXFiles, p.SysoFiles, p.EmbedFiles) {
+	for _, name := range p.sourceFiles() {
 		if !filepath.IsAbs(name) {
 			name = filepath.Join(p.Dir, name)
 		}

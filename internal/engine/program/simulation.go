@@ -161,13 +161,16 @@ func BuildWithImport(ctx context.Context, pkg, imported string, o Options) (*Exe
 	return b.fromSource(ctx)
 }
 
+// importsFile is the name of the file that addImports overlays.
+const importsFile = "distsim_test.go"
+
 // addImports has the tests of a package import some others.
 func (l *linking) addImports(tests *listed, paths ...string) error {
 	text := fmt.Appendf(nil, "package %s_test\n", tests.Name)
 	for _, path := range paths {
 		text = fmt.Appendf(text, "import _ %q\n", path)
 	}
-	return l.addFile(filepath.Join(tests.Dir, "distsim_test.go"), text)
+	return l.addFile(filepath.Join(tests.Dir, importsFile), text)
 }
 
 // coverPrograms extends -cover to what real builds of the programs would cover. go test still reports only the packages that it was
@@ -404,10 +407,16 @@ func (b *build) editToolchain(ctx context.Context, env *goEnv, module map[string
 	}
 	flags := &b.o.Flags
 	own := goflags.Split(goflags.Value(flags.Args, "toolexec"))
-	tags := append(strings.Fields(strings.ReplaceAll(goflags.Value(flags.Args, "tags"), ",", " ")), simulated.Tag)
-	flags.Args = slices.Concat(goflags.Without(flags.Args, "toolexec", "tags", "pgo"), []string{
-		"-toolexec=" + goflags.Join(append([]string{toolexec, linker, strconv.Itoa(len(own))}, own...)), "-tags=" + strings.Join(tags, ","), "-pgo=off",
-	})
-	flags.Env = append(slices.Clip(flags.Env), "CGO_ENABLED=0")
+	flags.Args = append(goflags.Without(flags.Args, "toolexec", "pgo"),
+		"-toolexec="+goflags.Join(append([]string{toolexec, linker, strconv.Itoa(len(own))}, own...)), "-pgo=off")
+	b.selectSimulatedFiles()
 	return nil
+}
+
+// selectSimulatedFiles adds the flags by which a simulation has other files than a real build.
+func (b *build) selectSimulatedFiles() {
+	flags := &b.o.Flags
+	tags := append(strings.Fields(strings.ReplaceAll(goflags.Value(flags.Args, "tags"), ",", " ")), simulated.Tag)
+	flags.Args = append(goflags.Without(flags.Args, "tags"), "-tags="+strings.Join(tags, ","))
+	flags.Env = append(slices.Clip(flags.Env), "CGO_ENABLED=0")
 }

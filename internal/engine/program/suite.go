@@ -1,17 +1,17 @@
 package program
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
+	"sync"
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/sys/goflags"
@@ -19,8 +19,9 @@ import (
 	"github.com/distkit/dist/internal/text/lazy"
 )
 
-// This file builds simulations of the tests of packages that do not import dist. Their module is built as it is, with its own go.mod,
-// go.work and vendor directory. The simulator is compiled as a module of its own, and only the linker sees both.
+// This file builds simulations of the tests of any module, for distkit simulate. The module is built as it is, with its own go.mod,
+// go.work and vendor directory. For tests that do not import dist, the simulator is compiled as a module of its own, and only the
+// linker sees both.
 
 // A Suite describes such a build.
 type Suite struct {
@@ -31,8 +32,15 @@ type Suite struct {
 	Debug     bool              // see Simulation
 	Dir       string            // where the executables are written
 
+	Check bool   // find the packages that go test refuses to build, and set their Rejection
+	Vet   string // the value of go test's -vet, for Check
+
 	// Supports returns an error for a system or a version of Go that cannot be simulated.
 	Supports func(goos, goarch, goVersion string) error
+
+	// IsCached is called once for each package, in their order, when they have been listed. A package for which it returns true is
+	// neither built nor checked. It may be nil.
+	IsCached func(*SuitePackage) bool
 }
 
 // A SuitePackage is a package that the patterns of a Suite match.
@@ -41,20 +49,39 @@ type SuitePackage struct {
 	HasTests  bool
 	Tests     []string // the tests, fuzz tests and examples that go test passes to its TestMain
 	UsesDist  bool     // its tests import dist, so they cannot have another version of the simulator
+	GoVersion string   // that builds it
+
+	// Key is a hash of all that decides Executable and Rejection. It is "" if that cannot be known without building, or if a source
+	// has changed during the build.
+	Key string
+
+	// Rejection is what the real go command prints if go test fails with "[build failed]" or "[setup failed]", without that last
+	// line. The package may have an Executable nevertheless.
+	Rejection string
 
 	Executable string // "" if it was not built
-	GoVersion  string // that has built it
-	Err        error  // why it was not, although it has tests that do not use dist: a NotSimulable, or as for [Build]
+	Err        error  // why it was not, although it has tests and is not cached: a NotSimulable, or as for [Build]
 
-	withSites []*listed
+	root *listed
+	// All that the package and its tests are built from, apart from the standard library. simulated is nil unless the simulated
+	// build may have packages or files that the real one lacks.
+	real, simulated []*listed
 }
 
 // simulatorVariable names a file with the archives of the simulator. See toolexec in package toolchain.
 const simulatorVariable = "DISTKIT_SIMULATOR"
 
+// A suiteBuild is one call of BuildSuite.
+type suiteBuild struct {
+	Suite
+	user    *build // with the flags and the environment of a real build
+	env     *goEnv
+	sources *sourceReader
+}
+
 // BuildSuite builds the simulated test binaries of some packages. The error is a [NotSimulable] if none could ever be built, and
 // otherwise as for [Build]. What concerns only some packages is in their Err.
-func BuildSuite(ctx context.Context, s Suite, o Options) ([]*SuitePackage, error) {
+func BuildSuite(ctx context.Context, suite Suite, o Options) ([]*SuitePackage, error) {
 	b := &build{p: &config.Program{Name: "simulated.test"}, o: &o}
 	var err error
 	if b.gob, err = lookPath("go", o.Dir, o.env()); err != nil {
@@ -66,143 +93,112 @@ func BuildSuite(ctx context.Context, s Suite, o Options) ([]*SuitePackage, error
 	if err := checkSimulable(o.Flags); err != nil {
 		return nil, err
 	}
-	env, err := b.environment(ctx)
-	if err != nil {
-		return nil, b.buildError(said(err), err)
-	}
-	if err := s.Supports(env.goos, env.goarch, env.version); err != nil {
-		return nil, NotSimulable(err.Error())
-	}
-	o.Env = append(o.env(), "GOTMPDIR="+s.Dir) // so a go command that is killed leaves nothing elsewhere
-	if o.Flags.Args, err = b.withOverlay(filepath.Join(s.Dir, "overlay.json")); err != nil {
+	o.Env = append(o.env(), "GOTMPDIR="+suite.Dir) // so a go command that is killed leaves nothing elsewhere
+	if o.Flags.Args, err = b.withOverlay(filepath.Join(suite.Dir, "overlay.json")); err != nil {
 		return nil, err
 	}
-	packages, err := b.listSuite(ctx, s.Patterns)
+	s := &suiteBuild{Suite: suite, user: b}
+	packages, err := s.list(ctx)
 	if err != nil {
 		return nil, err
 	}
-	simulable := slices.DeleteFunc(slices.Clone(packages), func(p *SuitePackage) bool { return !p.HasTests || p.UsesDist || p.Err != nil })
-	if len(simulable) == 0 {
-		return packages, nil
+	s.setKeys(packages)
+	stale := filter(packages, func(p *SuitePackage) bool { return s.IsCached == nil || !s.IsCached(p) })
+	if err := s.build(ctx, stale); err != nil {
+		return nil, err
 	}
-	return packages, s.compile(ctx, b, env, simulable)
-}
-
-// listSuite returns the packages that some patterns match, in the order of go test.
-func (b *build) listSuite(ctx context.Context, patterns []string) ([]*SuitePackage, error) {
-	const fields = "-json=Dir,ImportPath,Name,Standard,DepOnly,ForTest,Match,Error,Module,Imports,GoFiles,CgoFiles"
-	out, err := b.command(ctx, slices.Concat([]string{"list", "-e", "-deps", "-test", fields}, listArgs(b.o.Flags.Args), []string{"--"}, patterns)...).Output()
-	if err != nil {
-		return nil, b.buildError(said(err), err)
-	}
-	graph := make(map[string]*listed)
-	var roots []*listed
-	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
-		p := new(listed)
-		if err := decoder.Decode(p); err != nil {
-			return nil, b.fail("list the packages", err)
-		}
-		graph[p.ImportPath] = p
-		if p.Match != nil && p.ForTest == "" {
-			roots = append(roots, p)
-		}
-	}
-	slices.SortFunc(roots, func(a, b *listed) int { return strings.Compare(a.ImportPath, b.ImportPath) })
-	var packages []*SuitePackage
-	for _, root := range roots {
-		if root.ImportPath == "command-line-arguments" {
-			return nil, NotSimulable("files cannot be simulated by themselves: name their package, and select tests with -run")
-		}
-		packages = append(packages, suitePackage(root, graph))
-	}
+	s.clearOutdatedKeys(stale)
 	return packages, nil
 }
 
-// suitePackage describes a package by all that its tests import.
-func suitePackage(root *listed, graph map[string]*listed) *SuitePackage {
-	p := &SuitePackage{Path: root.ImportPath, Dir: root.Dir}
-	tests := graph[root.ImportPath+".test"]
-	if tests != nil {
-		p.HasTests, p.Tests = true, testsOf(tests)
-	}
-	if root.Error != nil {
-		p.HasTests, p.Err = true, NotSimulable(root.Error.Err) // go test explains that better
-	}
-	seen := make(map[*listed]bool)
-	var visit func(*listed)
-	visit = func(pkg *listed) {
-		if pkg == nil || pkg.Standard || seen[pkg] {
-			return
-		}
-		seen[pkg] = true
-		p.UsesDist = p.UsesDist || pkg.isDist()
-		if err := pkg.checkCgo(); err != nil {
-			p.Err = err
-		}
-		if pkg.getsDefaultSites() && pkg != tests {
-			p.withSites = append(p.withSites, pkg)
-		}
-		for _, imported := range pkg.Imports {
-			visit(graph[imported])
-		}
-	}
-	visit(tests)
-	return p
+func filter(packages []*SuitePackage, keep func(*SuitePackage) bool) []*SuitePackage {
+	return slices.DeleteFunc(slices.Clone(packages), func(p *SuitePackage) bool { return !keep(p) })
 }
 
-// tableRow matches a row in the tables of the main file that go test generates.
-var tableRow = lazy.Regexp(`(?m)^\s*\{"((?:Test|Fuzz|Example)[^"]*)", _x?test\.`)
-
-// testsOf reads the names of tests from their main package. go list writes no file for tests that it cannot parse.
-func testsOf(main *listed) (names []string) {
-	for _, name := range main.GoFiles {
-		source, _ := os.ReadFile(name)
-		for _, row := range tableRow().FindAllSubmatch(source, -1) {
-			names = append(names, string(row[1]))
-		}
+// build compiles some packages for simulation, and checks them at the same time.
+func (s *suiteBuild) build(ctx context.Context, packages []*SuitePackage) error {
+	simulable := filter(packages, func(p *SuitePackage) bool { return p.HasTests && !p.UsesDist && p.Err == nil })
+	if !s.Check {
+		return s.compile(ctx, simulable)
 	}
-	return names
+	var checkErr error
+	var wg sync.WaitGroup
+	wg.Go(func() { checkErr = s.checkUnlinked(ctx, packages) })
+	err := s.compile(ctx, simulable)
+	wg.Wait()
+	if err := cmp.Or(checkErr, err); err != nil {
+		return err
+	}
+	// The go command caches the vetting of a dependency as a pass. So vetting only some packages could erase the findings in others.
+	return s.check(ctx, filter(packages, s.mayNotLink), "-vet=off")
+}
+
+// fork returns a copy of a build whose flags can be changed.
+func (b *build) fork() *build {
+	p, o := *b.p, *b.o
+	o.Flags.Args, o.Flags.Env = slices.Clip(o.Flags.Args), slices.Clip(o.Flags.Env)
+	return &build{p: &p, o: &o, gob: b.gob, overlay: b.overlay, toolchain: b.toolchain}
+}
+
+// forSimulation returns a copy of the user's build that may add imports.
+func (s *suiteBuild) forSimulation() *build {
+	b := s.user.fork()
+	if goflags.Value(b.o.Flags.Args, "mod") == "mod" { // only what go test needs may change go.mod
+		b.o.Flags.Args = append(goflags.Without(b.o.Flags.Args, "mod"), "-mod=readonly")
+	}
+	return b
 }
 
 // compile sets the Executable or the Err of each package.
-func (s Suite) compile(ctx context.Context, b *build, env *goEnv, packages []*SuitePackage) error {
+func (s *suiteBuild) compile(ctx context.Context, packages []*SuitePackage) error {
+	if len(packages) == 0 {
+		return nil
+	}
+	b := s.forSimulation()
 	if !b.isOpaque() && len(b.overlay) == 0 {
-		b.toolchain = env.text
+		b.toolchain = s.env.text
 	}
-	flags := &b.o.Flags
-	flags.Args = withDebugInfo(goflags.Without(flags.Args, "buildmode"), s.Debug)
-	if err := b.editToolchain(ctx, env, s.Tool); err != nil {
-		return err
-	}
-	archives, err := b.compileModule(ctx, env, "simulator", s.Simulator, s.Machine)
-	if err != nil {
+	b.o.Flags.Args = withDebugInfo(goflags.Without(b.o.Flags.Args, "buildmode"), s.Debug)
+	if err := b.editToolchain(ctx, s.env, s.Tool); err != nil {
 		return err
 	}
 	importcfg := filepath.Join(s.Dir, "simulator.importcfg")
-	if err := os.WriteFile(importcfg, archives, 0o600); err != nil {
-		return b.fail("list the archives of the simulator", err)
-	}
-	flags.Env = append(flags.Env, simulatorVariable+"="+importcfg)
-
-	selected := make(instrumentation)
-	for _, p := range packages {
-		p.GoVersion = env.version
-		for _, pkg := range p.withSites {
-			if selected[pkg.path()] == nil {
-				selected[pkg.path()] = []*listed{pkg}
-				b.p.Instrument = append(b.p.Instrument, pkg.path())
-			}
-		}
-	}
-	sites, err := b.instrument(ctx, env, selected, s.Dir)
+	archives, err := b.compileModule(ctx, s.env, "simulator", s.Simulator, s.Machine)
 	if err != nil {
 		return err
 	}
+	if err := os.WriteFile(importcfg, archives, 0o600); err != nil {
+		return b.fail("list the archives of the simulator", err)
+	}
+	selected := defaultSites(packages)
+	b.p.Instrument = slices.Sorted(maps.Keys(selected))
+	sites, err := b.instrument(ctx, s.env, selected, s.Dir)
+	if err != nil {
+		return err
+	}
+	b.o.Flags.Env = append(b.o.Flags.Env, simulatorVariable+"="+importcfg)
+	return s.linkPreferring(ctx, b, packages, sites)
+}
+
+// defaultSites selects the packages of the main module that some tests are built from.
+func defaultSites(packages []*SuitePackage) instrumentation {
+	selected := make(instrumentation)
+	for _, p := range packages {
+		for _, pkg := range slices.Concat(p.real, p.simulated) {
+			if pkg.getsDefaultSites() && selected[pkg.path()] == nil {
+				selected[pkg.path()] = []*listed{pkg}
+			}
+		}
+	}
+	return selected
+}
+
+// linkPreferring builds test binaries with sites if it can. The user has not asked for those, so they must not be in the way.
+func (s Suite) linkPreferring(ctx context.Context, b *build, packages []*SuitePackage, sites []string) error {
 	if err := s.link(ctx, b, packages, sites); err != nil {
 		return err
 	}
-	// The user has not asked for sites, so they must not be in the way.
-	return s.link(ctx, b, slices.DeleteFunc(packages, func(p *SuitePackage) bool { return p.Err == nil }), nil)
+	return s.link(ctx, b, filter(packages, func(p *SuitePackage) bool { return p.Err != nil }), nil)
 }
 
 // link builds the test binaries of some packages, with some more flags. It returns an error, and not only sets an Err, if the
