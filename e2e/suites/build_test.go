@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/tools/txtar"
 
+	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal"
 	"github.com/distkit/dist/internal/engine/program"
@@ -336,4 +337,81 @@ func TestRejectionsAgreeWithGoTest(t *testing.T) {
 			t.Errorf("without Check, %s has the rejection %q", name, p.Rejection)
 		}
 	}
+}
+
+// newDistModule returns a module that requires this checkout of dist.
+func newDistModule(t *testing.T) shop {
+	s := newModule(t, "withdist")
+	repository, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	gomod, gosum, err := testenv.Module("example.com/withdist", repository)
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, filepath.Join(s.dir, "go.mod"), gomod)
+	writeFile(t, filepath.Join(s.dir, "go.sum"), gosum)
+	return s
+}
+
+// checkSimulated checks that a trial can list the tests of a package that imports dist.
+func (s shop) checkSimulated(p sim.Package) {
+	s.t.Helper()
+	if !p.UsesDist || p.Err != nil || p.Rejection != "" || p.Key == "" {
+		s.t.Fatalf("got %+v", *p.SuitePackage)
+	}
+	test := sim.Test{Config: &config.Config{}}
+	names, err := p.List(s.t.Context(), test, sim.Launch{Dir: p.Dir})
+	if err != nil || !slices.Contains(names, "TestPlain") {
+		s.t.Errorf("%s lists %q: %v", p.Path, names, err)
+	}
+}
+
+func TestPackagesThatImportDistAreBuilt(t *testing.T) {
+	s := newDistModule(t)
+	s.run("go generate ./bootstrap", 0)
+	before := s.files()
+	packages := s.buildSuite(program.Suite{Check: true}, []string{"GOFLAGS=-mod=mod"})
+	for _, name := range []string{"bootstrap", "onlydist", "explores", "indirect"} {
+		s.checkSimulated(packages[name])
+	}
+	if p := packages["without"]; p.UsesDist || p.Executable == "" {
+		t.Errorf("got %+v", *p.SuitePackage)
+	}
+	if after := s.files(); !slices.Equal(after, before) {
+		t.Errorf("the module has changed from %q to %q", before, after)
+	}
+}
+
+// With DIST_SIMULATE=all, a test that cannot be simulated would run on real processes, and pass.
+func TestDamagedGoCacheFailsASimulatedTest(t *testing.T) {
+	s := newDistModule(t)
+	s.appendTo("bootstrap/explore_test.go", "package bootstrap\n\nimport _ \"github.com/distkit/dist/explore\"\n")
+	s.run("go generate ./bootstrap", 0)
+	line := "DIST_SIMULATE=all XDG_CACHE_HOME='" + testenv.StableDir(t, "a cache of dist") + "' go test ./bootstrap -count=1 -run=Nodes"
+	archive := simulatedArchives(s, "GOCACHE='"+goEnv(t, "GOCACHE")+"' "+line, 0)["testing"]
+	s.run("GOCACHE='"+damagedGoCache(t, archive)+"' "+line, 1, filepath.Base(archive)+` is damaged: .*go clean -cache`)
+}
+
+func TestVendoredDist(t *testing.T) {
+	s := newDistModule(t)
+	only := program.Suite{Patterns: []string{"./onlydist"}}
+	checkRefused := func(want string) {
+		t.Helper()
+		p := s.buildSuite(only, nil)["onlydist"]
+		if text := fmt.Sprint(p.Err); !errors.As(p.Err, new(sim.Unavailable)) || !p.UsesDist || e2e.Wrong(text, want, `go tool distkit simulate`, `!\n`) != nil {
+			t.Errorf("got the error %q, want %q", text, want)
+		}
+	}
+	s.run("go mod vendor", 0)
+	s.checkSimulated(s.buildSuite(only, nil)["onlydist"])
+
+	const vendored = "vendor/github.com/distkit/dist/"
+	if err := os.RemoveAll(filepath.Join(s.dir, vendored, "explore")); err != nil {
+		t.Fatal(err)
+	}
+	checkRefused(`lacks its simulator: import .*/explore in a test`)
+	s.appendTo(vendored+"internal/sim/machine/machine.go", "\n")
+	checkRefused(`another version of dist`)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sim/toolchain"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -24,10 +25,10 @@ type Package struct {
 	tempDir string
 }
 
-// BuildSuite builds the tests of some packages. The caller sets all of s but its Tool and Supports, and owns its directory. The
-// error is a refusal with a remedy, or the machine's trouble.
+// BuildSuite builds the tests of some packages. The caller sets all of s but its Tool, Supports and Import, and owns its directory.
+// The error is a refusal with a remedy, or the machine's trouble.
 func BuildSuite(ctx context.Context, s program.Suite, o program.Options) ([]Package, error) {
-	s.Tool, s.Supports = toolchain.Module(), support.Platform
+	s.Tool, s.Supports, s.Import = toolchain.Module(), support.Platform, simulation.Package
 	o.Root = func() (string, error) { return s.Dir, nil }
 	built, err := program.BuildSuite(ctx, s, o)
 	if err != nil {

@@ -29,6 +29,7 @@ type Suite struct {
 	Tool      map[string][]byte // see Simulation
 	Simulator map[string][]byte // the module of the simulator
 	Machine   string            // the import path of its root package
+	Import    string            // see Simulation; for the tests that import dist
 	Debug     bool              // see Simulation
 	Dir       string            // where the executables are written
 
@@ -48,7 +49,7 @@ type SuitePackage struct {
 	Path, Dir string
 	HasTests  bool
 	Tests     []string // the tests, fuzz tests and examples that go test passes to its TestMain
-	UsesDist  bool     // its tests import dist, so they cannot have another version of the simulator
+	UsesDist  bool     // its tests import dist, so they are built with the simulator of that module
 	GoVersion string   // that builds it
 
 	// Key is a hash of all that decides Executable and Rejection. It is "" if that cannot be known without building, or if a source
@@ -77,6 +78,7 @@ type suiteBuild struct {
 	user    *build // with the flags and the environment of a real build
 	env     *goEnv
 	sources *sourceReader
+	imports goflags.Overlay // the user's overlay, and the files that add Import; nil if no package needs those
 }
 
 // BuildSuite builds the simulated test binaries of some packages. The error is a [NotSimulable] if none could ever be built, and
@@ -117,7 +119,7 @@ func filter(packages []*SuitePackage, keep func(*SuitePackage) bool) []*SuitePac
 
 // build compiles some packages for simulation, and checks them at the same time.
 func (s *suiteBuild) build(ctx context.Context, packages []*SuitePackage) error {
-	simulable := filter(packages, func(p *SuitePackage) bool { return p.HasTests && !p.UsesDist && p.Err == nil })
+	simulable := filter(packages, func(p *SuitePackage) bool { return p.HasTests && p.Err == nil })
 	if !s.Check {
 		return s.compile(ctx, simulable)
 	}
@@ -162,13 +164,17 @@ func (s *suiteBuild) compile(ctx context.Context, packages []*SuitePackage) erro
 	if err := b.editToolchain(ctx, s.env, s.Tool); err != nil {
 		return err
 	}
+	withDist := filter(packages, func(p *SuitePackage) bool { return p.UsesDist })
+	others := filter(packages, func(p *SuitePackage) bool { return !p.UsesDist })
 	importcfg := filepath.Join(s.Dir, "simulator.importcfg")
-	archives, err := b.compileModule(ctx, s.env, "simulator", s.Simulator, s.Machine)
-	if err != nil {
-		return err
-	}
-	if err := os.WriteFile(importcfg, archives, 0o600); err != nil {
-		return b.fail("list the archives of the simulator", err)
+	if len(others) > 0 {
+		archives, err := b.compileModule(ctx, s.env, "simulator", s.Simulator, s.Machine)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(importcfg, archives, 0o600); err != nil {
+			return b.fail("list the archives of the simulator", err)
+		}
 	}
 	selected := defaultSites(packages)
 	b.p.Instrument = slices.Sorted(maps.Keys(selected))
@@ -176,8 +182,16 @@ func (s *suiteBuild) compile(ctx context.Context, packages []*SuitePackage) erro
 	if err != nil {
 		return err
 	}
-	b.o.Flags.Env = append(b.o.Flags.Env, simulatorVariable+"="+importcfg)
-	return s.linkPreferring(ctx, b, packages, sites)
+
+	plain := b.fork()
+	plain.o.Flags.Env = append(plain.o.Flags.Env, simulatorVariable+"="+importcfg)
+	if err := s.linkPreferring(ctx, plain, others, sites); err != nil || len(withDist) == 0 {
+		return err
+	}
+	if err := s.useImports(b); err != nil {
+		return err
+	}
+	return s.linkPreferring(ctx, b, withDist, sites)
 }
 
 // defaultSites selects the packages of the main module that some tests are built from.

@@ -53,7 +53,7 @@ func (s *suiteBuild) commonKey() string {
 	}
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %q %q\n", s.env.text, flags, b.o.Flags.Env, b.flagState())
-	fmt.Fprintf(h, "%q %q %t %t\n", s.Machine, s.Vet, s.Check, s.Debug)
+	fmt.Fprintf(h, "%q %q %q %t %t\n", s.Machine, s.Import, s.Vet, s.Check, s.Debug)
 	fmt.Fprintln(h, moduleKey(s.Tool), moduleKey(s.Simulator), instrumentKey())
 	for _, name := range toolVariables {
 		fmt.Fprintf(h, "%q\n", b.o.getenv(name))
@@ -136,7 +136,7 @@ func (r *sourceReader) read(p *listed) *packageSources {
 	}
 	for _, name := range p.sourceFiles() {
 		switch {
-		case isImmutable:
+		case isImmutable, name == importsFile && existing(p.Dir, name) == "":
 			fmt.Fprintf(h, "%q\n", name)
 		case add(name):
 			s.mayLoseFiles = true

@@ -43,6 +43,9 @@ func (s *suiteBuild) list(ctx context.Context) ([]*SuitePackage, error) {
 			packages = append(packages, graph.suitePackage(root, s.env.version))
 		}
 	}
+	if err := s.addImports(packages); err != nil {
+		return nil, err
+	}
 	return packages, s.listSimulated(ctx, filter(packages, s.mayHaveMoreSources))
 }
 
@@ -108,7 +111,7 @@ func (g packageGraph) closure(path string) (all []*listed) {
 
 // mayHaveMoreSources reports whether the simulated build of a package may compile a file that the real one does not.
 func (s *suiteBuild) mayHaveMoreSources(p *SuitePackage) bool {
-	return p.HasTests && p.Err == nil && !p.UsesDist && s.sources.mayGain(p)
+	return p.HasTests && p.Err == nil && (p.UsesDist || s.sources.mayGain(p))
 }
 
 // listSimulated lists some packages again, as the simulated build sees them.
@@ -118,12 +121,17 @@ func (s *suiteBuild) listSimulated(ctx context.Context, packages []*SuitePackage
 	}
 	b := s.forSimulation()
 	b.selectSimulatedFiles()
+	if err := s.useImports(b); err != nil {
+		return err
+	}
 	graph, err := b.listGraph(ctx, pathsOf(packages))
 	if err != nil {
 		return err
 	}
 	for _, p := range packages {
-		p.simulated = graph.closure(p.Path)
+		if p.simulated = graph.closure(p.Path); p.UsesDist {
+			p.Err = s.checkImport(p)
+		}
 	}
 	return nil
 }
