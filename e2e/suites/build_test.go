@@ -384,6 +384,16 @@ func TestPackagesThatImportDistAreBuilt(t *testing.T) {
 	}
 }
 
+func TestFlakesBesideDistAreFound(t *testing.T) {
+	s := newDistModule(t)
+	s.run("go generate ./bootstrap", 0)
+	var want []string
+	for _, name := range []string{"bootstrap", "onlydist", "explores", "indirect", "without"} {
+		want = append(want, `FAIL\texample.com/withdist/`+name+`\t`)
+	}
+	s.run(simulateFlake+"-run=Plain ./...", 1, append(want, `sold twice`)...)
+}
+
 // With DIST_SIMULATE=all, a test that cannot be simulated would run on real processes, and pass.
 func TestDamagedGoCacheFailsASimulatedTest(t *testing.T) {
 	s := newDistModule(t)
