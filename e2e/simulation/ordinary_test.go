@@ -155,7 +155,8 @@ func TestAllWithCoverage(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	wantText(t, out, `5 trials`, `TestCommand is not simulated.*is a command`, `TestExec is not simulated.*execve`, `!TestKilled is not`)
+	wantText(t, out, `5 trials`, `TestCommand is not simulated.*is a command`, `TestExec is not simulated.*execve`, `!TestKilled is not`,
+		`TestLateExec is not simulated.*execve`, `the program has run`, `--- PASS: TestLateExec`)
 
 	reports, _ := filepath.Glob(filepath.Join(p.dir, "report-*.json"))
 	if len(reports) != 1 {

@@ -362,7 +362,7 @@ func (s shop) checkSimulated(p sim.Package) {
 		s.t.Fatalf("got %+v", *p.SuitePackage)
 	}
 	test := sim.Test{Config: &config.Config{}}
-	names, err := p.List(s.t.Context(), test, sim.Launch{Dir: p.Dir})
+	names, _, err := p.List(s.t.Context(), test, sim.Launch{Dir: p.Dir})
 	if err != nil || !slices.Contains(names, "TestPlain") {
 		s.t.Errorf("%s lists %q: %v", p.Path, names, err)
 	}

@@ -121,9 +121,9 @@ func TestNoTestIsDropped(t *testing.T) {
 		t.Fatalf("%v\n%s", err, &stderr)
 	}
 	obstacles := make(map[string]string)
-	for _, g := range report.Summary.NotSimulated {
+	for _, g := range slices.Concat(report.Summary.NotSimulated, report.Summary.Notes) {
 		for _, m := range g.Tests {
-			obstacles[m.Test] = g.Text
+			obstacles[m.Test] += g.Text
 		}
 	}
 	verdicts, logs := make(map[string]string), make(map[string]string)
@@ -136,7 +136,7 @@ func TestNoTestIsDropped(t *testing.T) {
 		logs[e.Test] += e.Output
 	}
 	for test, want := range map[string]struct{ verdict, obstacle, log string }{
-		"TestSleeps":        {"pass", "", `5 trials`},
+		"TestSleeps":        {"pass", "", `(?s)5 trials.*warning: .*it takes 1h0m0s of virtual time`},
 		"TestOpens":         {"pass", "", `1 trial in`},
 		"TestAsItIs":        {"pass", "", `fingerprint`},
 		"TestDate":          {"pass", "", `fingerprint`},
@@ -146,7 +146,7 @@ func TestNoTestIsDropped(t *testing.T) {
 		"TestSkips":         {"skip", "", `not today`},
 		"TestStartsProgram": {"pass", "program", `not simulated`},
 		"TestAllocations":   {"pass", "(?i)alloc", `not simulated`},
-		"TestNeedsAnother":  {"pass", "without the package's other tests", `not simulated`},
+		"TestNeedsAnother":  {"pass", "without the package's other tests", `!not opened`},
 		"TestNeedsServer":   {"pass", "skips", `not simulated`},
 		"Example":           {"pass", "Example", `not simulated`},
 		"TestB":             {"pass", "program", `not simulated`},
@@ -158,7 +158,7 @@ func TestNoTestIsDropped(t *testing.T) {
 			t.Errorf("%s: got %q and the obstacle %q, want %+v\n%s", test, verdicts[test], obstacles[test], want, logs[test])
 		}
 	}
-	if got := report.Summary; got.Simulated != 7 || got.Real != 7 || got.Both != 1 || got.Skipped != 2 || len(got.Stuck) != 1 {
+	if got := report.Summary; got.Simulated != 8 || got.Real != 6 || got.Warned != 1 || got.Both != 1 || got.Skipped != 2 || len(got.Stuck) != 1 {
 		t.Errorf("the summary is %s", lines[len(lines)-1])
 	}
 
@@ -173,12 +173,12 @@ var replay = regexp.MustCompile(`(?m)^replay: (.*TestFlakyTickets.*)`)
 func TestFlakesAreGroupedAndReplayed(t *testing.T) {
 	s := newShop(t)
 	summary := filepath.Join(t.TempDir(), "summary.md")
-	// Each test stops at its first failure, so a wide margin of 200 seeds costs nothing.
-	out := s.run("GITHUB_ACTIONS=true GITHUB_STEP_SUMMARY='"+summary+"' "+simulate+"-count=40 -run=Flaky", 1,
+	// A test stops at its first failure, so a wide margin of 50 seeds costs little.
+	out := s.run("GITHUB_ACTIONS=true GITHUB_STEP_SUMMARY='"+summary+"' "+simulate+"-count=10 -run=Flaky", 1,
 		`TestFlakyTickets in example.com/shop: the test fails with -seed=\d+, .*\n  flaky_test.go:27: sold twice: \d+\nit needs a goroutine that yields\n`,
-		`the same line fails TestFlakyTicketsAgain \(-seed=\d+\), TestFlakyOnAFake`,
-		`flaky_test.go:48: too slow\nit needs only a goroutine that pauses.* quick machine`,
-		`earlier lines`, `!noise 10\n`, `::error file=.*flaky_test.go,line=27,`, `found a failure in 4 tests`)
+		`the same line fails TestFlakyTicketsAgain/sub \(-seed=\d+\), TestFlakyOnAFake`,
+		`warning: TestFlakyHurry .*\n  flaky_test.go:48: too slow\nit needs a slow machine: .* at flaky_test.go:47 .* quick machine`,
+		`earlier lines`, `!noise 10\n`, `::error file=.*flaky_test.go,line=27,`, `::warning file=.*flaky_test.go,line=48,`, `found a failure in 3 tests.* 1 with a warning`)
 	if text, _ := os.ReadFile(summary); !bytes.Contains(text, []byte("sold twice")) {
 		t.Errorf("the summary of the step is %q", text)
 	}
@@ -199,15 +199,15 @@ func TestSeedNeverFallsBack(t *testing.T) {
 	s := newShop(t)
 	s.run(simulate+"-seed=1 -run='NeedsAnother|Program|Example' . ./b/...", 1,
 		`--- FAIL: TestNeedsAnother`, `not simulated: .*program`, `\n    example.com/shop.TestStartsProgram at`, `!os/exec\.`,
-		`2 tests simulated in 2 trials, 1 without a verdict`)
+		`2 tests simulated in 2 trials and 1 together, 1 without a verdict`)
 	s.run(`MAIN_FILE="$TMPDIR/main has run" `+simulate+"-seed=1 ./b/...", 2, `TestB`, `not all tests have run`) // which leaves no file
 }
 
 // The fixture's dist is a stand-in, since the real one would double the time of the build.
 func TestOwnVersionOfDist(t *testing.T) {
 	newShop(t).run(simulate+"-C=withdist -seed=7 -leaks", 1,
-		`imports dist, so -for and -leaks do not apply`, `DIST_SIMULATE=all DIST_SEED=7`, `TestFails in example.com/withdist: the package's own version`,
-		`not simulated: the package imports dist.*\n  TestPlain in`, `2 tests simulated.* 1 run on real Go`)
+		`DIST_SIMULATE=all DIST_SEED=7`, `TestFails in example.com/withdist: the package's own version`,
+		`not simulated: the package imports another version of dist.*\n  TestPlain in`, `2 tests simulated.* 1 run on real Go`)
 }
 
 func TestLeaksFailOnRequest(t *testing.T) {
@@ -313,6 +313,9 @@ func TestRefusals(t *testing.T) {
 		"GOFLAGS=-bench=. " + simulate:        `-bench=.: .*use go test`,
 		simulate + "-run=\\(":                 `missing closing`,
 		simulate + "-count=0":                 `from 1 to`,
+		simulate + "-shuffle=maybe":           `on, off or a whole number`,
+		simulate + "-without=pauses":          `no variation "pauses": use some of yield,`,
+		simulate + "-accept":                  `name one with -known`,
 		simulate + "-seed=0":                  `from 1`,
 		simulate + "-date=tomorrow":           `such as 2027`,
 		simulate + "shop.go shop_test.go":     `name their package`,

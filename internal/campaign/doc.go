@@ -10,5 +10,7 @@
 //
 //	output   words events and results
 //	gotest   runs campaigns in a test binary: settings, subtests, and the choice of a backend
-//	suite    runs one for each test of some packages, for distkit simulate
+//	policy   decides what the trials of an ordinary test amount to
+//	suite    simulates the tests without nodes of some packages, for distkit simulate; each subtest has its own verdict there
+//	known    reads the failures that a user of that command has accepted
 package campaign

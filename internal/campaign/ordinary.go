@@ -73,7 +73,7 @@ func passesWithoutPauses(ctx context.Context, stage search.Stage, f *Failure) bo
 	often.Vary = f.Plan.Vary.With(vary.Yield, 2)
 	started, passes := 0, 0
 	stage.Each(ctx, false, func() (trial.Spec, bool) {
-		spec := trial.Spec{Plan: often, Replay: true, Try: started, NoPauses: true, Discard: true}
+		spec := trial.Spec{Plan: often, Replay: true, Try: started, Without: []vary.Kind{vary.Pause}, Discard: true}
 		if started == 0 {
 			spec.Plan = f.Plan // which has failed with this very schedule
 		}

@@ -78,9 +78,6 @@ func (c *Campaign) Search(ctx context.Context, total time.Duration, least int) R
 	return c.conclude(r)
 }
 
-// SetParallel changes how many trials run at once, for a caller that shares the machine between campaigns.
-func (c *Campaign) SetParallel(trials int) { c.backend.Parallel, c.searcher.Parallel = trials, trials }
-
 // resume begins the search, or gives it a new goal.
 func (c *Campaign) resume(goal search.Goal) *search.Tally {
 	n := &c.trials

@@ -18,15 +18,15 @@ import (
 
 // This file adds the coverage of trials to that of the test binary. The names of the files are those of package internal/coverage.
 
-// maxCovered is how many trials of a test count. Each leaves a file of counters.
-const maxCovered = 1000
+// MaxCovered is how many trials of a test count. Each leaves a file of counters.
+const MaxCovered = 1000
 
 // counterFiles numbers the files of this process.
 var counterFiles atomic.Int64
 
 // saveCoverage writes the coverage of a trial to where go test reads it and, if the binary has programs, to where distkit test does.
 func (s *Simulator) saveCoverage(b *binary, c *job.Coverage) error {
-	if c == nil || s.test.CoverDir == "" || s.covered.Add(1) > maxCovered {
+	if c == nil || s.test.CoverDir == "" || s.covered.Add(1) > MaxCovered {
 		return nil
 	}
 	own, err := s.coverHash()

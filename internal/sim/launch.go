@@ -25,13 +25,16 @@ type Selection struct{ Run, Skip string }
 
 // Selects reports whether a top-level test runs.
 func (s Selection) Selects(top string) bool {
-	isSkipped := slices.Contains(strings.Split(session.Narrow(s.Skip, top), "|"), rerun.Pattern(top))
+	isSkipped := slices.Contains(strings.Split(s.SkipIn(top), "|"), rerun.Pattern(top))
 	return (s.Run == "" || session.Narrow(s.Run, top) != "") && !isSkipped
 }
 
+// SkipIn returns what -skip says about one top-level test; "" if nothing.
+func (s Selection) SkipIn(top string) string { return session.Narrow(s.Skip, top) }
+
 // Only returns the value of -run, and any -test.skip, that run a top-level test alone, with the same subtests.
 func (s Selection) Only(top string) (pattern string, flags []string) {
-	if skip := session.Narrow(s.Skip, top); skip != "" {
+	if skip := s.SkipIn(top); skip != "" {
 		flags = append(flags, "-test.skip="+skip)
 	}
 	return cmp.Or(session.Narrow(s.Run, top), rerun.Pattern(top)), flags

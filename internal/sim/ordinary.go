@@ -84,7 +84,15 @@ func (s *Simulator) resultOf(run job.OrdinaryRun) (trial.Result, error) {
 
 // panicIn returns the panic with which some output ends, after its place in the user's code; "" if there is none.
 func panicIn(output []byte) string {
-	rest := string(output)
+	message, frames := firstPanic(string(output))
+	if len(frames) > 0 {
+		return frames[0].Place() + ": " + message
+	}
+	return message
+}
+
+// firstPanic returns the message of the first panic in some output, or "", and its frames in the user's code.
+func firstPanic(rest string) (message string, frames []stack.Frame) {
 	for line := range strings.Lines(rest) {
 		rest = rest[len(line):]
 		p, ok := stack.ParsePanic(strings.TrimSpace(line))
@@ -92,13 +100,10 @@ func panicIn(output []byte) string {
 			continue
 		}
 		if all := stack.Parse(rest); len(all) > 0 {
-			if frames := stack.OfUser(all[0].Frames); len(frames) > 0 {
-				return frames[0].Place() + ": " + p.Message
-			}
-			return p.Message
+			return p.Message, stack.OfUser(all[0].Frames)
 		}
 	}
-	return ""
+	return "", nil
 }
 
 // RunReal is a trial.Runner that runs the ordinary test on real processes, with the plan's seed. It keeps no artifacts.

@@ -45,7 +45,7 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 		j.Seed += uint64(crc32.ChecksumIEEE([]byte(s.test.ID.Top))) << 32
 		// Many tests seed their own generator with the time.
 		j.Epoch = j.Epoch.Add(time.Duration(rand.New(rand.NewPCG(j.Seed, 0)).IntN(1e6)) * time.Microsecond)
-		j.Vary, j.Yields, j.NoPauses = spec.Plan.Vary, spec.Plan.Yields, spec.NoPauses
+		j.Vary, j.Yields, j.Without = spec.Plan.Vary, spec.Plan.Yields, spec.Without
 		j.Env = append(guestEnv(s.launch.Env, keep), fmt.Sprint("DIST_SEED=", spec.Plan.Seed), "DIST_REPORT="+job.SummaryDir)
 		return j
 	}
@@ -107,10 +107,14 @@ func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err erro
 	cmd.Stderr = &stderr
 	cmd.Env = runtimeEnv()
 	exit := RunChild(cmd)
-	switch r, err = decodeReport(stdout.Bytes()); {
+	r, err = decodeReport(stdout.Bytes())
+	if cmd.ProcessState != nil {
+		r.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	}
+	switch {
 	case err == nil:
 	case exit != nil && ctx.Err() != nil && cmd.ProcessState != nil:
-		return r, cutOff{ctx.Err(), cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}
+		return r, cutOff{ctx.Err(), r.CPU}
 	case exit != nil:
 		return r, explainExit(exit, stderr.String())
 	default:
@@ -166,6 +170,9 @@ func explainExit(err error, stderr string) error {
 // limitAt returns the error for a limit that the first goroutine in a trace has met. It leaves out the frames of the simulator.
 func limitAt(trace, text string) error {
 	limit := trial.Unsupported{Text: text}
+	if m := testLine().FindStringSubmatch(trace); m != nil {
+		limit.Test = m[1]
+	}
 	if all := stack.Parse(trace); len(all) > 0 {
 		limit.Callers = slices.DeleteFunc(all[0].Frames, func(f stack.Frame) bool {
 			return strings.Contains(f.Function, "/internal/sim/machine.") || trapFunction().MatchString(f.Function)
@@ -174,4 +181,7 @@ func limitAt(trace, text string) error {
 	return limit
 }
 
-var trapFunction = lazy.Regexp(`^syscall\.(sim|(Raw)?Syscall)`)
+var (
+	trapFunction = lazy.Regexp(`^syscall\.(sim|(Raw)?Syscall)`)
+	testLine     = lazy.Regexp(`(?m)^test: (.*)$`) // see simGiveUp in the runtime
+)

@@ -23,9 +23,13 @@ func decodeReport(output []byte) (r job.Report, err error) {
 	if err := d.Decode(&r); err != nil {
 		return r, err
 	}
-	var stuck []facts.Stuck
-	if d.Decode(&stuck) == nil {
-		r.Facts.Stuck = stuck
+	var later job.Epilogue
+	if d.Decode(&later) != nil {
+		return r, nil
+	}
+	r.Facts.Stuck = later.Stuck
+	if r.Plain != nil {
+		r.Plain.CrashedAfter, r.Plain.Inputs = later.CrashedAfter, later.Inputs
 	}
 	return r, nil
 }

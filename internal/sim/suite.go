@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/session/simulation"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sim/toolchain"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -59,27 +60,29 @@ func (p Package) Simulator(t Test, l Launch) *Simulator {
 
 var testName = lazy.Regexp(`(?m)^(Test|Fuzz|Example)[\pL\pN_]*$`)
 
-// List returns the names of the package's tests, fuzz tests and examples, in their order. The launch must select no test. That runs
+// List returns the names of the package's tests, fuzz tests and examples, in their order, and what it has read. The launch must select no test. That runs
 // TestMain, and fails if TestMain does, cannot be simulated, or runs no tests.
-func (p Package) List(ctx context.Context, t Test, l Launch) ([]string, error) {
+func (p Package) List(ctx context.Context, t Test, l Launch) ([]string, *job.Inputs, error) {
 	l.Args = slices.Concat([]string{"-test.list=."}, l.Args)
 	s := p.Simulator(t, l)
-	report, err := s.execute(ctx, s.newJob(trial.Spec{Discard: true}))
+	j := s.newJob(trial.Spec{Discard: true})
+	j.Plain, j.FindStuck = new(job.Plain), false
+	report, err := s.execute(ctx, j)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	run := report.Ordinary
-	_, list, _ := strings.Cut(string(run.Output), "=== LIST\n") // from the edited package testing
-	list, _, _ = strings.Cut(list, "=== END\n")
+	before, list, _ := strings.Cut(string(run.Output), "=== LIST\n") // from the edited package testing
+	list, after, _ := strings.Cut(list, "=== END\n")
 	names := testName().FindAllString(list, -1)
 	switch {
 	case run.Hang != nil:
-		return nil, errors.New("the set-up of the package hangs in a simulation")
+		return nil, nil, errors.New("the set-up of the package hangs in a simulation")
 	case run.Exit != "":
-		line := excerpt.FirstLine(cmp.Or(panicIn(run.Output), strings.TrimSpace(string(run.Output))))
-		return nil, fmt.Errorf("the set-up of the package fails in a simulation: %s", cmp.Or(line, run.Exit))
+		line := excerpt.FirstLine(cmp.Or(panicIn(run.Output), strings.TrimSpace(before+after)))
+		return nil, nil, fmt.Errorf("the set-up of the package fails in a simulation: %s", cmp.Or(line, run.Exit))
 	case names == nil:
-		return nil, errors.New("the package lists no tests in a simulation")
+		return nil, nil, errors.New("the package lists no tests in a simulation")
 	}
-	return names, nil
+	return names, report.Plain.Inputs, nil
 }

@@ -18,8 +18,9 @@ func init() {
 			{Name: "TestKilled", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "server", Nodes: 1, Program: "server"}, {Name: "client", Nodes: 1}}}},
 			{Name: "TestCommand", Requirement: requirement.Requirement{Nodes: 1, Program: "shell"}},
 			{Name: "TestExec", Requirement: requirement.Requirement{Nodes: 1, Program: "server"}},
+			{Name: "TestLateExec", Requirement: requirement.Requirement{Nodes: 1, Program: "server"}},
 		},
-		Digest: "f0f404ad59f641b9",
+		Digest: "15e92a535b047615",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/wordless.where", where) // undefined? run: go generate
 }

@@ -47,3 +47,16 @@ func TestExec(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+//dist:nodes=1 program=server
+func TestLateExec(t *testing.T) {
+	t.Parallel()
+	if os.Getenv("DIST_SEED") == "1" && os.Getenv("DIST_SIMULATE") != "off" { // the first seed meets no limit
+		return
+	}
+	if err := exec.Command("true").Run(); err != nil {
+		dist.Require(t)
+		t.Error(err)
+	}
+	t.Log("the program has run")
+}

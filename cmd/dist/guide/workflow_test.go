@@ -17,7 +17,7 @@ import (
 var runWorkflow = flag.Bool("workflow", false, "run the commands of the manual's workflow")
 
 // TestWorkflow runs the commands of the manual's workflow, with their variables, on a correct project that has a simulated search.
-// It only moves the directories out of /tmp, and shortens the nightly search.
+// It only moves the directories out of /tmp, and shortens the nightly searches.
 func TestWorkflow(t *testing.T) {
 	if !*runWorkflow {
 		t.Skip("needs -workflow, because it compiles dist three more times")
@@ -34,6 +34,7 @@ func TestWorkflow(t *testing.T) {
 	moved := strings.ReplaceAll(string(workflow), "/tmp/", t.TempDir()+"/")
 	s := &session{t: t, dir: t.TempDir(), replace: strings.NewReplacer(
 		"go tool distkit search -for=45m", "DIST_SEED=1 go tool distkit search -for=1ms",
+		"simulate -for=30m", "simulate -for=1ms",
 		"${{ matrix.shard }}", "1",
 		"{1,2,3,4}", "1",
 	)}

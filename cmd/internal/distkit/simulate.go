@@ -1,8 +1,10 @@
 package distkit
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
+	"debug/elf"
 	"errors"
 	"flag"
 	"fmt"
@@ -15,13 +17,16 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/campaign/known"
 	"github.com/distkit/dist/internal/campaign/suite"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/shellword"
 )
 
@@ -33,20 +38,26 @@ schedule, and a failure prints a command that replays it exactly. The module nee
 mention dist, and none of its files changes. In such a module, go tool cannot find this
 command. Run "go install ./cmd/distkit" in dist's checkout, and use the installed copy.
 
-Each test runs alone, with five seeds. What cannot be simulated runs once on real Go,
-and that verdict counts. The summary lists those tests, and why.
+Each test runs alone, with five seeds, and then the tests of a package run together.
+What cannot be simulated runs on real Go, and that verdict counts. A failure that needs a
+slow machine is only a warning. Passes are cached.
 
-  -for DURATION     try new seeds for that long, for all tests together
-  -seed N           run only this seed, and nothing on real Go
-  -date YYYY-MM-DD  when the simulated clock starts; by default, the next midnight in UTC
-  -leaks            fail a test that leaves a goroutine stuck for good
-  -debug            run one test under Delve
-  -C dir            change to dir first
+  -for DURATION   try new seeds for that long, for all tests together
+  -seed N         run only this seed, and nothing on real Go
+  -strict         let warnings fail
+  -known FILE     do not fail for the failures that FILE lists
+  -accept         add this run's failures to that file
+  -without LIST   switch variations off, such as pause,short-read
+  -date DATE      when the simulated clock starts; by default, at noon tomorrow in UTC
+  -leaks          fail a test that leaves a goroutine stuck for good
+  -debug          run one test under Delve
+  -C dir          change to dir first
 
-Build flags, -run, -skip, -short, -v, -json, -cover and the flags of the test binaries
-work as with go test. -count multiplies the number of seeds, -p is the number of trials
-at once, and -timeout limits the real time of each simulated test, and of each package on
-real Go. -race, benchmarks, fuzzing and profiles need go test.
+Build flags, -run, -skip, -short, -shuffle, -vet, -v, -json, -cover and the flags of the
+test binaries work as with go test. -count multiplies the number of seeds, and uses no
+cached result. -p is the number of trials at once, and -timeout limits the real time of
+each trial, and of each package on real Go. -race, benchmarks, fuzzing and profiles need
+go test.
 
 Examples:
 
@@ -54,8 +65,8 @@ Examples:
   go tool distkit simulate -for=1m ./...
   go tool distkit simulate -seed=72 -run '^TestElection$' ./raft
 
-Exit status: 0 if all tests have passed, 1 if one has failed, 2 if a package does not
-build or some test has no verdict.
+Exit status: 0 if no test has failed, 1 if one has, 2 if a package does not build, some
+test has no verdict, or the machine is in trouble.
 `
 
 // A simulateRun is one run of distkit simulate.
@@ -64,11 +75,14 @@ type simulateRun struct {
 	streams
 	line    *testLine
 	printer suite.Printer
+
+	knownFile string
+	hasCount  bool // -count was given, which as for go test asks for a fresh run
 }
 
 func setupSimulate(own *flag.FlagSet) action {
 	r := new(simulateRun)
-	r.Date = time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, 1) // so that a certificate of today is valid
+	r.Date = time.Now().UTC().Truncate(24 * time.Hour).Add(36 * time.Hour) // a certificate of today is valid, and no day turns
 	own.DurationVar(&r.For, "for", 0, "")
 	own.Func("seed", "", func(text string) (err error) {
 		if r.Seed, err = strconv.ParseUint(text, 10, 64); err != nil || r.Seed == 0 {
@@ -81,9 +95,13 @@ func setupSimulate(own *flag.FlagSet) action {
 		if !ok {
 			return errors.New("it must be " + epoch.Allowed())
 		}
-		r.Date = date
+		r.Date, r.HasDate = date, true
 		return nil
 	})
+	own.Func("without", "", r.readWithout)
+	own.StringVar(&r.knownFile, "known", "", "")
+	own.BoolVar(&r.Accept, "accept", false, "")
+	own.BoolVar(&r.Strict, "strict", false, "")
 	own.BoolVar(&r.Leaks, "leaks", false, "")
 	own.BoolVar(&r.Debug, "debug", false, "")
 	dir := own.String("C", "", "")
@@ -103,6 +121,9 @@ func setupSimulate(own *flag.FlagSet) action {
 			return err
 		}
 		if err := r.readFlags(ctx); err != nil {
+			return err
+		}
+		if err := r.readKnown(); err != nil {
 			return err
 		}
 		return r.start(ctx)
@@ -144,12 +165,16 @@ func (r *simulateRun) start(ctx context.Context) (err error) {
 	defer lock.Remove()
 	defer nodefiles.RemoveAll(tmp)
 	r.Env, r.TempDir, r.Exec = os.Environ(), tmp, goflags.Join([]string{self, execBound})
+	if !r.hasCount {
+		r.CacheDir, r.Version = resultCache(self)
+	}
 	r.Progress = func(line string) { fmt.Fprintf(r.err, "distkit simulate: %s\n", inert.Text(line)) }
 
 	var summary suite.Summary
 	var coverage suite.Profile
+	var unwritten error
 	err = suite.Run(ctx, r.Options, func(p *suite.Package) {
-		r.printer.Print(p)
+		unwritten = cmp.Or(unwritten, r.printer.Print(p))
 		summary.Add(p)
 		coverage.Add(p.Coverage)
 		p.Tests = nil
@@ -159,7 +184,17 @@ func (r *simulateRun) start(ctx context.Context) (err error) {
 	} else if err != nil {
 		return err
 	}
-	r.tell(&summary)
+	summary.IsInterrupted = ctx.Err() != nil
+	if summary.Accepted != nil {
+		if err := known.Add(r.knownFile, summary.Accepted); err != nil {
+			return err
+		}
+		r.Progress(fmt.Sprintf("added %s to %s", plural.Of(len(summary.Accepted), "failure"), r.knownFile))
+	}
+	// A reader such as head may have had enough.
+	if err := cmp.Or(unwritten, r.tell(&summary)); err != nil && !errors.Is(err, syscall.EPIPE) {
+		return trouble.Mark(fmt.Errorf("write the output: %w", err))
+	}
 	if err := r.writeProfile(coverage); err != nil {
 		return err
 	}
@@ -170,6 +205,25 @@ func (r *simulateRun) start(ctx context.Context) (err error) {
 		return failed(exitFailed)
 	}
 	return failed(exitTrouble)
+}
+
+// resultCache returns the directory of cached results, and what tells an executable from all others; "" if either is not known.
+func resultCache(executable string) (dir, version string) {
+	cache, err := os.UserCacheDir()
+	f, openErr := elf.Open(executable)
+	if openErr != nil {
+		return "", ""
+	}
+	defer f.Close()
+	note := f.Section(".note.go.buildid") // a hash of the executable, which would take longer to compute than a cached run
+	if err != nil || note == nil {
+		return "", ""
+	}
+	id, err := note.Data()
+	if err != nil || len(id) < sha256.Size { // -ldflags=-buildid= leaves it empty
+		return "", ""
+	}
+	return filepath.Join(cache, "dist", "results"), fmt.Sprintf("%x", id)
 }
 
 func (r *simulateRun) writeProfile(coverage suite.Profile) error {

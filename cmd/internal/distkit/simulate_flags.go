@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"regexp"
 	"runtime"
 	"slices"
@@ -11,7 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/campaign/known"
 	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/goflags"
 )
@@ -87,7 +90,7 @@ func (r *simulateRun) readFlag(f goflags.Flag) (err error) {
 		r.Timeout, err = time.ParseDuration(f.Value)
 	case "count":
 		r.Seeds, err = positive(f.Value)
-		r.Seeds *= search.PlainTrials
+		r.Seeds, r.hasCount = r.Seeds*search.PlainTrials, true
 	case "p":
 		r.Parallel, err = positive(f.Value)
 		r.BuildFlags = append(r.BuildFlags, word)
@@ -96,12 +99,47 @@ func (r *simulateRun) readFlag(f goflags.Flag) (err error) {
 	case "outputdir": // for the profile
 	case "modcacherw":
 		r.BuildFlags = append(r.BuildFlags, word)
-	case "vet", "shuffle": // each simulated test runs alone
-		r.RealFlags = append(r.RealFlags, word)
+	case "vet":
+		r.Vet = f.Value
+	case "shuffle":
+		r.Shuffle, err = readShuffle(f.Value)
 	default:
 		return errors.New("a simulation cannot do that: leave the flag out, or use go test")
 	}
 	return err
+}
+
+func readShuffle(text string) (string, error) {
+	if _, err := strconv.ParseInt(text, 10, 64); err != nil && text != "on" && text != "off" {
+		return "", errors.New("it must be on, off or a whole number")
+	}
+	return strings.TrimPrefix(text, "off"), nil
+}
+
+func (r *simulateRun) readWithout(list string) error {
+	for name := range strings.SplitSeq(list, ",") {
+		kind := vary.Kind(strings.TrimSpace(name))
+		if !slices.Contains(vary.Switches(), kind) {
+			return fmt.Errorf("there is no variation %q: use some of %s", name, vary.Join(vary.Switches()))
+		}
+		r.Without = append(r.Without, kind)
+	}
+	return nil
+}
+
+// readKnown reads the file of -known. Only -accept may create it, so that a mistyped name is noticed.
+func (r *simulateRun) readKnown() (err error) {
+	if r.knownFile == "" && r.Accept {
+		return errors.New("-accept needs a file to add to: name one with -known, such as -known=known-failures.toml")
+	} else if r.knownFile == "" {
+		return nil
+	}
+	if r.Known, err = known.Read(r.knownFile); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	} else if !r.Accept {
+		return fmt.Errorf("%w: correct the name, or create the file with -accept", err)
+	}
+	return nil
 }
 
 func checkPattern(pattern string) error {

@@ -10,44 +10,59 @@ import (
 
 	"github.com/distkit/dist/internal/campaign/output"
 	"github.com/distkit/dist/internal/campaign/suite"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/shellword"
 )
 
 // This file shows the summary of distkit simulate: to people, to programs, and on the pages of GitHub.
 
-func (r *simulateRun) tell(s *suite.Summary) {
+// tell returns the error of writing to the standard streams.
+func (r *simulateRun) tell(s *suite.Summary) (err error) {
 	if r.printer.JSON {
 		text, _ := json.Marshal(map[string]any{"summary": s}) // plain data
-		fmt.Fprintf(r.err, "%s\n", inert.JSON(text))
+		_, err = fmt.Fprintf(r.err, "%s\n", inert.JSON(text))
 	} else {
-		fmt.Fprintf(r.out, "\n%s\n", s.Text(r.moreCommand()))
+		_, err = fmt.Fprintf(r.out, "\n%s\n", s.Text(r.moreCommand()))
 	}
 	if os.Getenv("GITHUB_ACTIONS") == "true" && !r.printer.JSON {
-		annotateFailures(r.out, s.Failures)
+		annotateGroups(r.out, "error", s.Failures)
+		annotateGroups(r.out, "warning", s.Warnings)
 	}
 	if err := addStepSummary(simulationMarkdown(s)); err != nil {
 		r.Progress(err.Error())
 	}
+	return err
 }
 
 // moreCommand returns the command that hunts clearly longer, in the same tests.
 func (r *simulateRun) moreCommand() string {
 	words := []string{r.Command.Simulate, "-for=" + output.Longer(r.For).String()}
-	args := slices.DeleteFunc(slices.Clone(r.Command.Flags), func(flag string) bool { return strings.HasPrefix(flag, "-date=") })
+	args := slices.DeleteFunc(slices.Clone(r.Command.Flags), func(flag string) bool { return strings.HasPrefix(flag, "-date=") && !r.HasDate })
+	for _, own := range [][2]string{{"-known=", r.knownFile}, {"-without=", vary.Join(r.Without)}, {"-shuffle=", r.Shuffle}} {
+		if own[1] != "" {
+			args = append(args, own[0]+own[1])
+		}
+	}
+	if r.Strict {
+		args = append(args, "-strict")
+	}
 	for _, name := range []string{"run", "skip"} {
 		if pattern := r.line.value(name); pattern != "" {
 			args = append(args, "-"+name, pattern)
 		}
 	}
-	for _, arg := range slices.Concat(args, r.Patterns, r.line.Rest) {
+	if args = append(args, r.Patterns...); len(r.Args) > 0 {
+		args = slices.Concat(args, []string{"-args"}, r.Args) // or a flag such as -seed would become this command's
+	}
+	for _, arg := range args {
 		words = append(words, shellword.QuoteIfNeeded(arg))
 	}
 	return strings.Join(words, " ")
 }
 
-func annotateFailures(w io.Writer, failures []*suite.Group) {
-	for _, g := range failures[:min(len(failures), annotationsMost)] {
+func annotateGroups(w io.Writer, level string, groups []*suite.Group) {
+	for _, g := range groups[:min(len(groups), annotationsMost)] {
 		at := ""
 		if g.File != "" {
 			at = fmt.Sprintf("file=%s,line=%d,", property(inWorkspace(g.File)), g.Line)
@@ -56,7 +71,7 @@ func annotateFailures(w io.Writer, failures []*suite.Group) {
 		if g.Command != "" {
 			text += "; replay: " + g.Command
 		}
-		fmt.Fprintf(w, "::error %stitle=%s::%s\n", at, property(g.Tests[0].String()), message(text))
+		fmt.Fprintf(w, "::%s %stitle=%s::%s\n", level, at, property(g.Tests[0].String()), message(text))
 	}
 }
 
@@ -75,6 +90,10 @@ func simulationMarkdown(s *suite.Summary) string {
 		table(&b, rows, head, "tests", "command")
 	}
 	add(s.Failures, "failed")
+	add(s.Warnings, "warning")
+	add(s.Known, "known")
+	add(s.Absent, "known, but no longer occurs")
+	add(s.Costly, "costly")
 	add(s.Stuck, "stuck")
 	add(s.NotSimulated, "not simulated")
 	return b.String()

@@ -37,6 +37,27 @@ jobs:
           path: /tmp/dist-artifacts
           if-no-files-found: ignore
 
+  simulate:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+          cache: false
+      - uses: actions/cache@v5
+        with:
+          path: |
+            ~/.cache/go-build
+            ~/.cache/dist
+            ~/go/pkg/mod
+          key: simulate-${{ runner.os }}-${{ github.run_id }} # an entry is never updated, so each run saves a new one
+          restore-keys: simulate-${{ runner.os }}-
+      - run: go tool distkit simulate ./...
+      - run: go tool distkit simulate -for=30m ./...
+        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+
   search:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/campaign"
+	"github.com/distkit/dist/internal/campaign/policy"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/harness"
@@ -76,10 +77,19 @@ func (r *run) probe() (trial.Result, error) {
 	ctx, cancel := beforeTimeout(r.t)
 	defer cancel()
 	first := r.campaign.Probe(ctx)
-	if first.Unsupported != nil && r.mayGiveUp() {
-		return first, sim.Unavailable{Err: errors.New(excerpt.FirstLine(first.Unsupported.Text))}
+	return first, r.limitIn(first)
+}
+
+// limitIn returns a sim.Unavailable if real processes have to decide after a trial, and the test may give up.
+func (r *run) limitIn(t trial.Result) error {
+	e := policy.Evidence{HasDirective: true}
+	if t.Unsupported != nil {
+		e.Limit = excerpt.FirstLine(t.Unsupported.Text)
 	}
-	return first, nil
+	if d := policy.Decide(e); d.AwaitsReal && r.mayGiveUp() {
+		return sim.Unavailable{Err: errors.New(d.Cause)}
+	}
+	return nil
 }
 
 // isSwitchedOff reports whether the user wants real processes. It skips a test that must not run on them.

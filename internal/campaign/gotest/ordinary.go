@@ -1,7 +1,9 @@
 package gotest
 
 import (
+	"context"
 	"errors"
+	"math"
 	"os"
 	"reflect"
 	"runtime"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/campaign"
 	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/trial"
@@ -112,6 +115,12 @@ func (r *run) runSeeds(t *testing.T) {
 	ctx, stop := r.beginSearch()
 	defer stop()
 	result := r.search(ctx)
+	if end := result.Tally.End; end != nil {
+		if err := r.limitIn(end.Result); err != nil && r.runsOnReal(err) {
+			r.playReal(ctx, t)
+			return
+		}
+	}
 	if result.Failure != nil {
 		play(t, result.Failure.Trial)
 	} else if result.Shown != nil && result.Verdict != judge.Unusable {
@@ -127,5 +136,19 @@ func (r *run) runSeeds(t *testing.T) {
 	}
 	if result.Failure == nil {
 		account.Report(r.t, result.Tally.Items())
+	}
+}
+
+// playReal runs the test on real processes, after a later seed has met a limit. That needs another process, since t may be parallel
+// by now, and its function would say so again.
+func (r *run) playReal(ctx context.Context, t *testing.T) {
+	real := r.simulator.RunReal(ctx, trial.Spec{Plan: faultplan.Plan{Seed: r.seed}, Limit: math.MaxInt64}, nil)
+	if real.Failures != nil {
+		t.Fail()
+	}
+	if log := real.Ordinary.Transcript; log.HasBegun {
+		playSubtest(t, log)
+	} else {
+		r.t.Errorf("dist: run the test on real processes: %s", real.Failures[0].Text)
 	}
 }

@@ -82,7 +82,7 @@ func (p *Printer) headline(f *campaign.Failure) string {
 }
 
 // seed returns the setting that selects a seed.
-func (p *Printer) seed(seed uint64) string { return p.Command("").Setting("DIST_SEED", seed) }
+func (p *Printer) seed(seed uint64) string { return fmt.Sprint("DIST_SEED=", seed) }
 
 // anomaly matches the statement of a workload's anomaly, up to the operations that prove it.
 var anomaly = lazy.Regexp(`\A(.*workload: invalid .*(?:\n.*){1,2}?)\n(?: +1\. |fault |also found: |checked: )`)

@@ -10,6 +10,7 @@ import (
 	"github.com/distkit/dist/internal/campaign"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/replay"
 	"github.com/distkit/dist/internal/sys/rerun"
@@ -143,17 +144,22 @@ func (p *Printer) coverage(r campaign.Result) string {
 	}
 	lines := []string{first}
 	for _, o := range r.Passes {
-		line := fmt.Sprintf("%s: %v of virtual time, fingerprint %s", p.seed(o.Plan.Seed), o.Simulation.Length.Round(time.Millisecond), o.Simulation.Fingerprint)
-		if o.Simulation.Unvaried {
-			line += "; any other seed would run alike"
-		}
-		lines = append(lines, line)
+		lines = append(lines, Trial(p.seed(o.Plan.Seed), o.Simulation))
 	}
 	if isPlainSearch := p.For == 0 && !p.Ordinary; isPlainSearch && t.End == nil {
 		lines = append(lines, stepLines(t.Earliest.Plan.Nodes, t.Earliest.Plan.Steps, t.Earliest.Steps)...)
 		lines = appendItem(lines, p.reportItem(result.Report, t.Earliest.Artifacts))
 	}
 	return strings.Join(lines, "\n") + t.Details()
+}
+
+// Trial describes a trial of an ordinary test that has passed. seed is the setting that selects it.
+func Trial(seed string, s facts.Simulation) string {
+	line := fmt.Sprintf("%s: %v of virtual time, fingerprint %s", seed, s.Length.Round(time.Millisecond), s.Fingerprint)
+	if s.Unvaried {
+		line += "; any other seed would run alike"
+	}
+	return line
 }
 
 // circumstances returns what follows the counts of a search, such as ", simulated".

@@ -24,14 +24,28 @@ func variations(f *campaign.Failure) (lines []string) {
 	if !f.Trial.IsSimulated() {
 		return nil
 	}
-	if f.Trial.Ordinary != nil && f.Plan.Vary == nil {
+	if f.Trial.Ordinary == nil && f.Plan.Vary == nil {
+		return nil
+	}
+	yielded := f.Yielded
+	if f.Trial.Simulation.Fingerprint == f.Plan.Fingerprint {
+		yielded = f.Trial.Simulation.Yielded
+	}
+	if f.NeedsPause {
+		const pause = "it needs only a goroutine that pauses, for at most a few milliseconds: the code probably assumes a quick machine"
+		return append([]string{pause}, Yields(f.Plan.Vary, yielded)...)
+	}
+	return append(Needs(f.Plan.Vary, f.Needs), Yields(f.Plan.Vary, yielded)...)
+}
+
+// Needs says which of the variations of a failed trial matter. proven has those without which it has passed.
+func Needs(odds vary.Odds, proven []vary.Kind) (lines []string) {
+	if odds == nil {
 		return []string{"it fails without any variation, such as a short read or a goroutine that yields"}
 	}
 	var unproven []string
-	for _, row := range f.Plan.Vary.Rows() {
-		if f.NeedsPause {
-			lines = append(lines, "it needs only a goroutine that pauses, for at most a few milliseconds: the code probably assumes a quick machine")
-		} else if slices.Contains(f.Needs, row.Kind) {
+	for _, row := range odds.Rows() {
+		if slices.Contains(proven, row.Kind) {
 			lines = append(lines, "it needs "+row.Need)
 		} else {
 			unproven = append(unproven, row.Need)
@@ -40,11 +54,12 @@ func variations(f *campaign.Failure) (lines []string) {
 	if unproven != nil {
 		lines = append(lines, "it may need "+strings.Join(unproven, ", or "))
 	}
-	yielded := f.Yielded
-	if f.Trial.Simulation.Fingerprint == f.Plan.Fingerprint {
-		yielded = f.Trial.Simulation.Yielded
-	}
-	if len(yielded) <= maxYields && f.Plan.Vary[vary.Yield] > 0 {
+	return lines
+}
+
+// Yields says where the goroutines of a failed trial have yielded, if those places are few.
+func Yields(odds vary.Odds, yielded []vary.Yielded) (lines []string) {
+	if len(yielded) <= maxYields && odds[vary.Yield] > 0 {
 		for _, y := range yielded {
 			site := strings.ReplaceAll(sitename.Brief(y.Site), "%2e", ".") // the linker escapes the dot of a path such as nats.go
 			lines = append(lines, fmt.Sprintf("a goroutine yielded at %s, in %s", y.Place, site))
@@ -82,11 +97,7 @@ func (p *Printer) blame(f *campaign.Failure) (doubts, details []string) {
 	}
 	add(true, s.Denials()...)
 	if f.Plan.Vary == nil { // otherwise there is a better explanation
-		setting := "date in [simulation] of distributed.toml"
-		if p.Command("").Simulate != "" {
-			setting = "-date"
-		}
-		add(f.Suspect, fmt.Sprintf("the simulated date is %s: to change it, set %s", s.Date, setting))
+		add(f.Suspect, fmt.Sprintf("the simulated date is %s: to change it, set date in [simulation] of distributed.toml", s.Date))
 	}
 	if f.Suspect && real.Begun {
 		add(true, simulation.Env+"=off runs the test on real processes")

@@ -50,6 +50,11 @@ func (p *Profile) read(name string) error {
 	if err != nil {
 		return fmt.Errorf("read the coverage: %w", err)
 	}
+	return p.UnmarshalText(text)
+}
+
+// UnmarshalText adds the counts in the contents of such a file.
+func (p *Profile) UnmarshalText(text []byte) error {
 	for line := range strings.Lines(string(text)) {
 		if mode, ok := strings.CutPrefix(line, "mode: "); ok {
 			p.mode = strings.TrimSpace(mode)
@@ -71,6 +76,14 @@ func (p Profile) Format() []byte {
 		text = fmt.Appendf(text, "%s %d %d\n", b.position, b.statements, p.counts[b])
 	}
 	return text
+}
+
+// MarshalText implements encoding.TextMarshaler, for the cache.
+func (p Profile) MarshalText() ([]byte, error) {
+	if p.mode == "" {
+		return nil, nil
+	}
+	return p.Format(), nil
 }
 
 // String returns "coverage: 75.0% of statements", as go test does.

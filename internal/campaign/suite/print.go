@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"bufio"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/campaign/policy"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/transcript"
 )
@@ -24,8 +26,8 @@ type Printer struct {
 	Verbose, JSON, Cover bool
 }
 
-// Print prints the tests of a package that have failed, or with -v or -json all, and its verdict.
-func (pr Printer) Print(p *Package) {
+// Print prints the tests of a package that have failed, or with -v or -json all, and its verdict. The error is that of the writer.
+func (pr Printer) Print(p *Package) error {
 	events := []transcript.Event{{Action: "start"}}
 	for _, t := range p.Tests {
 		switch {
@@ -33,20 +35,29 @@ func (pr Printer) Print(p *Package) {
 		case pr.Verbose || pr.JSON:
 			events = append(events, t.fullLog().Events()...)
 		case t.Verdict == transcript.Fail:
-			events = append(events, outputOf(failedLog(t.log(), t.Failure != nil, "")...)...)
+			events = append(events, outputOf(failedLog(t.log(), t.hasReplay(), "")...)...)
 		}
 	}
 	events = append(events, pr.conclusion(p)...)
+	w := bufio.NewWriter(pr.To)
 	for _, e := range events {
 		if !pr.JSON {
-			io.WriteString(pr.To, e.Output)
+			w.WriteString(e.Output)
 			continue
 		}
 		if e.ImportPath == "" {
 			e.Time, e.Package = time.Now(), p.Path
 		}
-		json.NewEncoder(pr.To).Encode(e)
+		json.NewEncoder(w).Encode(e) // Flush reports the error
 	}
+	return w.Flush()
+}
+
+// hasReplay reports whether a command shows all failures of a test again.
+func (t *Test) hasReplay() bool {
+	return !slices.ContainsFunc(t.Units, func(u *Unit) bool {
+		return slices.ContainsFunc(u.Findings, func(f *Finding) bool { return f.Counts && f.Replay() == "" })
+	})
 }
 
 // log returns the test's transcript, with the verdict and the time of all its runs.
@@ -68,13 +79,35 @@ func (t *Test) fullLog() *transcript.Test {
 	for _, s := range t.Stuck {
 		say(s.String())
 	}
-	if t.Obstacle != "" {
-		say(inert.Text("not simulated: " + t.Obstacle + "\n" + t.Reason))
-	}
-	if t.Failure != nil {
-		say(t.Failure.Text)
+	for _, u := range t.Units {
+		prefix := ""
+		if u.Name != t.Name {
+			prefix = u.Name + ": "
+		}
+		if cause := u.Decision.Cause; cause != "" {
+			say(inert.Text(prefix + "not simulated: " + cause + "\n" + u.Reason))
+		}
+		if note := u.Decision.Note; note != "" {
+			say(inert.Text(prefix + item("note", note)))
+		}
+		for _, f := range u.Findings {
+			if label, isShown := f.label(); isShown && f.Kind != policy.OnReal {
+				say(inert.Text(label + prefix + f.Text.String()))
+			}
+		}
 	}
 	return log
+}
+
+// label returns what precedes the text of a finding, and whether it is shown at all.
+func (f *Finding) label() (_ string, isShown bool) {
+	switch {
+	case f.IsKnown:
+		return "known failure: ", true
+	case f.Outcome == policy.Warns:
+		return "warning: ", true
+	}
+	return "", f.Outcome == policy.Fails
 }
 
 // failedLog returns the lines of a test that has failed, and of its subtests that have.
@@ -114,6 +147,12 @@ func (pr Printer) conclusion(p *Package) (events []transcript.Event) {
 		words = append(words, "[no tests to run]")
 	default:
 		end.Action, words[0] = "pass", "ok  "
+	}
+	hasRunOnReal := slices.ContainsFunc(p.withMain(), func(t *Test) bool {
+		return slices.ContainsFunc(t.Units, func(u *Unit) bool { return u.Evidence.Real != policy.NotRun })
+	})
+	if p.IsCached && end.Action == "pass" && !hasRunOnReal {
+		words[2] = "(cached)"
 	}
 	if pr.Cover {
 		words = append(words, p.Coverage.String())

@@ -6,50 +6,73 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	seeds "github.com/distkit/dist/internal/search"
 )
 
-// This file shares the cores and the time between the tests.
+// This file shares the cores and the time between the searches.
 
-// maxSlice is the longest that one test runs under -for while others wait.
+// maxSlice is the longest that one search runs under -for while others wait.
 const maxSlice = time.Second
 
-// schedule runs and ends all hunts. It passes each error to check, which ends ctx if that is not nil.
-func (r *run) schedule(ctx context.Context, hunts []*hunt, check func(error)) {
+// schedule runs the trials of all packages, and calls done for each when those have ended. It passes each error to check, which
+// ends ctx if that is not nil.
+func (r *run) schedule(ctx context.Context, packages []*Package, check func(error), done func(*Package)) {
 	deadline := time.Now().Add(r.For)
-	each(r.Parallel, hunts, func(h *hunt) {
-		if r.goesOn(ctx) {
-			check(r.advance(ctx, h, 1, 0)) // only that shows whether more are needed
-		}
-		if r.For == 0 && r.Seed == 0 && h.wantsMore() && r.goesOn(ctx) {
-			h.campaign.SetParallel(r.share(len(hunts)))
-			check(r.advance(ctx, h, r.Seeds-1, 0))
-		}
+	// The shared trials of a package need only one core, so the next package has to begin meanwhile.
+	each(r.Parallel+1, packages, func(p *Package) {
+		r.firstSeeds(ctx, p, check)
 		if r.For == 0 {
-			check(r.end(ctx, h))
+			done(p)
 		}
 	})
 	if r.For == 0 {
 		return
 	}
-	q := &queue{waiting: slices.DeleteFunc(slices.Clone(hunts), func(h *hunt) bool { return !h.wantsMore() })}
+	q := new(queue)
+	for _, p := range packages {
+		for _, s := range append(slices.Clip(p.searches), p.together) {
+			if s != nil && !s.isOver {
+				q.waiting = append(q.waiting, s)
+			}
+		}
+	}
 	q.open = len(q.waiting)
 	var wg sync.WaitGroup
 	for range r.Parallel {
 		wg.Go(func() {
 			for time.Now().Before(deadline) && r.goesOn(ctx) {
-				h, open := q.take()
-				if h == nil {
+				s, open := q.take()
+				if s == nil {
 					return
 				}
-				h.campaign.SetParallel(r.share(open))
-				check(r.advance(ctx, h, 1, min(time.Until(deadline)/time.Duration(open), maxSlice)))
-				q.putBack(h)
+				slice := min(time.Until(deadline)/time.Duration(open), maxSlice)
+				check(s.advance(ctx, s.seeds+1, time.Now().Add(slice), r.share(open)))
+				q.putBack(s)
 			}
 		})
 	}
 	wg.Wait()
-	for _, h := range hunts {
-		check(r.end(ctx, h))
+	each(r.Parallel, packages, done)
+}
+
+// firstSeeds gives each test of a package its seeds, and then the tests together theirs. Under -for, that is one each.
+func (r *run) firstSeeds(ctx context.Context, p *Package, check func(error)) {
+	own, shared := r.Seeds, r.Seeds/seeds.PlainTrials*togetherSeeds
+	if r.For > 0 || r.Seed != 0 {
+		own, shared = 1, 1
+	}
+	advance := func(s *search, seeds int) {
+		r.slots <- struct{}{}
+		defer func() { <-r.slots }()
+		check(s.advance(ctx, seeds, time.Time{}, r.share(int(r.tests.Load()))))
+	}
+	each(r.Parallel, p.searches, func(s *search) {
+		advance(s, own)
+		r.judged.Add(1)
+	})
+	if p.together = r.newTogether(p); p.together != nil {
+		advance(p.together, shared)
 	}
 }
 
@@ -57,34 +80,37 @@ func (r *run) goesOn(ctx context.Context) bool {
 	return ctx.Err() == nil && !(r.FailFast && r.hasFailure.Load())
 }
 
-// share returns how many trials each of so many tests may run at once.
-func (r *run) share(tests int) int { return (r.Parallel + tests - 1) / tests }
+// share returns how many trials each of so many searches may run at once.
+func (r *run) share(searches int) int { return (r.Parallel + searches - 1) / searches }
 
-// A queue has the hunts that want more seeds.
+// A queue has the searches that want more seeds.
 type queue struct {
 	mu      sync.Mutex
-	waiting []*hunt
+	waiting []*search
 	open    int // waiting or running
 }
 
-// take removes the hunt that has had the least time; nil if none is waiting.
-func (q *queue) take() (h *hunt, open int) {
+// take removes the search that has had the least time; nil if none is waiting.
+func (q *queue) take() (s *search, open int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.waiting) == 0 {
 		return nil, q.open
 	}
-	h = slices.MinFunc(q.waiting, func(a, b *hunt) int { return cmp.Compare(a.test.Elapsed, b.test.Elapsed) })
-	q.waiting = slices.DeleteFunc(q.waiting, func(other *hunt) bool { return other == h })
-	return h, q.open
+	s = slices.MinFunc(q.waiting, func(a, b *search) int { return cmp.Compare(a.spent(), b.spent()) })
+	q.waiting = slices.DeleteFunc(q.waiting, func(other *search) bool { return other == s })
+	return s, q.open
 }
 
-func (q *queue) putBack(h *hunt) {
+func (q *queue) putBack(s *search) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if h.wantsMore() {
-		q.waiting = append(q.waiting, h)
-	} else {
+	if s.isOver {
 		q.open--
+	} else {
+		q.waiting = append(q.waiting, s)
 	}
 }
+
+// spent returns the time that a search has had. The shared trials of a package are owed a quarter of what its tests get in all.
+func (s *search) spent() time.Duration { return s.test.Elapsed / time.Duration(max(len(s.tests)/4, 1)) }

@@ -1,8 +1,9 @@
 // Package suite simulates the tests that a project already has, for distkit simulate.
 //
-//	build ──► list the tests ──► a campaign for each ──► go test for the rest ──► Package ──► Printer, Summary
+//	build ──► list ──► a search for each test ──► one for all together ──► cache ──► go test for the rest ──► Printer, Summary
 //
-// No test is dropped, and no limit of the simulation is a failure: what cannot be simulated runs on real Go, and that verdict counts.
+// A search gathers evidence on each test and subtest, and package policy says what that amounts to. No test is dropped, and no limit of
+// the simulation is a failure: what cannot be simulated runs on real Go, and that verdict counts.
 package suite
 
 import (
@@ -15,7 +16,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal"
+	"github.com/distkit/dist/internal/campaign/known"
 	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/progress"
@@ -28,15 +31,22 @@ type Options struct {
 	GoFlags    string   // what go env prints for GOFLAGS
 	BuildFlags []string // such as "-tags=integration"
 	TestFlags  []string // those of go test that a trial gets too, such as "-short=true"
-	RealFlags  []string // those that only a run on real Go gets
+	Vet        string   // the value of -vet
+	Shuffle    string   // "on" or a number; "" for the order of the source
 	Args       []string // for the test binaries
 
 	Seed     uint64        // the only seed, or with For the first; 0 if the user has named none
 	Seeds    int           // for each test, if there is neither Seed nor For
 	For      time.Duration // how long to try new seeds, for all tests together
 	Date     time.Time     // when the simulated clock starts
-	Timeout  time.Duration // in real time, for the trials of one test; 0 for none
+	HasDate  bool          // the user has named it
+	Without  []vary.Kind   // what no trial varies
+	Timeout  time.Duration // in real time, for each trial and each run of go test; 0 for none
 	Parallel int           // how many trials run at once
+
+	Known  []known.Failure
+	Accept bool // what would fail the command becomes known: see Finding.IsAdded
+	Strict bool // a warning fails its test
 
 	FailFast bool // begin no test after a failure
 	Leaks    bool // a goroutine that is stuck for good fails its test
@@ -49,6 +59,9 @@ type Options struct {
 	TempDir string   // the caller removes it
 	Exec    string   // the value of go test's -exec, which has a test binary end with the go command
 
+	CacheDir string // where results are remembered; "" for nowhere
+	Version  string // tells this executable from all others
+
 	// Command has the words that all printed commands share, apart from the selection and the package.
 	Command rerun.Command
 	// Progress shows a line at once. It is called from any goroutine.
@@ -58,21 +71,45 @@ type Options struct {
 // A run is one call of Run.
 type run struct {
 	Options
-	realSlots chan struct{} // limits the go commands
+	slots       chan struct{} // limits the searches
+	realSlots   chan struct{} // limits the go commands
+	realShuffle string        // Shuffle, but the same for all runs on real Go
+	builtAt     time.Time     // no trial has begun before
+	trimOnce    sync.Once
+
+	// runTrial runs a trial of the tests of a recipe. Unit tests replace it.
+	runTrial func(_ context.Context, _ *Package, _ recipe, coverDir string, _ sim.PlainTrial) (sim.PlainRun, error)
 
 	hasFailure    atomic.Bool
-	tests, judged atomic.Int64
-	seeds         atomic.Int64
+	tests, judged atomic.Int64 // that may be simulated, and those that have had their first seeds
+	trials        atomic.Int64
+}
+
+// isReplay reports whether the user wants only one seed. That means nothing on real Go.
+func (o *Options) isReplay() bool { return o.Seed != 0 && o.For == 0 }
+
+func (r *run) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if r.Timeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, r.Timeout)
 }
 
 // Run simulates the tests of some packages, and passes each package to report when all its tests have ended, in the order of go test.
 // If ctx ends, the tests that are left have no verdict. The error is a refusal or the machine's trouble, with a remedy.
 func Run(ctx context.Context, o Options, report func(*Package)) error {
-	r := &run{Options: o, realSlots: make(chan struct{}, o.Parallel)}
+	r := &run{Options: o, slots: make(chan struct{}, o.Parallel), realSlots: make(chan struct{}, o.Parallel), realShuffle: o.Shuffle}
+	r.runTrial = func(ctx context.Context, p *Package, c recipe, coverDir string, t sim.PlainTrial) (sim.PlainRun, error) {
+		return r.simulator(p, c, coverDir).RunPlain(ctx, t)
+	}
+	if o.Shuffle == "on" {
+		r.realShuffle = newShuffle()
+	}
 	packages, err := r.build(ctx)
 	if err != nil {
 		return err
 	}
+	r.builtAt = time.Now()
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	defer r.showProgress()()
@@ -83,24 +120,20 @@ func Run(ctx context.Context, o Options, report func(*Package)) error {
 	}
 
 	each(r.Parallel, packages, func(p *Package) { check(r.list(ctx, p)) })
-	var hunts []*hunt
-	for _, p := range packages {
-		hunts = append(hunts, p.hunts...)
-	}
-	r.tests.Store(int64(len(hunts)))
-	if r.Debug && len(hunts) != 1 {
-		return fmt.Errorf("-debug needs exactly one test that can be simulated, not %d: select it with -run", len(hunts))
+	if n := r.tests.Load(); r.Debug && n != 1 {
+		return fmt.Errorf("-debug needs exactly one test that can be simulated, not %d: select it with -run", n)
 	}
 
 	var wg sync.WaitGroup
-	wg.Go(func() { r.schedule(ctx, hunts, check) })
-	for _, p := range packages {
-		wg.Go(func() {
-			defer close(p.ended)
-			p.simulating.Wait()
-			check(r.conclude(ctx, p))
+	wg.Go(func() {
+		r.schedule(ctx, packages, check, func(p *Package) {
+			check(r.endTrials(ctx, p))
+			wg.Go(func() { // real Go mostly waits, so the next trials need not
+				defer close(p.ended)
+				check(r.finish(ctx, p))
+			})
 		})
-	}
+	})
 	for _, p := range packages {
 		<-p.ended
 		report(p)
@@ -126,11 +159,25 @@ func (r *run) build(ctx context.Context) ([]*Package, error) {
 	})
 	defer done()
 	what := program.Suite{Patterns: r.Patterns, Simulator: internal.Simulator(), Machine: internal.Machine, Debug: r.Debug, Dir: r.TempDir}
+	what.Check, what.Vet = !r.isReplay(), r.Vet
+	var cached sync.Map // by the path of the package
+	what.IsCached = func(p *program.SuitePackage) bool {
+		result := r.load(p)
+		if result != nil {
+			cached.Store(p.Path, result)
+		}
+		return result != nil
+	}
 	env := append(slices.Clip(r.Env), "GOFLAGS="+r.GoFlags+" ") // never empty, or the build would ask the go command again
 	built, err := sim.BuildSuite(ctx, what, program.Options{Dir: r.Dir, Env: env, Flags: program.Flags{Args: slices.Clone(r.BuildFlags)}})
 	var packages []*Package
 	for _, b := range built {
-		packages = append(packages, &Package{Path: b.Path, Dir: b.Dir, HasTests: b.HasTests, built: b, ended: make(chan struct{})})
+		p := &Package{Path: b.Path, Dir: b.Dir, HasTests: b.HasTests, built: b, known: r.knownOf(b.Path), ended: make(chan struct{})}
+		p.IsNotBuilt, p.Output = b.Rejection != "", b.Rejection
+		if result, ok := cached.Load(b.Path); ok {
+			p.Simulation, p.IsCached = *result.(*Simulation), true
+		}
+		packages = append(packages, p)
 	}
 	return packages, err
 }
@@ -149,7 +196,7 @@ func (r *run) showProgress() (done func()) {
 			}
 			if pacer.Due() {
 				r.Progress(fmt.Sprintf("elapsed: %v, %d of %d tests have a verdict, %d trials",
-					time.Since(began).Round(time.Second), r.judged.Load(), r.tests.Load(), r.seeds.Load()))
+					time.Since(began).Round(time.Second), r.judged.Load(), r.tests.Load(), r.trials.Load()))
 			}
 		}
 	})

@@ -1,81 +1,155 @@
 package suite
 
 import (
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
-	"github.com/distkit/dist/internal/campaign"
-	"github.com/distkit/dist/internal/search"
-	"github.com/distkit/dist/internal/search/facts"
-	"github.com/distkit/dist/internal/search/judge"
-	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/campaign/policy"
+	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/text/result"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-func TestWhoseVerdictCounts(t *testing.T) {
-	denied := facts.Simulation{Denied: []string{"/proc/kcore, asked for by the test"}}
-	faked := facts.Simulation{Faked: []string{"allocations, asked for by the test"}}
-	for name, test := range map[string]struct {
-		verdict           judge.Verdict
-		facts             facts.Simulation
-		neverPassed       bool
-		subtest           transcript.Verdict
-		want, wantForSeed string
-	}{
-		"a pass":                    {verdict: judge.Passed},
-		"a pass despite a denial":   {verdict: judge.Passed, facts: denied, subtest: transcript.Pass},
-		"a pass on a fake":          {verdict: judge.Passed, facts: faked, want: "it depends on allocations", wantForSeed: "it depends on allocations"},
-		"a flake":                   {verdict: judge.Failed, facts: denied},
-		"a flake on a fake":         {verdict: judge.Failed, facts: faked},
-		"a failure on a fake":       {verdict: judge.Failed, neverPassed: true, facts: faked, want: "it depends on allocations"},
-		"a constant leak":           {verdict: judge.Failed, neverPassed: true, facts: facts.Simulation{Stuck: make([]facts.Stuck, 1)}},
-		"a constant failure":        {verdict: judge.Failed, neverPassed: true, want: "every calm trial"},
-		"a failure after a denial":  {verdict: judge.Failed, neverPassed: true, facts: denied, want: "not simulated: /proc/kcore"},
-		"a plain skip":              {verdict: judge.Skipped, facts: facts.Simulation{Unvaried: true}},
-		"a skip after a dial":       {verdict: judge.Skipped, want: "skips itself"},
-		"a skipped subtest":         {verdict: judge.Passed, subtest: transcript.Skip},
-		"the same, after a denial":  {verdict: judge.Passed, facts: denied, subtest: transcript.Skip, want: "denied it /proc/kcore"},
-		"a limit of the model":      {verdict: judge.Unusable, want: "unsupported", wantForSeed: "unsupported"},
-		"a trial that does not end": {verdict: judge.Unknown, want: "-timeout", wantForSeed: "-timeout"},
-	} {
-		log := &transcript.Test{Acts: []transcript.Act{{Subtest: &transcript.Test{Verdict: test.subtest}}}}
-		o := &search.Outcome{Result: trial.Result{Simulation: test.facts, Ordinary: &trial.Ordinary{Transcript: log}, Unsupported: &trial.Unsupported{Text: "unsupported"}}}
-		r := campaign.Result{Verdict: test.verdict, Tally: new(search.Tally), Shown: o}
-		if test.verdict == judge.Failed {
-			r.Failure = &campaign.Failure{Trial: *o, NeverPassed: test.neverPassed}
-		}
-		for mayFallBack, want := range map[bool]string{true: test.want, false: test.wantForSeed} {
-			if got := obstacleIn(r, mayFallBack); !strings.Contains(got.text+got.details, want) || (got.text == "") != (want == "") {
-				t.Errorf("%s, falling back %t: got the obstacle %+v, want %q", name, mayFallBack, got, want)
-			}
-		}
+// judged returns the summary of a package with some tests.
+func judged(o Options, tests ...*Test) *Summary {
+	r, p := &run{Options: o}, &Package{Simulation: Simulation{Tests: tests}}
+	for _, t := range tests {
+		r.judge(t)
 	}
+	s := new(Summary)
+	s.Add(p)
+	return s
+}
+
+func simulated(failures ...policy.Failure) *Test {
+	t := &Test{Name: "TestA", Verdict: transcript.Pass, Seeds: 5, IsSearched: true}
+	for _, f := range failures {
+		text := result.Text{Headline: "it fails", Next: []result.Item{{Label: result.Replay, Text: "again"}}}
+		t.unit(t.Name).Findings = append(t.unit(t.Name).Findings, &Finding{Failure: f, Test: t.Name, Text: text})
+	}
+	return t
 }
 
 func TestOnlyEvidenceIsAPass(t *testing.T) {
-	passed := &Test{Name: "TestA", Verdict: transcript.Pass, Seeds: 5}
-	for want, p := range map[string]*Package{
-		"no failure found: 1 test simulated in 5 trials": {Tests: []*Test{passed}},
-		"no test matches":           {},
-		"not all tests have run":    {Tests: []*Test{passed, {Name: "TestB"}}},
-		"1 without a verdict":       {IsCutOff: true},
-		"found a failure in 1 test": {Tests: []*Test{passed}, HasFailed: true},
-		"1 package did not build":   {IsNotBuilt: true},
+	slow := policy.Failure{Needs: policy.SlowMachine}
+	cutShort := simulated()
+	cutShort.IsSearched = false
+	notBuilt, cutOff := new(Summary), new(Summary)
+	notBuilt.Add(&Package{IsNotBuilt: true})
+	cutOff.Add(&Package{IsCutOff: true})
+	for _, test := range []struct {
+		*Summary
+		want string
+	}{
+		{judged(Options{}, simulated()), "no failure found: 1 test simulated in 5 trials"},
+		{judged(Options{}, simulated(slow)), "no failure found: 1 test simulated in 5 trials, 1 with a warning"},
+		{judged(Options{Strict: true}, simulated(slow)), "found a failure in 1 test"},
+		{judged(Options{Seed: 7}, simulated(slow)), "found a failure in 1 test"},
+		{judged(Options{}, simulated(policy.Failure{IsConstant: true})), "not all tests have run"}, // real Go has not been asked
+		{judged(Options{}, simulated(), &Test{Name: "TestB"}), "not all tests have run"},
+		{judged(Options{}, cutShort), "not all tests have run"},
+		{judged(Options{}), "no test matches"},
+		{cutOff, "1 without a verdict"},
+		{notBuilt, "1 package did not build"},
 	} {
-		var s Summary
-		s.Add(p)
-		if got := s.Text(""); !strings.Contains(got, want) || s.IsPass() != strings.HasPrefix(want, "no failure") {
-			t.Errorf("got %q, and a pass: %t; want %q", got, s.IsPass(), want)
+		if got := test.Text(""); !strings.Contains(got, test.want) || test.IsPass() != strings.HasPrefix(test.want, "no failure") {
+			t.Errorf("got %q, and a pass: %t; want %q", got, test.IsPass(), test.want)
 		}
 	}
 }
 
-func TestQueuePrefersTheTestWithTheLeastTime(t *testing.T) {
-	slow, quick := &hunt{test: &Test{Elapsed: 9}}, &hunt{test: &Test{Elapsed: 1}}
-	q := &queue{waiting: []*hunt{slow, quick}, open: 2}
+func TestQueuePrefersTheSearchWithTheLeastTime(t *testing.T) {
+	slow, quick := &search{test: &Test{Elapsed: 9}}, &search{test: &Test{Elapsed: 2}, isOver: true}
+	shared := &search{test: &Test{Elapsed: 50}, tests: make([]string, 40)}
+	q := &queue{waiting: []*search{slow, shared, quick}, open: 3}
 	first, _ := q.take()
-	q.putBack(first) // it has no result, so it wants no more
-	if second, open := q.take(); first != quick || second != slow || open != 1 {
-		t.Errorf("got %v, then %v of %d", first.test, second.test, open)
+	q.putBack(first)
+	if second, open := q.take(); first != quick || second != shared || open != 2 {
+		t.Errorf("got %v, then %v of %d", first.test.Elapsed, second.test.Elapsed, open)
+	}
+}
+
+func TestCostlyTestsGetFewerSeeds(t *testing.T) {
+	for cost, want := range map[time.Duration]int{time.Millisecond: 5, 700 * time.Millisecond: 3, time.Minute: 2} {
+		s := &search{run: new(run), test: new(Test), base: recipe{top: "TestA"}}
+		for s.seedsWanted(5) > 0 {
+			s.seeds, s.cpu = s.seeds+1, s.cpu+cost
+		}
+		if s.seeds != want || (s.test.Cost > 0) != (want < 5) {
+			t.Errorf("%v for each: got %d seeds and the cost %v, want %d", cost, s.seeds, s.test.Cost, want)
+		}
+	}
+}
+
+func TestPatternsSelectOnlyTheirTests(t *testing.T) {
+	names := []string{"TestA", "TestB/x+y", "TestB/(z|w", "TestC/a/[b"}
+	if got, want := patternOf(names), `^TestA$|^TestB$/^(x\+y|\(z\|w)$|^TestC$/^a$/^\[b$`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	c := recipe{Selection: sim.Selection{Skip: "Slow"}, top: "TestB"}.omitting(names)
+	if run, skip := c.patterns(); run != "^TestB$" || skip != `^TestB$/^(x\+y|\(z\|w)$` || c.Selects("TestA") || c.Selects("TestSlow") {
+		t.Errorf("got -run %s -skip %s", run, skip)
+	}
+}
+
+func TestSuspectsAreTheLastSpansBeforeTheFailure(t *testing.T) {
+	spans := []job.Span{{Place: "a", End: 1}, {Place: "b", End: 2}, {Place: "c", End: 3, IsClock: true}, {Place: "b", End: 4}, {Place: "d", End: 9}}
+	var got []string
+	for _, e := range suspects(spans, 5) {
+		got = append(got, strings.Join(e.timing.Places, "+"))
+	}
+	if want := []string{"b", job.Clock, "a", "a+b"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestDigestFollowsWhatWasRead(t *testing.T) {
+	put := func(name, text string) func(string) error {
+		return func(dir string) error { return os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600) }
+	}
+	for name, test := range map[string]struct {
+		change  func(dir string) error
+		env     string
+		differs bool
+	}{
+		"a file that was read":          {change: put("read", "new"), differs: true},
+		"the same contents again":       {change: put("read", "old")},
+		"a file that was looked up":     {change: put("seen", "new")},
+		"its size":                      {change: put("seen", "longer"), differs: true},
+		"its mode":                      {change: func(dir string) error { return os.Chmod(filepath.Join(dir, "seen"), 0o400) }, differs: true},
+		"a file that was missing":       {change: put("missing", ""), differs: true},
+		"an entry of a listed folder":   {change: put("listed/new", ""), differs: true},
+		"another file":                  {change: put("other", "")},
+		"a variable that was looked up": {env: "READ=", differs: true},
+		"another variable":              {env: "OTHER=1"},
+	} {
+		dir := t.TempDir()
+		for _, err := range []error{put("read", "old")(dir), put("seen", "old")(dir), os.Mkdir(filepath.Join(dir, "listed"), 0o700)} {
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		var in inputs
+		in.add(&job.Inputs{Variables: []string{"READ"}, Files: []job.File{
+			{Name: dir, Exists: true}, {Name: filepath.Join(dir, "missing")}, {Name: filepath.Join(dir, "seen"), Exists: true},
+			{Name: filepath.Join(dir, "read"), Exists: true, IsRead: true}, {Name: filepath.Join(dir, "listed"), Exists: true, IsRead: true},
+		}})
+		before, isOld := in.digest(nil, time.Now().Add(time.Hour))
+		if _, isOlder := in.digest(nil, time.Now().Add(-time.Hour)); !isOld || isOlder {
+			t.Errorf("the files are older than an hour from now: %t; than an hour ago: %t", isOld, isOlder)
+		}
+		if test.change != nil {
+			if err := test.change(dir); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if after, _ := in.digest([]string{test.env}, time.Time{}); (after != before) != test.differs {
+			t.Errorf("%s: the digest differs: %t", name, after != before)
+		}
 	}
 }

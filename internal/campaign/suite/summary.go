@@ -8,9 +8,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/distkit/dist/internal/campaign/known"
+	"github.com/distkit/dist/internal/campaign/policy"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/result"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -20,21 +24,37 @@ import (
 
 // A Summary is what all packages so far amount to. Its JSON is what distkit simulate -json ends with.
 type Summary struct {
-	Simulated  int `json:"simulated"` // the tests that have passed or failed in a simulation
-	Trials     int `json:"trials"`    // of those
-	Real       int `json:"real"`      // the tests that have passed or failed on real Go
-	Both       int `json:"both"`      // those of Real that have also passed their seeds, with something faked
-	Skipped    int `json:"skipped"`
-	Failed     int `json:"failed"`     // of the simulated and the real ones, and packages that have failed outside their tests
-	Unfinished int `json:"unfinished"` // tests, or whole packages, that have no verdict
+	Simulated    int `json:"simulated"`     // the tests that have passed or failed in a simulation
+	Trials       int `json:"trials"`        // of those, each alone
+	Together     int `json:"together"`      // the trials that they have shared
+	Cached       int `json:"cached"`        // those of Simulated whose trials an earlier run has made
+	Real         int `json:"real"`          // the tests that have passed or failed on real Go
+	Both         int `json:"both"`          // those of Real that have also passed their seeds, with something faked
+	RealSubtests int `json:"real_subtests"` // of simulated tests
+	Skipped      int `json:"skipped"`
+	Failed       int `json:"failed"`     // tests and subtests, and packages that have failed outside their tests
+	Warned       int `json:"warned"`     // tests and subtests; under -strict they are Failed instead
+	Unfinished   int `json:"unfinished"` // tests, or whole packages, that have no verdict
 
 	Failures     []*Group `json:"failures,omitempty"`
+	Warnings     []*Group `json:"warnings,omitempty"`
+	Known        []*Group `json:"known,omitempty"`
+	Absent       []*Group `json:"absent,omitempty"` // known failures that have not occurred
 	Stuck        []*Group `json:"stuck,omitempty"`
 	NotSimulated []*Group `json:"not_simulated,omitempty"`
+	Notes        []*Group `json:"notes,omitempty"`
+	Costly       []*Group `json:"costly,omitempty"`
 	NotBuilt     []string `json:"not_built,omitempty"` // packages
+
+	// Accepted has the entries that -accept adds to the known failures.
+	Accepted []known.Failure `json:"-"`
+	// IsInterrupted says that Ctrl-C has ended the run.
+	IsInterrupted bool `json:"interrupted,omitempty"`
+
+	hasApart bool // some package has both simulated tests and ones on real Go
 }
 
-// A Group is the tests that fail at one line, have one stuck goroutine, or have one obstacle.
+// A Group is the tests that fail at one line, have one stuck goroutine, or have met one limit.
 type Group struct {
 	Text    string   `json:"text"`              // one line
 	Details string   `json:"details,omitempty"` // for its first test
@@ -43,7 +63,8 @@ type Group struct {
 	Line    int      `json:"line,omitempty"`
 	Tests   []Member `json:"tests"`
 
-	key string
+	key       string
+	isWarning bool
 }
 
 // A Member is a test in a Group.
@@ -59,7 +80,9 @@ func join(groups *[]*Group, like Group, m Member) {
 	if i < 0 {
 		i, *groups = len(*groups), append(*groups, &like)
 	}
-	(*groups)[i].Tests = append((*groups)[i].Tests, m)
+	if g := (*groups)[i]; len(g.Tests) == 0 || g.Tests[len(g.Tests)-1] != m {
+		g.Tests = append(g.Tests, m)
+	}
 }
 
 // Add adds a package.
@@ -68,37 +91,48 @@ func (s *Summary) Add(p *Package) {
 	case p.IsNotBuilt:
 		s.NotBuilt = append(s.NotBuilt, p.Path)
 		return
-	case p.HasFailed:
-		s.Failed++
-		const text = "it fails on real Go, outside its tests"
-		join(&s.Failures, Group{Text: text, key: text}, Member{Package: p.Path})
 	case p.IsCutOff:
 		s.Unfinished++
 	}
+	s.Together += p.TogetherTrials
+	simulated, onReal := s.Simulated, s.Real+s.RealSubtests
 	for _, t := range p.Tests {
-		s.count(t)
+		s.count(p, t)
+	}
+	s.hasApart = s.hasApart || s.Simulated > simulated && s.Real+s.RealSubtests > onReal
+	for _, t := range p.withMain() {
 		m := Member{Package: p.Path, Test: t.Name}
-		if t.Obstacle != "" {
-			join(&s.NotSimulated, Group{Text: t.Obstacle, Details: t.Reason, Command: t.Shows, key: t.Obstacle}, m)
-		}
 		for _, stuck := range t.Stuck {
-			join(&s.Stuck, Group{Text: stuck.Text, Command: stuck.Replay, key: stuck.key}, m)
+			join(&s.Stuck, Group{Text: stuck.Text, Command: stuck.Replay, key: stuck.Key}, m)
 		}
-		if t.Verdict == transcript.Fail {
-			g, seed := failureGroup(p, t)
-			m.Seed = seed
-			join(&s.Failures, g, m)
+		if t.Cost > 0 {
+			text := fmt.Sprintf("only %s, since each takes %v of CPU time", plural.Of(t.Seeds, "seed"), t.Cost.Round(100*time.Millisecond))
+			s.Costly = append(s.Costly, &Group{Text: text, Tests: []Member{m}})
 		}
+		s.addUnits(p, t.Units)
+	}
+	for _, entry := range p.Absent {
+		s.Absent = append(s.Absent, &Group{Text: entry.Signature, Tests: []Member{{Package: p.Path, Test: entry.Test}}})
 	}
 }
 
-func (s *Summary) count(t *Test) {
+func (s *Summary) count(p *Package, t *Test) {
+	isReal := false
+	for _, u := range t.Units {
+		if u.Decision.Cause == "" || u.IsTogether {
+			continue
+		} else if u.Name == t.Name {
+			isReal = true
+		} else if u.Evidence.Real != policy.NotRun {
+			s.RealSubtests++
+		}
+	}
 	switch {
 	case t.Verdict == "":
 		s.Unfinished++
 	case t.Verdict == transcript.Skip:
 		s.Skipped++
-	case t.Obstacle != "":
+	case isReal:
 		s.Real++
 		if t.HasPassedSeeds {
 			s.Both++
@@ -106,28 +140,61 @@ func (s *Summary) count(t *Test) {
 	default:
 		s.Simulated++
 		s.Trials += t.Seeds
-	}
-	if t.Verdict == transcript.Fail {
-		s.Failed++
+		if p.IsCached {
+			s.Cached++
+		}
 	}
 }
 
-func failureGroup(p *Package, t *Test) (_ Group, seed uint64) {
-	f := t.Failure
-	if f == nil {
-		text := "it fails on real Go; its log is above"
-		if t.Obstacle == "" {
-			text = "the package's own version of dist finds a failure; its log is above"
+func (s *Summary) addUnits(p *Package, units []*Unit) {
+	failed, warned := make(map[string]bool), make(map[string]bool)
+	for _, u := range units {
+		m := Member{Package: p.Path, Test: u.Name}
+		if cause := u.Decision.Cause; cause != "" {
+			join(&s.NotSimulated, Group{Text: cause, Details: u.Reason, Command: u.Shows, key: cause}, m)
 		}
-		return Group{Text: text, key: text}, 0
+		if note := u.Decision.Note; note != "" {
+			join(&s.Notes, Group{Text: note, key: note}, m)
+		}
+		for _, f := range u.Findings {
+			m := Member{Package: p.Path, Test: f.Test, Seed: f.Entry.Seed}
+			switch {
+			case f.IsAdded:
+				s.Accepted = append(s.Accepted, f.Entry)
+				fallthrough
+			case f.IsKnown:
+				join(&s.Known, groupOf(p, f), m)
+			case f.Counts:
+				failed[f.Test] = true
+				join(&s.Failures, groupOf(p, f), m)
+			case f.Outcome == policy.Warns && !u.Decision.AwaitsReal:
+				warned[f.Test] = true
+				join(&s.Warnings, groupOf(p, f), m)
+			}
+		}
 	}
-	g := Group{Text: f.Line, Details: f.Text, Command: f.Replay, key: p.Path + " " + cmp.Or(f.Place, t.Name)}
-	name, line, _ := strings.Cut(f.Place, ":")
-	if info, err := os.Stat(filepath.Join(p.Dir, name)); err == nil && !info.IsDir() {
-		g.File = filepath.Join(p.Dir, name)
-		g.Line, _ = strconv.Atoi(line)
+	s.Failed, s.Warned = s.Failed+len(failed), s.Warned+len(warned)
+}
+
+// leadingPlace matches the file and the line with which most failures begin.
+var leadingPlace = lazy.Regexp(`^([^:]+\.go):(\d+):`)
+
+func groupOf(p *Package, f *Finding) Group {
+	if f.Kind == policy.OnReal && f.IsKnown {
+		return Group{Text: f.Entry.Signature, key: f.Entry.Signature}
+	} else if f.Kind == policy.OnReal {
+		return Group{Text: f.Text.Headline, key: f.Text.Headline}
 	}
-	return g, f.Seed
+	g := Group{Text: excerpt.FirstLine(f.Text.Problem), Details: f.Text.String(), Command: f.Replay(), key: p.Path + " " + f.Test}
+	g.isWarning = f.Outcome == policy.Warns
+	if m := leadingPlace().FindStringSubmatch(g.Text); m != nil {
+		g.key = fmt.Sprint(p.Path, m[0], f.Outcome)
+		if info, err := os.Stat(filepath.Join(p.Dir, m[1])); err == nil && !info.IsDir() {
+			g.File = filepath.Join(p.Dir, m[1])
+			g.Line, _ = strconv.Atoi(m[2])
+		}
+	}
+	return g
 }
 
 // Text returns the summary for people: what is least urgent comes first, since the end is what they see. more is the command that
@@ -135,22 +202,33 @@ func failureGroup(p *Package, t *Test) (_ Group, seed uint64) {
 func (s *Summary) Text(more string) string {
 	var paragraphs []string
 	add := func(lines ...string) {
-		paragraphs = append(paragraphs, strings.Join(slices.DeleteFunc(lines, func(l string) bool { return l == "" }), "\n"))
+		if lines = slices.DeleteFunc(lines, func(l string) bool { return l == "" }); len(lines) > 0 {
+			paragraphs = append(paragraphs, strings.Join(lines, "\n"))
+		}
 	}
 	for _, g := range s.NotSimulated {
 		add("not simulated: "+g.Text+":", "  "+g.Names(), firstLines(g.Details), item("see", g.Command))
 	}
+	if s.hasApart {
+		add("what runs on real Go shares no process with the simulated tests, so only go test shows whether they disturb each other")
+	}
+	for _, g := range s.Notes {
+		add("note: "+g.Text+":", "  "+g.Names())
+	}
+	add(listed("costly tests have had fewer seeds; -for gives them more:", s.Costly)...)
 	for _, g := range s.Stuck {
 		add(g.Text, "  in "+g.Names(), item(result.Replay, g.Command))
 	}
-	for _, g := range s.Failures {
-		if g.Details == "" {
-			add(g.Names() + ": " + g.Text)
-		} else if len(g.Tests) == 1 {
-			add(g.Tests[0].String() + ": " + g.Details)
-		} else {
-			add(g.Tests[0].String()+": "+g.Details, "the same line fails "+names(g.Tests[1:]))
-		}
+	add(listed("known failures:", s.Known)...)
+	add(listed("known failures that no longer occur; once they are fixed, delete their entries:", s.Absent)...)
+	for _, g := range slices.Concat(s.Warnings, s.Failures) {
+		add(g.lines()...)
+	}
+	if slices.ContainsFunc(slices.Concat(s.Warnings, s.Failures), func(g *Group) bool { return g.Command != "" }) {
+		add("to accept a failure for now, add -known=FILE -accept to a command that shows it; to switch a variation off, use -without")
+	}
+	if s.Simulated+s.Both == 0 {
+		more = ""
 	}
 	if s.IsPass() {
 		add(result.Pass(s.Work(), more).String())
@@ -160,7 +238,33 @@ func (s *Summary) Text(more string) string {
 	return inert.Text(strings.Join(paragraphs, "\n\n"))
 }
 
-// maxReasonLines is how much of the reason for an obstacle is shown.
+// lines words a group of failures or of warnings.
+func (g *Group) lines() []string {
+	if g.Details == "" {
+		return []string{g.Names() + ": " + g.Text}
+	}
+	lines := []string{g.Tests[0].String() + ": " + g.Details}
+	if g.isWarning {
+		lines[0] = "warning: " + lines[0]
+	}
+	if len(g.Tests) > 1 {
+		lines = append(lines, "the same line fails "+names(g.Tests[1:]))
+	}
+	return lines
+}
+
+// listed returns a heading and a line for each group, or nothing if there is none.
+func listed(heading string, groups []*Group) (lines []string) {
+	for _, g := range groups {
+		lines = append(lines, "  "+g.Names()+": "+g.Text)
+	}
+	if lines == nil {
+		return nil
+	}
+	return slices.Insert(lines, 0, heading)
+}
+
+// maxReasonLines is how much of the reason for a limit is shown.
 const maxReasonLines = 4
 
 // firstLines returns the beginning of a text, indented.
@@ -194,7 +298,7 @@ func (s *Summary) Headline() string {
 	case s.Unfinished > 0:
 		return "not all tests have run"
 	}
-	return "no test matches"
+	return "no test matches, or TestMain has run none"
 }
 
 // Work returns the counts: "12 tests simulated in 48 trials, 1 on real Go".
@@ -205,12 +309,25 @@ func (s *Summary) Work() string {
 			text += fmt.Sprintf(", %d %s", n, what)
 		}
 	}
+	if s.Together > 0 {
+		text += fmt.Sprintf(" and %d together", s.Together)
+	}
+	if s.Cached > 0 {
+		text += fmt.Sprintf(" (%s cached)", plural.Of(s.Cached, "test"))
+	}
 	add(s.Real, "run on real Go")
 	if s.Both > 0 {
 		text += fmt.Sprintf(" (%d of them in simulation too)", s.Both)
 	}
+	if s.RealSubtests > 0 {
+		text += ", " + plural.Of(s.RealSubtests, "subtest") + " on real Go"
+	}
 	add(s.Skipped, "skipped")
+	add(s.Warned, "with a warning")
 	add(s.Unfinished, "without a verdict")
+	if s.IsInterrupted {
+		text += ", stopped by Ctrl-C"
+	}
 	return text
 }
 
@@ -229,6 +346,7 @@ func names(tests []Member) string {
 	shown := tests[:min(len(tests), maxNames)]
 	for i, m := range shown {
 		if m.Seed != 0 {
+			m.Test = cmp.Or(m.Test, "TestMain")
 			m.Test += fmt.Sprintf(" (-seed=%d)", m.Seed)
 		}
 		if i+1 < len(shown) && shown[i+1].Package == m.Package {

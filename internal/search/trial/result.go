@@ -76,6 +76,7 @@ type Result struct {
 type Unsupported struct {
 	Text    string        // its first line names the limit
 	Callers []stack.Frame // of the goroutine that has met it, the innermost first; may be empty
+	Test    string        // for which that goroutine works; "" if that is not known
 }
 
 // maxCallers is how many frames a diagnosis shows.

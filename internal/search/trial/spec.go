@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/vary"
 )
 
 // A Runner runs one trial, and calls enter whenever the trial begins a phase. When ctx ends, the trial is aborted. Several calls
@@ -31,7 +32,7 @@ type Spec struct {
 	Keep    bool // keep the trial's artifacts, even if it passes
 	Discard bool // discard the trial's artifacts, even if it fails
 
-	NoPauses bool `json:",omitempty"` // in a simulation of an ordinary test, yields take no virtual time
+	Without []vary.Kind `json:",omitempty"` // what a simulation of an ordinary test leaves out, whatever the plan says
 
 	// What earlier trials have shown. A replay ignores it.
 	FileMisses map[string]int // by file pattern: how often steps have waited for it without a hit; 0 once a step has hit it

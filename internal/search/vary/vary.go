@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 )
 
 // A Kind names a choice. Saved plans have these names, so they can never change.
@@ -25,6 +26,34 @@ const (
 	Interrupt      Kind = "interrupt"
 	SlowStart      Kind = "slow-start"
 )
+
+// These are the parts of two kinds that only a slow machine, or another network, would have. They are not drawn, but can be
+// switched off.
+const (
+	Pause      Kind = "pause"       // of Yield: the goroutine is delayed by some virtual time
+	SplitWrite Kind = "split-write" // of ShortRead: it ends within a write of at most SmallWrite bytes, from the same host
+)
+
+// SmallWrite is the size of a write, in bytes, that is far below a segment of the loopback interface.
+const SmallWrite = 4 << 10
+
+// Switches returns all that can be switched off.
+func Switches() []Kind {
+	var kinds []Kind
+	for _, row := range Table {
+		kinds = append(kinds, row.Kind)
+	}
+	return append(kinds, Pause, SplitWrite)
+}
+
+// Join returns some kinds as a flag has them: "yield,short-read".
+func Join(kinds []Kind) string {
+	var names []string
+	for _, kind := range kinds {
+		names = append(names, string(kind))
+	}
+	return strings.Join(names, ",")
+}
 
 // A Row describes a Kind.
 type Row struct {

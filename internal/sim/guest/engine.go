@@ -61,6 +61,7 @@ func (s *simulator) WriteFile(ctx context.Context, d engine.Directory, name stri
 }
 
 func (s *simulator) Nodes(names []string) (nodes []placement.Simulator) {
+	endIfPlain()
 	for _, host := range machine.Kernel.NewCluster(names...) {
 		nodes = append(nodes, &simulator{s.files, s.dir, host})
 	}
@@ -76,6 +77,7 @@ func (s *simulator) Executable(p *config.Program) *program.Executable {
 	if p == nil {
 		return &program.Executable{Path: machine.Job.Args[0]}
 	}
+	endIfPlain()
 	name := program.LinkName(p)
 	if !machine.IsLinked(name) || support.Program(p) != nil {
 		machine.Finish(job.Report{Needs: p.Name})

@@ -53,7 +53,7 @@ func (Guest) NodeStacks() map[string]string { return machine.NodeStacks() }
 // it may have its own checks of what the trial has done, and only this process can run them.
 func (g Guest) Run(test harness.Test) {
 	if machine.Job.Ordinary {
-		machine.Finish(job.Report{Ordinary: &job.OrdinaryRun{IsSearch: true}})
+		machine.StopAtSearch()
 	}
 	if test.Name != machine.Job.Test {
 		return

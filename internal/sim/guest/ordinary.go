@@ -15,6 +15,9 @@ func (Guest) Install(s simulation.Session) error {
 	if !machine.Job.Ordinary {
 		return nil
 	}
+	if len(s.Tests) > 0 {
+		endIfPlain()
+	}
 	simulation.NoteFaults = machine.NoteFaults
 	machine.OnHang = func(isCutOff bool) []string {
 		obstacles := harness.Obstacles()
@@ -24,6 +27,13 @@ func (Guest) Install(s simulation.Session) error {
 		return obstacles
 	}
 	return nil
+}
+
+// endIfPlain ends the simulation of tests that were taken for plain ones, but need nodes. Their binary lacks the programs.
+func endIfPlain() {
+	if machine.Job.Plain != nil {
+		machine.StopAtSearch()
+	}
 }
 
 // BeginSweep ends the simulation of an ordinary test.

@@ -1,7 +1,7 @@
 // Package job is what passes between a search and the process of one simulated trial: a [Job] on its standard input, and a
 // [Report] on its standard output, as JSON. Both ends are built from the same source, so neither is a stored format.
 //
-// If a trial runs on after it has passed, a second value follows the report, and replaces its Facts.Stuck.
+// If a trial runs on after it has passed, an [Epilogue] follows the report.
 package job
 
 import (
@@ -29,7 +29,8 @@ type Job struct {
 	Ordinary     bool              // instead, the whole test is the trial
 	Vary         vary.Odds         // of an ordinary test; a search's trial has them in Spec, and begins to vary later
 	Yields       []string          // likewise
-	NoPauses     bool              // likewise
+	Without      []vary.Kind       // of an ordinary test: vary.Pause or vary.SplitWrite
+	Plain        *Plain            // nil unless the ordinary tests are plain ones
 	Spec         json.RawMessage   // a trial.Spec
 	Sites        map[string][]byte // by linked program; see sitename.Describe
 	DefaultSites bool              // they are those of the main module, which the configuration has not asked for
@@ -47,7 +48,7 @@ type Fork struct {
 	Seed uint64
 }
 
-// A Report says how a trial has ended. Exactly one of the first four fields is set.
+// A Report says how a trial has ended. One of the first four fields is set; for plain tests, Ordinary accompanies a Problem.
 type Report struct {
 	Result   json.RawMessage `json:",omitempty"` // a trial.Result
 	Ordinary *OrdinaryRun
@@ -60,15 +61,27 @@ type Report struct {
 	Facts    facts.Simulation
 	Trace    []sched.Effect
 	Coverage *Coverage // nil without -cover
+	Plain    *Observed // nil unless the job has Plain
+
+	CPU time.Duration `json:"-"` // of the trial's process; its parent fills that in
 
 	// RunOnAt, unless it is 0, says that a node was stopped too early to tell whether it is deadlocked. A job with this RunOnAt
 	// lets the nodes run on instead, and its report has only Facts.Stuck.
 	RunOnAt int
 }
 
+// An Epilogue is what has happened while a trial that has passed was running on.
+type Epilogue struct {
+	Stuck []facts.Stuck // replaces those of the report
+	// CrashedAfter is the virtual time from the end of the tests until their process has panicked, or exited with an error; 0 if it
+	// has not.
+	CrashedAfter time.Duration
+	Inputs       *Inputs // replaces those of the report; may be nil
+}
+
 // An OrdinaryRun is what a test binary has done that was to run one ordinary test.
 type OrdinaryRun struct {
-	IsSearch  bool // the test has called explore.Run, and was stopped there
+	IsSearch  bool // the test has called explore.Run, or as a plain test has asked for nodes, and was stopped there
 	IsCutOff  bool // see Job.CutOff
 	HasFaults bool
 

@@ -58,3 +58,19 @@ func lacks(feature string, errno syscall.Errno) call {
 func (p *Process) denyOption(o netstack.Option) {
 	p.deny(fmt.Sprintf("the socket option %d of level %d", o.Name, o.Level))
 }
+
+// noteListener follows each call of listen.
+func (t target) noteListener() {
+	k, port := t.process.kernel, t.socket.Local.IP.Port()
+	if i, has := slices.BinarySearch(k.listened, port); k.DeniesServers && !has {
+		k.listened = slices.Insert(k.listened, i, port)
+	}
+}
+
+// noteDial precedes each call of connect.
+func (t target) noteDial(to netstack.Addr) {
+	k := t.process.kernel
+	if _, has := slices.BinarySearch(k.listened, to.IP.Port()); k.DeniesServers && !has && t.socket.Protocol() == unix.IPPROTO_TCP {
+		t.process.deny("a server at " + to.IP.String())
+	}
+}

@@ -23,6 +23,9 @@ type Kernel struct {
 	Net   *netstack.Net
 	// Denied is told, during the system call, what a host has asked for and the model lacks.
 	Denied func(host, what string)
+	// DeniesServers has Denied told of a dial to a port on which nothing has ever listened. Among nodes that is routine, but a
+	// test without nodes probably wants a server of the real machine.
+	DeniesServers bool
 
 	uid, gid   int
 	processes  []*Process // those that live
@@ -33,6 +36,7 @@ type Kernel struct {
 	logs       map[string]*log        // by path
 	pipes      map[*memfs.Inode]*pipe // those that are open
 	lastLogged time.Duration
+	listened   []uint16 // the ports of TCP, sorted; only with DeniesServers
 }
 
 // New returns a kernel without processes. bypass calls a function whose system calls have to reach Linux.

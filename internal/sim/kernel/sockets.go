@@ -207,7 +207,12 @@ func bind(t target, a Args) (int, syscall.Errno) {
 	return 0, errno
 }
 
-func listen(t target, a Args) (int, syscall.Errno)   { return 0, t.socket.Listen(a[1].int()) }
+func listen(t target, a Args) (int, syscall.Errno) {
+	errno := t.socket.Listen(a[1].int())
+	t.noteListener()
+	return 0, errno
+}
+
 func shutdown(t target, a Args) (int, syscall.Errno) { return 0, t.socket.Shutdown(a[1].int()) }
 
 func accept(t target, a Args) (int, syscall.Errno) { return accept4(t, Args{a[0], a[1], a[2]}) }
@@ -231,6 +236,7 @@ func accept4(t target, a Args) (int, syscall.Errno) {
 func connect(t target, a Args) (int, syscall.Errno) {
 	addr, errno := t.decodeAddr(array[byte](a[1], a[2]), false)
 	if errno == 0 {
+		t.noteDial(addr)
 		errno = t.socket.Connect(addr)
 	}
 	for errno == unix.EINPROGRESS && t.retries(unix.EAGAIN, 0, &t.socket.Writable) {

@@ -29,7 +29,7 @@ func (t target) shortened(b []byte) []byte {
 	t.socket.Readable.Broadcast()
 	// Each order of magnitude is as likely as the next, so that headers are cut too.
 	limit := cuts >> r.IntN(bits.Len(uint(cuts)))
-	return b[:1+r.IntN(limit)]
+	return b[:min(t.socket.EndOfWholeWrite(1+r.IntN(limit)), len(b))]
 }
 
 // sizeBuffers gives a new socket of TCP or UDP the buffers that it has at first on Linux, if the trial has small buffers.

@@ -99,3 +99,56 @@ func TestSmallBuffersLoseABurstOfDatagrams(t *testing.T) {
 		expect(t, fmt.Sprint("all arrive with ", odds), arrived == burst, odds == nil)
 	}
 }
+
+func TestSmallWritesStayWholeWithinAHost(t *testing.T) {
+	const whole = 100
+	for name, test := range map[string]struct {
+		size      int
+		isLocal   bool
+		wantSplit bool
+	}{
+		"small and local": {whole, true, false},
+		"larger":          {whole + 1, true, true},
+		"from elsewhere":  {whole, false, true},
+	} {
+		p := newPair()
+		p.Queue.Vary(vary.Odds{vary.ShortRead: 1})
+		p.Net.WholeWrites = whole
+		sender := p.a
+		if test.isLocal {
+			sender = p.b
+		}
+		listener, addr := p.b.bound(unix.AF_INET, unix.SOCK_STREAM, "")
+		p.b.must(unix.SYS_LISTEN, listener)
+		p.addr = addr
+		client := p.dial(sender)
+		server := p.b.must(unix.SYS_ACCEPT4, listener, 0, 0, unix.SOCK_NONBLOCK)
+		const writes = 20
+		for range writes {
+			sender.write(client, strings.Repeat("x", test.size))
+		}
+		p.Queue.Sleep(time.Second)
+		total, reads, isSplit := 0, 0, false
+		for ; total < writes*test.size && reads < writes*test.size; reads++ {
+			total += len(p.b.read(server))
+			isSplit = isSplit || total%test.size != 0
+		}
+		expect(t, name+": a write is split", isSplit, test.wantSplit)
+		expect(t, name+": reads are short", reads > 1, true)
+	}
+}
+
+func TestDialsToTheRealMachineAreDenied(t *testing.T) {
+	p := newPair()
+	var denied []string
+	p.Denied = func(_, what string) { denied = append(denied, what) }
+	p.DeniesServers = true
+	listener, addr := p.b.bound(unix.AF_INET, unix.SOCK_STREAM, "")
+	p.addr = addr
+	p.dial(p.a)
+	expect(t, "denials before anything has listened", len(denied), 1)
+	p.b.must(unix.SYS_LISTEN, listener)
+	p.b.must(unix.SYS_CLOSE, listener)
+	p.dial(p.a)
+	expect(t, "denials after a listener has closed", len(denied), 1)
+}

@@ -61,7 +61,8 @@ const (
 var (
 	// wrappers only pass their caller's request on.
 	wrappers = []string{
-		"runtime.", "runtime/", "sync.", "syscall.", "testing.AllocsPerRun", "testing.Benchmark", "testing.sim", "time.", "weak.",
+		"runtime.", "runtime/", "sync.", "syscall.", "testing.AllocsPerRun", "testing.Benchmark", "testing.(*T).Deadline", "testing.sim",
+		"time.", "weak.",
 	}
 	// unshared hold only locks of their own process.
 	unshared = []string{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/sim/job"
 )
 
 // This file collects what the kernel has denied to the user's code.
@@ -18,6 +19,22 @@ const maxDenials = 6
 type denial struct {
 	what  string
 	asker string // "node-1 at cache.go:17"
+	test  string // see askingTest
+
+	isAfterFailure bool // of that test
+}
+
+func newDenial(what, asker string) denial {
+	test := askingTest()
+	return denial{what, asker, test, slices.ContainsFunc(plain.Failures, func(f job.Failure) bool { return f.Test == test })}
+}
+
+// askingTest returns the plain test that the calling goroutine works for. Each has its own denials, since it has its own verdict.
+func askingTest() string {
+	if Job.Plain == nil {
+		return ""
+	}
+	return currentTest()
 }
 
 var denials []denial
@@ -31,7 +48,7 @@ var probes = []string{
 
 // noteDenial is called on the goroutine that has made the system call.
 func noteDenial(host, what string) {
-	if slices.ContainsFunc(denials, func(d denial) bool { return d.what == what }) {
+	if has(denials, what) {
 		return
 	}
 	frames := stack.Callers()
@@ -39,7 +56,7 @@ func noteDenial(host, what string) {
 	if trap < 0 { // the kernel has asked for itself
 		return
 	}
-	d := denial{what, host}
+	d := newDenial(what, host)
 	for _, f := range frames[trap:] {
 		if f.IsOwn() || slices.ContainsFunc(probes, func(prefix string) bool { return strings.HasPrefix(f.Function, prefix) }) {
 			return
@@ -50,7 +67,9 @@ func noteDenial(host, what string) {
 		}
 	}
 	denials = append(denials, d)
-	denials = denials[max(len(denials)-maxDenials, 0):]
+	if Job.Plain == nil {
+		denials = denials[max(len(denials)-maxDenials, 0):]
+	}
 }
 
 // denied describes the denials so far, after the uses of the runtime that may explain a failure as well.

@@ -60,6 +60,9 @@ func main() {
 		return
 	}
 	report.Coverage, report.Facts.Stuck, report.RunOnAt = readCoverage(), stuck, suspect
+	if Job.Plain != nil {
+		completePlain(&report)
+	}
 	write(report)
 	if Job.FindStuck && hasPassed && report.Problem == "" {
 		write(runOnAfterExit())
@@ -84,6 +87,9 @@ func run() (r job.Report) {
 	setAnswer((*body).answer, Job.Ordinary)
 	setBeforeExit((*body).beforeExit)
 	setLimits(job.MaxTurn, job.MaxCPU, job.MaxMemory, checkers)
+	if Job.Plain != nil {
+		followTests()
+	}
 	spawnBare(runEvents)
 	if f := Job.Fork; f != nil {
 		Kernel.Queue.At(f.At, func() { Kernel.Reseed(f.Seed) })
@@ -235,6 +241,7 @@ func FinishWithTest(r job.Report) { provisional = new(withTrace(r)) }
 
 // Refuse ends the simulation without a verdict, for a problem that the calling goroutine has met. It does not return.
 func Refuse(problem string) {
+	noteEnd()
 	stack := make([]byte, 16<<10)
 	Finish(job.Report{Problem: problem, Stack: string(stack[:runtime.Stack(stack, false)])})
 }

@@ -18,6 +18,12 @@ var hasFaults bool
 // NoteFaults records that the test has injected faults.
 func NoteFaults() { hasFaults = true }
 
+// StopAtSearch ends the simulation with job.OrdinaryRun.IsSearch. It does not return.
+func StopAtSearch() {
+	noteEnd()
+	Finish(job.Report{Ordinary: &job.OrdinaryRun{IsSearch: true}})
+}
+
 func ordinaryReport(hang *job.Hang) job.Report {
 	if size, _ := testLog.Usage(); size > job.MaxOutput {
 		return job.Report{Problem: fmt.Sprintf("the test has printed more than the limit of %d MiB: log less", job.MaxOutput>>20)}

@@ -11,14 +11,16 @@ import (
 	"github.com/distkit/dist/internal/sim/kernel"
 )
 
-// This file lets a trial that has passed run on, so that goroutines finish, or show that they are stuck. Nothing that they do
-// meanwhile is reported.
+// This file lets a trial that has passed run on, so that goroutines finish, or show that they are stuck. Of what they do
+// meanwhile, only a crash is reported.
 
 // exits tells that the test's process is paused, because it has tried to exit.
 var exits = make(chan struct{}, 1)
 
-// isRunningOn is set once the trial is over.
-var isRunningOn bool
+var (
+	isRunningOn bool          // the trial is over
+	crashedAt   time.Duration // just after the test's process has tried to exit with an error since then; 0 if it has not
+)
 
 // beforeExit is called by a goroutine that is about to end its process. It does not return if that is a test that has passed.
 func (b *body) beforeExit(status int) {
@@ -27,7 +29,11 @@ func (b *body) beforeExit(status int) {
 		return
 	}
 	if status != 0 && !isRunningOn {
+		noteEnd()
 		return
+	}
+	if status != 0 && crashedAt == 0 {
+		crashedAt = now() + 1
 	}
 	b.flush()
 	pause(b.handle, true)
@@ -51,9 +57,11 @@ var (
 	unstopped = budget{time: 15 * time.Second, step: 100 * time.Millisecond, turns: 50_000, cpu: time.Second}
 )
 
+const settlingTime = time.Minute
+
 // settling returns the budget that every trial gets, which is a fraction of its own cost.
 func settling() budget {
-	return budget{time: time.Minute, step: 100 * time.Millisecond, turns: 1000 + turns()/10, cpu: 50*time.Millisecond + CPU()/5}
+	return budget{time: settlingTime, step: 100 * time.Millisecond, turns: 1000 + turns()/10, cpu: 50*time.Millisecond + CPU()/5}
 }
 
 func turns() uint64 {
@@ -61,15 +69,28 @@ func turns() uint64 {
 	return n
 }
 
-// runOnAfterExit resumes the test's process, and returns all findings of the trial.
-func runOnAfterExit() []facts.Stuck {
+// runOnAfterExit resumes the test's process, and returns what becomes of it.
+func runOnAfterExit() (e job.Epilogue) {
 	pause(bodyOf(Test).handle, false)
-	return runOn(settling(), Kernel.Processes()...)
+	e.Stuck = runOn(settling(), Kernel.Processes()...)
+	if Job.Plain != nil {
+		e.Inputs = inputs()
+		if crashedAt > 0 {
+			e.CrashedAfter = crashedAt - plain.TestsEndAt
+		}
+	}
+	return e
+}
+
+// hasTimer reports whether the process of plain tests has a timer, whose function may yet crash it.
+func hasTimer() bool {
+	_, _, left := progress(bodyOf(Test).handle, settlingTime)
+	return Job.Plain != nil && left > 0
 }
 
 // runOn inspects some processes after they have run for a budget, and returns all findings of the trial.
 func runOn(first budget, processes ...*kernel.Process) []facts.Stuck {
-	if len(userGoroutines(processes...)) == 0 {
+	if len(userGoroutines(processes...)) == 0 && !hasTimer() {
 		return stuck
 	}
 	isRunningOn = true

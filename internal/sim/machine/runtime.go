@@ -109,6 +109,12 @@ func aside(f func())
 //go:linkname setBeforeExit runtime.simSetBeforeExit
 func setBeforeExit(f func(b *body, status int))
 
+//go:linkname setObserver runtime.simSetObserver
+func setObserver(f func(e event, text string, n time.Duration, callers []uintptr) time.Duration, wanted uint)
+
+//go:linkname currentTest runtime.simCurrentTest
+func currentTest() string
+
 // driver implements sched.Driver.
 type driver struct{}
 

@@ -43,24 +43,26 @@ func recordUse(thing, host string, at *stack.Frame, isDirect bool) {
 	case thing == computing, has(used, thing): // the former depends on the real machine, and libraries measure it all the time
 		return
 	}
-	d := denial{thing, host + " at " + at.Place()}
-	if slices.ContainsFunc(faked, func(other denial) bool { return other.asker == d.asker }) { // as AllocsPerRun reads the statistics
+	d := newDenial(thing, host+" at "+at.Place())
+	if slices.ContainsFunc(faked, func(other denial) bool { return other.asker == d.asker && other.test == d.test }) { // as AllocsPerRun reads the statistics
 		return
 	}
-	used = slices.DeleteFunc(used, func(other denial) bool { return other.what == thing })
+	used = slices.DeleteFunc(used, func(other denial) bool { return other.what == thing && other.test == d.test })
 	*list = append(*list, d)
 }
 
 // isChecked reports whether a test that asks for a thing is likely to check it.
 func isChecked(thing string) bool {
 	if thing == collection { // it gives a library's finalizers their chance
-		return has(used, finalizers) || has(used, weakness)
+		return slices.ContainsFunc(used, func(d denial) bool { return d.what == finalizers || d.what == weakness })
 	}
 	return slices.Contains(measured, thing)
 }
 
+// has reports whether a list has a thing for the test that is asking.
 func has(list []denial, thing string) bool {
-	return slices.ContainsFunc(list, func(d denial) bool { return d.what == thing })
+	test := askingTest()
+	return slices.ContainsFunc(list, func(d denial) bool { return d.what == thing && d.test == test })
 }
 
 // noteCall precedes each system call.
@@ -68,6 +70,9 @@ func noteCall(trap uintptr, args *kernel.Args) {
 	isCPUClock := args[0].Word == unix.CLOCK_PROCESS_CPUTIME_ID || args[0].Word == unix.CLOCK_THREAD_CPUTIME_ID
 	if trap == unix.SYS_GETRUSAGE || trap == unix.SYS_TIMES || trap == unix.SYS_CLOCK_GETTIME && isCPUClock {
 		noteUse(cpuTime)
+	}
+	if trap == unix.SYS_OPENAT && Job.Plain != nil && strings.HasSuffix(pathOf(args[1]), "/environ") {
+		readsEnvironment = true
 	}
 	if isUnvaried() && !isSeedless(trap, args) {
 		noteVaries()

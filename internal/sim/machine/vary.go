@@ -3,6 +3,7 @@
 package machine
 
 import (
+	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
@@ -18,9 +19,16 @@ var chooser *yield.Chooser
 func Vary(odds vary.Odds, sites []string) {
 	Kernel.Queue.Vary(odds)
 	chooser = yield.New(Kernel.Queue, odds[vary.Yield], sites, framesAt)
-	chooser.NoPauses = Job.NoPauses
+	chooser.NoPauses = slices.Contains(Job.Without, vary.Pause)
+	if slices.Contains(Job.Without, vary.SplitWrite) {
+		Kernel.Net.WholeWrites = vary.SmallWrite
+	}
 	if odds[vary.Yield] > 0 {
-		setYields(func(b *body, o *yield.Offer) (int, time.Duration) { return chooser.Choose(o, &b.budget) })
+		setYields(func(b *body, o *yield.Offer) (int, time.Duration) {
+			turns, pause := chooser.Choose(o, &b.budget)
+			notePause(pause)
+			return turns, pause
+		})
 	}
 	if odds[vary.EmptyPool] > 0 {
 		setPoolDrops(dropsItem)

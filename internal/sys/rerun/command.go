@@ -2,7 +2,6 @@ package rerun
 
 import (
 	"cmp"
-	"fmt"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
@@ -45,26 +44,8 @@ func Test(name string) Command {
 	return c
 }
 
-// simulateFlags are the flags that distkit simulate has instead of variables.
-var simulateFlags = map[string]string{"DIST_SEED": "-seed", "DIST_EXPLORE": "-for", "DIST_DEBUG": "-debug"}
-
-// Setting returns a variable as the command takes it: "DIST_SEED=7", or "-seed=7".
-func (c Command) Setting(name string, value any) string {
-	if c.Simulate != "" {
-		name = cmp.Or(simulateFlags[name], name)
-	}
-	if name == "-debug" {
-		return name
-	}
-	return fmt.Sprint(name, "=", value)
-}
-
 // With returns the command with one more variable, in front of the others.
 func (c Command) With(name, value string) Command {
-	if setting := c.Setting(name, value); strings.HasPrefix(setting, "-") {
-		c.Flags = slices.Insert(slices.Clone(c.Flags), 0, setting)
-		return c
-	}
 	c.Env = slices.Insert(slices.Clone(c.Env), 0, name+"="+value)
 	return c
 }

@@ -34,14 +34,13 @@ type Package struct {
 	IsNotBuilt bool
 }
 
-// Test returns a top-level test, or nil if it has not begun.
-func (p *Package) Test(name string) *Test {
+// Root returns a test without a name, whose subtests are those of the package.
+func (p *Package) Root() *Test {
+	root := &Test{Verdict: p.Verdict}
 	for _, t := range p.Tests {
-		if t.Name == name {
-			return t
-		}
+		root.Acts = append(root.Acts, Act{Subtest: t})
 	}
-	return nil
+	return root
 }
 
 var verdicts = map[string]Verdict{"pass": Pass, "fail": Fail, "skip": Skip}
@@ -70,6 +69,8 @@ func ParseJSON(output string) *Package {
 			if !conclusion().MatchString(e.Output) {
 				outside.WriteString(e.Output)
 			}
+		case e.Action == "pause", e.Action == "cont":
+			t.IsParallel, t.IsPaused = true, e.Action == "pause"
 		case e.Action == "attr":
 			t.Acts = append(t.Acts, Act{Key: e.Key, Value: e.Value})
 		case verdicts[e.Action] != "":

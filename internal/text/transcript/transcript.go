@@ -27,6 +27,7 @@ type Test struct {
 	Name       string // with those of its parents
 	HasBegun   bool
 	IsParallel bool
+	IsPaused   bool // it has called Parallel, and has not continued yet
 	Verdict    Verdict
 	Elapsed    time.Duration // in real time; 0 if that is not known
 
@@ -45,7 +46,7 @@ type Act struct {
 }
 
 // Parse returns the transcript of the only top-level test in the output of a test binary. That test also gets what was printed
-// before and after it. cutFraming is from capture.FramingOf, which knows the marks of each release of Go.
+// before and after it. With the name "", the result has all top-level tests as its subtests. cutFraming is from capture.FramingOf, which knows the marks of each release of Go.
 func Parse(top, output string, cutFraming func(line string) (text, framing string)) *Test {
 	root := &Test{Name: top}
 	tests := map[string]*Test{top: root}
@@ -61,7 +62,7 @@ func Parse(top, output string, cutFraming func(line string) (text, framing strin
 			continue
 		}
 		verb, name := words[1], words[2]
-		if verb == "RUN" && strings.HasPrefix(name, top+"/") {
+		if verb == "RUN" && (top == "" || strings.HasPrefix(name, top+"/")) {
 			tests[name] = &Test{Name: name}
 			parent := parentOf(tests, root, name)
 			parent.Acts = append(parent.Acts, Act{Subtest: tests[name]})
@@ -93,7 +94,9 @@ func (t *Test) note(verb string, rest []string) {
 	case "RUN":
 		t.HasBegun = true
 	case "PAUSE":
-		t.IsParallel = true
+		t.IsParallel, t.IsPaused = true, true
+	case "CONT":
+		t.IsPaused = false
 	case "ATTR":
 		if len(rest) > 0 {
 			t.Acts = append(t.Acts, Act{Key: rest[0], Value: strings.Join(rest[1:], " ")})
@@ -105,6 +108,19 @@ func (t *Test) note(verb string, rest []string) {
 
 // messageStart matches the first line of a message of t.Log or t.Error.
 var messageStart = lazy.Regexp(`^\S.*?\.go:\d+: `)
+
+// LastMessage returns the message of t.Log or t.Error with which the output of a test binary ends, or "". cutFraming is as for [Parse].
+func LastMessage(output string, cutFraming func(line string) (text, framing string)) string {
+	var tail Test
+	for rest, continues := strings.TrimSuffix(output, "\n"), true; continues && rest != ""; {
+		start := strings.LastIndexByte(rest, '\n') + 1
+		text, _ := cutFraming(rest[start:])
+		tail.Acts = append(tail.Acts, Act{Line: strings.TrimPrefix(text, "    ")})
+		rest, continues = rest[:max(start-1, 0)], strings.HasPrefix(text, "        ")
+	}
+	slices.Reverse(tail.Acts)
+	return tail.lastMessage()
+}
 
 // lastMessage returns the message with which the test's acts end, or "".
 func (t *Test) lastMessage() string {

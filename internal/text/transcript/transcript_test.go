@@ -37,7 +37,7 @@ func TestEventsAreReadBack(t *testing.T) {
 	for _, e := range want.Events() {
 		json.NewEncoder(&output).Encode(e)
 	}
-	if got := ParseJSON(output.String()).Test("TestX"); !reflect.DeepEqual(got, want) {
+	if got := ParseJSON(output.String()).Root().Find("TestX"); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v from\n%s", got, &output)
 	}
 }
@@ -51,7 +51,7 @@ func TestParseJSON(t *testing.T) {
 {"Action":"output","Output":"FAIL\texample.com/kv\t0.1s\n"}
 {"Action":"fail","FailedBuild":"example.com/kv"}
 `)
-	if x := p.Test("TestX"); !x.HasFailed() || !reflect.DeepEqual(x.Acts, []Act{{Line: "a long line"}}) {
+	if x := p.Root().Find("TestX"); !x.HasFailed() || !reflect.DeepEqual(x.Acts, []Act{{Line: "a long line"}}) {
 		t.Errorf("a test that has not ended is %+v", x)
 	}
 	if p.Verdict != Fail || !p.IsNotBuilt || p.Output != "go: downloading example.com/dep v1.0.0\nfound leaks\n" {

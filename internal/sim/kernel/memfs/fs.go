@@ -25,6 +25,8 @@ import (
 type FS struct {
 	Root *Inode
 	View // without any mounts
+	// Real has the machine's files that have been looked up or read so far. A name may occur twice.
+	Real []RealFile
 
 	queue       *sched.Queue
 	bypass      func(func())

@@ -18,11 +18,20 @@ import (
 // realAge is how old all real files seem, so that a new checkout changes no run.
 const realAge = 24 * time.Hour
 
+// A RealFile is a use of one of the machine's files.
+type RealFile struct {
+	Name   string
+	Exists bool
+	IsRead bool // its contents or its entries have been read; otherwise it was only looked up
+}
+
 // copyReal returns an inode that stands for a real file, directory or symbolic link. For anything else it returns nil.
 func (fs *FS) copyReal(name string) (n *Inode) {
 	fs.bypass(func() {
 		var st syscall.Stat_t
-		if syscall.Lstat(name, &st) != nil {
+		exists := syscall.Lstat(name, &st) == nil
+		fs.Real = append(fs.Real, RealFile{Name: name, Exists: exists})
+		if !exists {
 			return
 		}
 		n = fs.numberedInode(fs.realNumber(name), st.Mode)
@@ -82,6 +91,7 @@ func (n *Inode) load() syscall.Errno {
 	if n.origin == "" {
 		return 0
 	}
+	n.fs.Real = append(n.fs.Real, RealFile{Name: n.origin, Exists: true, IsRead: true})
 	var names []string
 	var err error
 	n.fs.bypass(func() { names, err = n.readOrigin() })

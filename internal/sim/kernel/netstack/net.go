@@ -23,6 +23,8 @@ import (
 type Net struct {
 	// Denied is told, during the call, what a host has asked for and the model lacks.
 	Denied func(h *Host, what string)
+	// WholeWrites is the size of a write, in bytes, that Socket.EndOfWholeWrite keeps in one piece within a host; 0 for none.
+	WholeWrites int
 
 	queue   *sched.Queue
 	latency time.Duration // the least between two hosts

@@ -37,6 +37,7 @@ type stream struct {
 	peer     *Socket
 	link     *Link // to the peer
 	in       bytes.Buffer
+	unread   []unreadWrite // of in, and of the peer's out; only with Net.WholeWrites
 	eof      bool
 	out      []segment // not yet delivered
 	inFlight int       // the bytes in out
@@ -223,6 +224,7 @@ func (s *Socket) write(b []byte) (int, syscall.Errno) {
 		return 0, syscall.EAGAIN
 	}
 	b = b[:min(len(b), s.window())]
+	s.peer.noteWrite(len(b))
 	effect := s.record(b)
 	gate := s.conn.ends[0].link.Gate
 	size := segmentSize
@@ -278,6 +280,7 @@ func (s *Socket) read(b []byte, peek bool) (int, syscall.Errno) {
 func (s *Socket) take(b []byte) int {
 	wasWritable, wasHeldUp := s.peer.isWritable(), s.peer.hasZeroWindow()
 	n := copy(b, s.in.Next(len(b)))
+	s.noteRead(n)
 	if !wasWritable && s.peer.isWritable() {
 		s.peer.Writable.Broadcast()
 	}

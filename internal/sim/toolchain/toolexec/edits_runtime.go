@@ -62,6 +62,7 @@ var bubbleEdits = []edit{
 	before(`print(" [", status)`, "status = simStatus(gp, status)"),
 	before("\tgcAssistBytes int64", "simState string"),
 	replace(`print(" (durable)")`, ""),
+	onEntry("showfuncinfo(sf srcFunc, firstFrame bool, calleeID abi.FuncID) bool", `if stringslite.HasPrefix(sf.name(), "distkit/preempt/hook.") { return false }`),
 	replace(`print(", synctest bubble ", bubble.id)`, ""),
 }
 

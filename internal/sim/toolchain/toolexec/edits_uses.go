@@ -59,6 +59,7 @@ var libraryUses = map[string][]edit{
 	"syscall":               {onEntry("Getenv(key string) (value string, found bool)", `if key == "DIST_SEED" { simVaries() }`)},
 	"time":                  {onEntry("subMono(t, u int64) Duration", "simNoteInterval(u+startNano, t+startNano)")},
 	"testing": {
+		uses("(t *T) Deadline() (deadline time.Time, ok bool)", "the deadline of a test"),
 		uses("AllocsPerRun(runs int, f func()) (avg float64)", "the count of allocations"),
 		// A top-level test has nothing to run in parallel with, unless another has asked before.
 		onEntry("(t *T) Parallel()", "if t.level > 1 || parallelStart.Load() > 0 { simVaries() }"),

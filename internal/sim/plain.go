@@ -1,0 +1,153 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/session/capture"
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/transcript"
+)
+
+// This file runs a trial of plain tests: see job.Plain.
+
+// A PlainTrial describes one such trial. The Simulator says which tests it runs.
+type PlainTrial struct {
+	Plan    faultplan.Plan // its seed, its schedule and what it varies
+	Without []vary.Kind    // see job.Job
+	Timing  *job.Timing    // may be nil
+}
+
+// NewPlainTrial returns the trial of a seed, without some variations or parts of them.
+func NewPlainTrial(seed uint64, without []vary.Kind) PlainTrial {
+	t := PlainTrial{Plan: faultplan.Plan{Seed: seed}, Without: without}
+	if !faultplan.IsLean(seed) {
+		t.Plan.Vary = vary.Draw(seed)
+	}
+	for _, kind := range without {
+		t.Plan.Vary = t.Plan.Vary.With(kind, 0)
+	}
+	return t
+}
+
+// A PlainRun is the result of a PlainTrial. A test is named as by testing.T.Name, and "" stands for TestMain.
+type PlainRun struct {
+	Log      *transcript.Test // has no name; its subtests are the top-level tests
+	Failures []PlainFailure   // in their order
+	Stop     *Stop            // nil unless a limit has ended the trial
+	Limits   []job.Limit      // those that have not
+	Spans    []job.Span
+	Inputs   *job.Inputs // nil if they are not known
+
+	SelectsNothing bool // -run or -skip has left out all subtests
+	Facts          facts.Simulation
+	CPU            time.Duration
+}
+
+// A Stop is a limit of the simulation that has ended a trial.
+type Stop struct {
+	Test       string // that has met it
+	Text       string // one line, the same for all tests that meet it
+	Details    string // may be ""
+	NeedsNodes bool   // it is no plain test
+}
+
+// RunPlain runs a trial. One that outlasts the deadline of ctx has a Stop. The error is the machine's trouble, or context.Canceled.
+func (s *Simulator) RunPlain(ctx context.Context, t PlainTrial) (PlainRun, error) {
+	j := s.plainJob(t)
+	report, err := s.execute(ctx, j)
+	if err == nil && report.Plain.CrashedAfter > 0 {
+		// A real process would be gone by then, unless another test kept it alive. TestMain would not have cleaned up in that case.
+		longer := s.plainJob(t)
+		longer.Plain.Linger = report.Plain.CrashedAfter + time.Second
+		if lingering, err := s.execute(ctx, longer); err == nil && isLateCrash(lingering) {
+			lingering.CPU += report.CPU
+			return s.plainRun(longer, lingering, nil), nil
+		} else if trouble.IsMarked(err) {
+			return PlainRun{}, err
+		}
+	}
+	switch {
+	case errors.Is(ctx.Err(), context.Canceled):
+		return PlainRun{}, ctx.Err()
+	case trouble.IsMarked(err):
+		return PlainRun{}, err
+	}
+	return s.plainRun(j, report, err), nil
+}
+
+// watchdogTime is the time after the tests from which a crash that none of them has started is taken for a watchdog of TestMain.
+const watchdogTime = 5 * time.Second
+
+// isLateCrash reports whether a trial that has lingered has crashed, and the tests are to blame.
+func isLateCrash(r job.Report) bool {
+	return r.Ordinary.Exit != "" && (r.Plain.EndedBy != "" || r.Facts.Length-r.Plain.TestsEndAt < watchdogTime)
+}
+
+// DebugPlain is like [Simulator.Debug].
+func (s *Simulator) DebugPlain(ctx context.Context, t PlainTrial, fingerprint string, tell func(string)) error {
+	return s.debug(ctx, s.plainJob(t), fingerprint, tell)
+}
+
+func (s *Simulator) plainJob(t PlainTrial) job.Job {
+	j := s.newJob(trial.Spec{Plan: t.Plan, Without: t.Without, Discard: true})
+	j.Plain = &job.Plain{Timing: t.Timing}
+	return j
+}
+
+// plainRun returns the result of a job. err is that of its execution.
+func (s *Simulator) plainRun(j job.Job, report job.Report, err error) PlainRun {
+	r := PlainRun{Log: new(transcript.Test), Facts: report.Facts, CPU: report.CPU}
+	if report.Ordinary == nil { // the process has left no report, or has printed too much
+		r.Stop = stopAt(err)
+		return r
+	}
+	o := plainOutput{
+		OrdinaryRun: *report.Ordinary, Observed: *report.Plain, text: string(report.Ordinary.Output), cutFraming: capture.FramingOf(s.goVersion),
+		length: report.Facts.Length, hasLingered: j.Plain.Linger > 0,
+	}
+	o.log = transcript.Parse("", o.text, o.cutFraming)
+	r.Log, r.Limits, r.Spans, r.Inputs, r.Failures = o.log, o.Limits, o.Spans, o.Inputs, o.checks()
+	r.SelectsNothing = strings.HasSuffix(o.text[:strings.LastIndex(o.text, "\n\x16PASS")+1], "\ntesting: warning: no tests to run\n")
+	switch {
+	case report.Problem != "":
+		r.Stop = stopAt(limitAt(report.Stack, report.Problem))
+		r.Stop.Test = o.workedFor(o.EndedBy)
+	case o.IsSearch:
+		r.Stop = &Stop{Test: transcript.Top(o.workedFor(o.EndedBy)), Text: "it has nodes", NeedsNodes: true}
+	case o.IsCutOff:
+		r.Stop = &Stop{Test: o.workedFor(""), Text: tooSlow, Details: strings.TrimSpace(whereItHangs(o.Hang))}
+	default:
+		r.Failures = o.withEnd(r.Failures)
+	}
+	if r.Failures != nil || r.Stop != nil { // which may have left them
+		r.Facts.Stuck = nil
+	} else if s.test.Leaks {
+		r.Failures = o.stuck(r.Facts.Stuck)
+	}
+	return r
+}
+
+const tooSlow = "a trial takes longer than -timeout"
+
+// stopAt returns the Stop for the error of a trial.
+func stopAt(err error) *Stop {
+	if errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(cutOff)) {
+		return &Stop{Text: tooSlow}
+	}
+	limit := trial.Unsupported{Text: err.Error()}
+	errors.As(err, &limit)
+	limit.Callers = slices.DeleteFunc(slices.Clone(limit.Callers), stack.Frame.IsStandard)
+	_, details, _ := strings.Cut(limit.Error(), "\n")
+	return &Stop{Test: limit.Test, Text: excerpt.FirstLine(limit.Text), Details: details}
+}
