@@ -1,0 +1,160 @@
+//go:build linux && (amd64 || arm64)
+
+package suites
+
+// This file tests what distkit simulate takes from earlier runs: known failures, and cached passes.
+
+import (
+	"bytes"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestKnownFailures(t *testing.T) {
+	s := newModule(t, "known")
+	const flags = "-count=5 -known=known.toml"
+	s.run(`"$DISTKIT" simulate -accept `+flags, 0)
+	accepted := readFile(t, filepath.Join(s.dir, "known.toml"))
+	if bytes.Contains(accepted, []byte(s.dir)) {
+		t.Errorf("the file has the path of this checkout:\n%s", accepted)
+	}
+
+	source := filepath.Join(s.dir, "known_test.go")
+	writeFile(t, source, bytes.Replace(readFile(t, source), []byte("\nfunc "), []byte("\nfunc TestAdded(t *testing.T) {\n\tt.Log(1)\n}\n\nfunc "), 1))
+	simulated, onReal := []string{"TestTwoChecks", "TestRows", "TestSubtests/old", "TestVictim"}, []string{"TestProgram", "TestProgramAgain"}
+	r := s.runJSON("", flags+" -strict", 0)
+	for _, test := range simulated {
+		r.expect(test, fateKnown)
+	}
+	for _, test := range onReal {
+		r.expect(test, "pass, known, real Go")
+	}
+
+	r = s.runJSON("MORE=1", flags, 1)
+	r.expect("TestTwoChecks", fateRed, `failure: .*the tax`, `!\nfailure: .*the total`)
+	r.expect("TestRows", fateRed, `failure: .*pears`)
+	r.expect("TestSubtests/old", fateKnown)
+	r.expect("TestSubtests/new", fateRed)
+	r.expect("TestVictim", fateRed, `failure: .*the rate`)
+	for _, test := range onReal {
+		r.expect(test, fateRealRed, `prints nonsense`)
+	}
+
+	r = s.runJSON("FIXED=1", "-count=1 -known=known.toml", 0)
+	for _, test := range simulated {
+		r.expect(test, "pass, absent")
+	}
+	for _, test := range onReal {
+		r.expect(test, "pass, absent, real Go")
+	}
+	if now := readFile(t, filepath.Join(s.dir, "known.toml")); !bytes.Equal(now, accepted) {
+		t.Errorf("without -accept, the file has changed from\n%s\nto\n%s", accepted, now)
+	}
+}
+
+func TestBadFileOfKnownFailures(t *testing.T) {
+	s := newModule(t, "known")
+	s.run(`"$DISTKIT" simulate -known=missing.toml`, 2, `missing.toml`, `-accept`)
+	s.run(`"$DISTKIT" simulate -accept`, 2, `-known`)
+	for text, want := range map[string]string{
+		"[[failure]]\n<<<<<<< HEAD\n":                    `bad.toml:2: .*correct the line`,
+		"[[failure]]\npakage = 'example.com/known'\n":    `bad.toml:2: unknown key .*pakage`,
+		"[[failure]]\npackage = 'example.com/known'\n":   `bad.toml: entry 1 lacks .*signature`,
+		"[[failure]]\ntest = 'TestRows'\nseed = 'one'\n": `bad.toml:3: `,
+	} {
+		name := filepath.Join(s.dir, "bad.toml")
+		writeFile(t, name, []byte(text))
+		s.run(`"$DISTKIT" simulate -known=bad.toml`, 2, want)
+		s.run(`"$DISTKIT" simulate -known=bad.toml -accept`, 2, want)
+		if now := readFile(t, name); string(now) != text {
+			t.Errorf("the file has changed from %q to %q", text, now)
+		}
+	}
+}
+
+// A cachedModule is testdata/cached.txtar, of which the user's cache has no result yet.
+type cachedModule struct {
+	shop
+	unique string
+	day    int
+}
+
+func newCachedModule(t *testing.T) cachedModule {
+	return cachedModule{newModule(t, "cached"), rand.Text(), time.Now().UTC().Day()}
+}
+
+// check runs distkit simulate with some variables and arguments, and checks whether it has used a cached result.
+func (m cachedModule) check(when string, wantsHit bool, env, args string, status int, want ...string) {
+	m.t.Helper()
+	out := m.run(fmt.Sprintf(`NOW= UNIQUE=%s %s "$DISTKIT" simulate %s`, m.unique, env, args), status, want...)
+	if time.Now().UTC().Day() != m.day {
+		m.t.Skip("the day has turned, and with it the simulated date")
+	}
+	if isHit := strings.Contains(out, " cached)"); isHit != wantsHit {
+		m.t.Errorf("%s: cached is %v, want %v\n%s", when, isHit, wantsHit, out)
+	}
+}
+
+func TestCacheFollowsInputs(t *testing.T) {
+	const hit, miss, args = true, false, "-run=Inputs"
+	m := newCachedModule(t)
+	m.check("at first", miss, "", args, 0)
+	m.check("again", hit, "", args, 0, `ok  \texample.com/cached\t\(cached\)`)
+	m.appendTo("testdata/unread", "two")
+	m.appendTo("notes.txt", "new")
+	m.check("after unrelated changes", hit, "UNRELATED=1", args, 0)
+
+	read := filepath.Join(m.dir, "testdata/read")
+	info, err := os.Stat(read)
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, read, []byte("two\n"))
+	if err := os.Chtimes(read, time.Time{}, info.ModTime()); err != nil {
+		t.Fatal(err)
+	}
+	m.check("after a file has changed, but neither its size nor its time", miss, "", args, 0)
+	m.appendTo("testdata/listed/b", "")
+	m.check("after a directory has grown", miss, "", args, 0)
+	m.appendTo("testdata/missing", "")
+	m.check("after a file has appeared", miss, "", args, 0)
+	m.check("after a variable is set, if only to nothing", miss, "COLOUR=", args, 0)
+	m.check("with all those changes again", hit, "COLOUR=", args, 0)
+	m.check("with a flag", miss, "COLOUR=", args+" -short", 0)
+	m.check("with -count", miss, "COLOUR=", args+" -count=1", 0)
+}
+
+func TestCacheFollowsTheWholeEnvironment(t *testing.T) {
+	m := newCachedModule(t)
+	m.check("at first", false, "", "-run=Environ", 0)
+	m.check("again", true, "", "-run=Environ", 0)
+	m.check("with any other variable", false, "UNRELATED=1", "-run=Environ", 0)
+}
+
+func TestCacheHidesNoFailure(t *testing.T) {
+	m := newCachedModule(t)
+	m.check("at first", false, "", "-run='Plain|Program'", 0)
+	m.appendTo("testdata/broken", "")
+	m.check("with a broken program", true, "", "-run='Plain|Program'", 1, `the tool is broken`, `!\t\(cached\)`)
+	m.check("a failure", false, "", "-run=Fails", 1)
+	m.check("the failure again", false, "", "-run=Fails", 1, `out of stock`)
+}
+
+func TestCostlyTestIsNamed(t *testing.T) {
+	s := newModule(t, "cached")
+	// A trial has no real clock, so this finds how much work takes a second here. Half of that would be costly too.
+	block, least := make([]byte, 64<<10), time.Hour
+	for range 200 {
+		began := time.Now()
+		sha256.Sum256(block)
+		least = min(least, time.Since(began))
+	}
+	s.run(fmt.Sprintf(`BLOCKS=%d "$DISTKIT" simulate -count=1 -p=1 -run=Costly`, time.Second/least), 0,
+		`costly tests have had fewer seeds.*\n  TestCostly in example.com/cached: only [234] seeds`)
+}
