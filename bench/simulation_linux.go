@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,7 +23,7 @@ func simulationLines() []line {
 	if support.Platform(runtime.GOOS, runtime.GOARCH, runtime.Version()) != nil {
 		return nil
 	}
-	return append([]line{{
+	return slices.Concat([]line{{
 		name:    "simulated_cpu",
 		doc:     "CPU time for 1,000 operations of a simulated search of the zoo, in all processes",
 		floor:   "the same search on real processes",
@@ -60,7 +61,7 @@ func simulationLines() []line {
 		bytes:   true,
 		measure: inRing(func(c trialCost) float64 { return float64(c.memory) }),
 		rounds:  1,
-	}}, unchangedLines...)
+	}}, unchangedLines, verdictLines)
 }
 
 func measureSimulatedCPU(ctx context.Context, z zoo) (sample, error) {

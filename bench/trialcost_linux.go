@@ -57,16 +57,26 @@ func (z zoo) trial(ctx context.Context, env ...string) (trialCost, error) {
 // at returns the zoo of another revision, which is not built yet.
 func (z zoo) at(ctx context.Context, revision string) (zoo, error) {
 	root := filepath.Join(z.temp, revision)
-	if _, err := combinedOutput(z.command(ctx, "git", "-C", "../..", "archive", "-o", root+".tar", revision)); err != nil {
-		return z, errMissing{err} // as in a shallow clone
-	}
-	if err := os.Mkdir(root, 0o700); err != nil {
-		return z, err
-	}
-	_, err := combinedOutput(z.command(ctx, "tar", "-xf", root+".tar", "-C", root))
 	z.dir = filepath.Join(root, "bench", "zoo")
 	z.test = root + ".test"
-	return z, err
+	return z, extractRevision(ctx, revision, root)
+}
+
+// extractRevision writes the files of a revision of this repository into a new directory. The error is an errMissing if the
+// checkout lacks that revision.
+func extractRevision(ctx context.Context, revision, dir string) error {
+	checkout, err := goList(ctx, ".", "{{.Module.Dir}}", "github.com/distkit/dist/bench")
+	if err != nil {
+		return err
+	}
+	if _, err := combinedOutput(command(ctx, "git", "-C", checkout, "archive", "-o", dir+".tar", revision)); err != nil {
+		return errMissing{fmt.Errorf("it needs the revision %s; in a shallow clone, run git fetch --unshallow: %w", revision, err)}
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	_, err = combinedOutput(command(ctx, "tar", "-xf", dir+".tar", "-C", dir))
+	return err
 }
 
 // calmSeeds returns the first n values of DIST_SEED whose first trial is calm.

@@ -81,15 +81,15 @@ func serve(t *testing.T) {
 }
 `
 
-// An unchanged is that module. After the first error, its methods do nothing.
+// An unchanged is a generated module that does not use dist. After the first error, its methods do nothing.
 type unchanged struct {
 	ctx context.Context
 	dir string
 	err error
 }
 
-// inUnchanged writes the module and warms the caches for a measurement.
-func inUnchanged(measure func(*unchanged) sample) func(context.Context, *place, int) (sample, error) {
+// inModule builds distkit for a measurement, and gives it a module without packages.
+func inModule(measure func(*unchanged) sample) func(context.Context, *place, int) (sample, error) {
 	return func(ctx context.Context, _ *place, _ int) (sample, error) {
 		dir, err := os.MkdirTemp("", "dist-bench-")
 		if err != nil {
@@ -99,6 +99,14 @@ func inUnchanged(measure func(*unchanged) sample) func(context.Context, *place, 
 		u := &unchanged{ctx: ctx, dir: dir}
 		_, u.err = combinedOutput(command(ctx, "go", "build", "-o", dir, "github.com/distkit/dist/cmd/distkit"))
 		u.write("go.mod", "module example.com/unchanged\n\ngo 1.25\n")
+		s := measure(u)
+		return s, u.err
+	}
+}
+
+// inUnchanged writes the packages of unchangedTests and warms the caches for a measurement.
+func inUnchanged(measure func(*unchanged) sample) func(context.Context, *place, int) (sample, error) {
+	return inModule(func(u *unchanged) sample {
 		for pkg, n := range map[string]int{"small": 50, "large": 500} {
 			text := unchangedTests
 			for i := range n {
@@ -108,9 +116,8 @@ func inUnchanged(measure func(*unchanged) sample) func(context.Context, *place, 
 		}
 		u.run("distkit", "simulate", "-run=Empty", "./small")
 		u.run("go", "test", "-run=Empty", "./small")
-		s := measure(u)
-		return s, u.err
-	}
+		return measure(u)
+	})
 }
 
 func (u *unchanged) write(name, text string) {
@@ -119,10 +126,18 @@ func (u *unchanged) write(name, text string) {
 	}
 }
 
-// A cost is in nanoseconds.
-type cost struct{ cpu, wall float64 }
+// A cost describes one run of a command.
+type cost struct {
+	cpu, wall float64 // in nanoseconds
+	output    string
+}
 
 func (u *unchanged) run(program string, args ...string) cost {
+	return u.runWithStatus(0, program, args...)
+}
+
+// runWithStatus runs a command in the module. Any other exit status is an error.
+func (u *unchanged) runWithStatus(status int, program string, args ...string) cost {
 	if u.err != nil {
 		return cost{}
 	}
@@ -132,8 +147,14 @@ func (u *unchanged) run(program string, args ...string) cost {
 	cmd := command(u.ctx, program, args...)
 	cmd.Dir, cmd.Env = u.dir, append(os.Environ(), "GOWORK=off")
 	began := time.Now()
-	if _, u.err = combinedOutput(cmd); u.err != nil {
-		return cost{}
+	out, err := cmd.CombinedOutput()
+	switch {
+	case cmd.ProcessState == nil, u.ctx.Err() != nil:
+		u.err = fmt.Errorf("%v: %w", cmd, errors.Join(err, u.ctx.Err()))
+	case cmd.ProcessState.ExitCode() != status:
+		u.err = fmt.Errorf("%v: %v, want exit status %d\n%s", cmd, cmd.ProcessState, status, out)
+	default:
+		return cost{cpu: float64(processCPU(cmd)), wall: float64(time.Since(began)), output: string(out)}
 	}
-	return cost{cpu: float64(processCPU(cmd)), wall: float64(time.Since(began))}
+	return cost{}
 }
