@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/session/simulation"
 )
 
 // A History records the operations of clients and their results. It is safe for concurrent use.
@@ -261,6 +262,7 @@ func (c *Client[In, Out]) do(in In, op func() (Out, error), write bool) {
 // call calls op. If op panics or exits its goroutine, its outcome is recorded as unknown, because a read may have
 // seen its write.
 func (c *Client[In, Out]) call(o Operation[In, Out], op func() (Out, error)) (out Out, err error) {
+	defer simulation.BeginOperation(o.Client, c.h.began.Add(o.Call))()
 	returned := false
 	defer func() {
 		c.w.waiting.Store(false)

@@ -12,9 +12,12 @@ import (
 // This file checks that a trial repeats.
 
 // compare runs a job again. It returns "" if the second run is like the first, and otherwise how they differ.
-func (s *Simulator) compare(ctx context.Context, j job.Job, first job.Report) string {
+//
+// If the first has artifacts, the second follows the operations of clients for them, so that no other trial pays for that.
+func (s *Simulator) compare(ctx context.Context, j job.Job, first job.Report, artifacts string) string {
 	j.Verbose, j.Discard = true, true
 	j.FindStuck = false // which must make no difference
+	j.Follow = artifacts != ""
 	second, err := s.execute(ctx, j)
 	switch {
 	case ctx.Err() != nil, second.Ordinary != nil && second.Ordinary.IsCutOff:
@@ -22,6 +25,9 @@ func (s *Simulator) compare(ctx context.Context, j job.Job, first job.Report) st
 	case err != nil:
 		return "a second run did not finish: " + err.Error()
 	case second.Facts.Fingerprint == first.Facts.Fingerprint:
+		if second.Operations != nil {
+			saveMessages(artifacts, j.Epoch, second)
+		}
 		return ""
 	}
 	return fmt.Sprintf("a second run had the fingerprint %s; %s", second.Facts.Fingerprint, firstDifference(first.Trace, second.Trace))

@@ -1,12 +1,14 @@
 package sim
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/traffic"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/message"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
@@ -19,11 +21,11 @@ const lateAfter = 5 * time.Millisecond
 
 // saveMessages adds the messages of a trial to its artifacts. As with all artifacts, an error must not change the verdict.
 func saveMessages(dir string, epoch time.Time, report job.Report) {
-	traffic.Save(dir, epoch, messagesOf(report.Trace))
+	traffic.Save(dir, epoch, messagesOf(report.Trace, report.Operations))
 }
 
-// messagesOf returns the messages between the hosts of a trace.
-func messagesOf(trace []sched.Effect) (r traffic.Record) {
+// messagesOf returns the messages between the hosts of a trace. operations is nil unless the trial has followed them.
+func messagesOf(trace []sched.Effect, operations []job.Operation) (r traffic.Record) {
 	note := func(text string) {
 		if !slices.Contains(r.Notes, text) {
 			r.Notes = append(r.Notes, text)
@@ -32,9 +34,14 @@ func messagesOf(trace []sched.Effect) (r traffic.Record) {
 	if len(trace) >= sched.MaxEffects {
 		note("The record is cut off: the simulation's trace was full, so later messages are missing.")
 	}
+	if operations != nil && isMultiplexed(trace) {
+		operations = nil
+		note("Operations share connections, as in HTTP/2, so their messages cannot be told apart.")
+	}
 	labels := make(labeler)
+	awaiting := make(map[uint32]int) // by connection: the index of a message after which the server has sent nothing
 	for _, e := range trace {
-		isSent := e.Conn != 0 || e.Verb == sched.SendsDatagram
+		isSent := e.Conn != 0 || e.Verb == sched.SendsDatagram || isFailedDial(e)
 		if !isSent || e.Who == e.Object {
 			continue
 		}
@@ -44,14 +51,62 @@ func messagesOf(trace []sched.Effect) (r traffic.Record) {
 		if strings.Contains(e.Who+e.Object, "#") {
 			note("The test has had several clusters. Their nodes of the same name share a lifeline.")
 		}
+		var op traffic.Operation
+		if e.Label != 0 && operations != nil {
+			op = traffic.Operation{Client: operations[e.Label-1].Client, Call: operations[e.Label-1].Call}
+		}
+		if e.IsReply {
+			delete(awaiting, e.Conn)
+		}
 		for _, m := range labels.read(e) {
+			if e.Conn != 0 && !m.IsReply {
+				awaiting[e.Conn] = len(r.Messages)
+			}
 			r.Messages = append(r.Messages, traffic.Message{
 				At: e.At, Dur: max(e.Arrived-e.At, 0), From: nodeOf(e.Who), To: nodeOf(e.Object),
-				Label: m.Label, IsReply: m.IsReply, IsPing: m.IsPing, Fate: fateOf(e),
+				Label: m.Label, IsReply: m.IsReply, IsPing: m.IsPing, Fate: fateOf(e), IsRefused: e.Refused, Op: op,
 			})
 		}
 	}
+	markUnanswered(r.Messages, awaiting)
 	return r
+}
+
+// markUnanswered marks the requests of operations that were the last on their connections, as after a reset or a crash. Some kinds
+// never get a reply.
+func markUnanswered(messages []traffic.Message, last map[uint32]int) {
+	exists := make(map[string]bool)
+	for _, m := range messages {
+		exists[m.Label] = true
+	}
+	for _, i := range last {
+		m := &messages[i]
+		m.IsUnanswered = m.HasOperation() && m.Fate == traffic.OnTime && exists[point.ReplyTo+m.Label]
+	}
+}
+
+// isFailedDial reports whether an effect is a dial that has not promptly led to a connection. Other dials would only add rows.
+func isFailedDial(e sched.Effect) bool {
+	return e.Verb == sched.Dials && (e.Refused || fateOf(e) != traffic.OnTime)
+}
+
+// isMultiplexed reports whether some connection carries several operations at once. One goroutine then writes for all of them, so
+// its label means nothing. Under TLS or another protocol, that shows in a reply with another label than the latest request.
+func isMultiplexed(trace []sched.Effect) bool {
+	const http2Preface = "PRI * HTTP/2.0\r\n"
+	latest := make(map[uint32]uint32) // by connection
+	for _, e := range trace {
+		switch {
+		case e.Conn == 0:
+		case bytes.HasPrefix(e.Data, []byte(http2Preface)):
+			return true
+		case !e.IsReply:
+			latest[e.Conn] = e.Label
+		case e.Label != 0 && e.Label != latest[e.Conn]:
+			return true
+		}
+	}
+	return false
 }
 
 // nodeOf returns the name that events have for a host, such as "node-1#2".
@@ -67,8 +122,11 @@ func nodeOf(host string) string {
 type labeler map[uint32]*message.Reader
 
 func (l labeler) read(e sched.Effect) []message.Message {
-	if e.Verb == sched.SendsDatagram {
+	switch e.Verb {
+	case sched.SendsDatagram:
 		return []message.Message{{Label: "a datagram"}}
+	case sched.Dials:
+		return []message.Message{{Label: traffic.Dial}}
 	}
 	if _, isKnown := l[e.Conn]; !isKnown {
 		l[e.Conn] = new(message.Reader)
@@ -85,8 +143,12 @@ func (l labeler) read(e sched.Effect) []message.Message {
 }
 
 func fateOf(e sched.Effect) traffic.Fate {
+	limit := lateAfter
+	if e.Verb == sched.Dials { // there and back
+		limit *= 2
+	}
 	switch {
-	case e.Arrived > e.At+lateAfter:
+	case e.Arrived > e.At+limit && !e.Refused:
 		return traffic.Late
 	case e.Arrived != 0:
 		return traffic.OnTime

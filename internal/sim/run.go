@@ -77,9 +77,9 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	case failed && !spec.Replay && r.Plan.Origin == "":
 		r.Simulation.Diverged = "the search has seen too many crash points to save them with the plan"
 	case failed:
-		r.Simulation.Diverged = s.compare(ctx, j, report)
+		r.Simulation.Diverged = s.compare(ctx, j, report, r.Artifacts)
 	case s.test.Twice:
-		if diverged := s.compare(ctx, j, report); diverged != "" {
+		if diverged := s.compare(ctx, j, report, r.Artifacts); diverged != "" {
 			return s.withoutVerdict(ctx, spec, fmt.Errorf("the trial with the fingerprint %s does not repeat: %s", r.Simulation.Fingerprint, diverged))
 		}
 	}

@@ -22,6 +22,7 @@ func init() {
 		Tests: []requirement.Test{
 			{Name: "TestOvertakenParcel", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}, SimulateOnly: true}, Faults: true, Simulated: true},
 			{Name: "TestParcelsDuringFaults", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}, Simulate: true}, Faults: true, Disks: true},
+			{Name: "TestRelayedParcels", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http", "greeting", "closed"}, SimulateOnly: true}, Simulated: true},
 			{Name: "TestGamble", Requirement: requirement.Requirement{Nodes: 3, Simulate: true}},
 			{Name: "TestLongLease", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestSpeeds", Requirement: requirement.Requirement{Nodes: 8, Simulate: true}, Disks: true},
@@ -77,7 +78,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "eca769655fa10f63",
+		Digest: "cd48a021983a814d",
 	})
 	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
@@ -95,6 +96,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)                       // undefined? run: go generate
 	dist.RegisterFuncArg(getStuck)                                                             // undefined? run: go generate
+	dist.RegisterFunc(greet)                                                                   // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.hasNoticed", hasNoticed)         // undefined? run: go generate
 	dist.RegisterFunc(heartbeat)                                                               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.increment", increment)           // undefined? run: go generate
@@ -109,6 +111,7 @@ func init() {
 	dist.RegisterFuncArg(put)                                                                  // undefined? run: go generate
 	dist.RegisterFunc(reciteScripts)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.refuseLogin", refuseLogin)       // undefined? run: go generate
+	dist.RegisterFunc(relayParcels)                                                            // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.repeat", repeat)                 // undefined? run: go generate
 	dist.RegisterFuncArg(runFaulty)                                                            // undefined? run: go generate
 	dist.RegisterFuncArg(runRace)                                                              // undefined? run: go generate

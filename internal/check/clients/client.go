@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sys/sleep"
 )
 
@@ -191,7 +192,11 @@ func (c *client) dial(ctx context.Context) bool {
 func (c *client) do(ctx context.Context, op *oplog.Op, timeout time.Duration, perform Call) {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	result, err := call(limited, c, kindOf(op.Steps), timeout, perform)
+	id, called := op.Client, c.d.began.Add(op.Call)
+	result, err := call(limited, c, kindOf(op.Steps), timeout, func(ctx context.Context, adapter any) (Result, error) {
+		defer simulation.BeginOperation(id, called)()
+		return perform(ctx, adapter)
+	})
 	if misuse, ok := errors.AsType[Misuse](err); ok {
 		c.d.rec.Break(misuse)
 	}

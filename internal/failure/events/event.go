@@ -128,4 +128,6 @@ type Header struct {
 	// packages of one command line have the same. It is "" where nothing is above
 	// the test binary.
 	Within string `json:"within,omitempty"`
+
+	Simulated bool `json:"simulated,omitempty"` // Start and all other times are virtual
 }

@@ -42,10 +42,14 @@ type Recorder struct {
 // fields that this process has itself.
 func New(h Header) *Recorder { return newRecorder(h, MaxBytes) }
 
+// IsSimulated says that this process runs in a simulation, which sets it.
+var IsSimulated bool
+
 func newRecorder(h Header, most int64) *Recorder {
 	r := &Recorder{start: time.Now(), layout: newLayout(most), line: newLine()}
 	h.Schema, h.Start, h.PID = Schema, r.start, os.Getpid()
 	h.Go, h.OS, h.Arch, h.CPUs = runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU()
+	h.Simulated = IsSimulated
 	if h.Run == "" {
 		h.Run = newID()
 	}

@@ -14,7 +14,7 @@ type Record struct {
 	Notes    []string  // sentences that say what the record lacks
 }
 
-// A Message is a request, a reply or a datagram.
+// A Message is a request, a reply, a datagram, or a dial that has failed or was late.
 type Message struct {
 	At      time.Duration `json:"t"`              // when it was sent, on the clock of the events
 	Dur     time.Duration `json:"dur,omitempty"`  // until it arrived, if that is known
@@ -24,7 +24,14 @@ type Message struct {
 	IsReply bool          `json:"reply,omitempty"`
 	IsPing  bool          `json:"ping,omitempty"`
 	Fate    Fate          `json:"fate,omitempty"`
+
+	IsRefused    bool      `json:"refused,omitempty"`    // a dial that has arrived, and found no listener
+	IsUnanswered bool      `json:"unanswered,omitempty"` // a request of an operation that has arrived, and got no reply
+	Op           Operation `json:"op,omitzero"`          // the one that has caused it, if that is known
 }
+
+// Dial is the label of an attempt to connect. It arrives when the dialer has the answer.
+const Dial = "a dial"
 
 // A Fate says what has become of a message.
 type Fate string
@@ -46,14 +53,23 @@ func (m *Message) Arrives() bool { return m.Fate == OnTime || m.Fate == Late }
 // IsLateOrLost reports whether a fault is known to have affected the message.
 func (m *Message) IsLateOrLost() bool { return m.Fate == Late || m.Fate == Lost }
 
+// IsInVain reports whether the message has arrived in time, but its sender has not got what it wanted.
+func (m *Message) IsInVain() bool { return m.IsRefused || m.IsUnanswered }
+
 // Outcome describes the message's fate: "arrives 4s late".
 func (m *Message) Outcome() string {
-	switch m.Fate {
-	case Late:
+	switch {
+	case m.IsRefused:
+		return "is refused"
+	case m.IsUnanswered:
+		return "gets no reply"
+	case m.Fate == Lost && m.Label == Dial:
+		return "gets no answer"
+	case m.Fate == Late:
 		return fmt.Sprintf("arrives %v late", m.Dur.Round(time.Millisecond))
-	case Lost:
+	case m.Fate == Lost:
 		return "is lost"
-	case Pending:
+	case m.Fate == Pending:
 		return "has not arrived by the end"
 	}
 	return "arrives"

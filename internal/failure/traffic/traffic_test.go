@@ -21,11 +21,11 @@ func dirWith(t *testing.T, name, text string) string {
 
 func TestSavedTimesAreThoseOfEvents(t *testing.T) {
 	dir := dirWith(t, events.FileName, `{"start":"1970-01-01T00:00:03Z"}`)
-	m := Message{At: 5 * time.Second, Dur: 7, From: "a", Label: "GET", Fate: Late}
+	m := Message{At: 5 * time.Second, Dur: 7, From: "a", Label: "GET", Fate: Late, Op: Operation{Call: 4 * time.Second}}
 	if err := Save(dir, time.Unix(0, 0), Record{Messages: []Message{m}}); err != nil {
 		t.Fatal(err)
 	}
-	m.At = 2 * time.Second
+	m.At, m.Op.Call = 2*time.Second, time.Second
 	if r := Load(dir); !slices.Equal(r.Messages, []Message{m}) || r.Notes != nil {
 		t.Errorf("got %v, want %v", r, m)
 	}

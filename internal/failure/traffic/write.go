@@ -47,6 +47,9 @@ func Save(dir string, origin time.Time, r Record) error {
 	lines.Encode(h)
 	for _, m := range kept {
 		m.At += origin.Sub(start)
+		if m.HasOperation() {
+			m.Op.Call += origin.Sub(start)
+		}
 		lines.Encode(m)
 	}
 	return os.WriteFile(filepath.Join(dir, FileName), b.Bytes(), 0o600)

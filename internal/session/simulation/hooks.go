@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"sync"
+	"time"
 
 	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/requirement"
@@ -32,6 +33,10 @@ var NoteFaults = func() {}
 
 // BeforeRelease is called before the nodes of a lease are stopped or reset. A simulation sets it.
 var BeforeRelease = func() {}
+
+// BeginOperation says that the calling goroutine performs an operation of a history, until it calls end. A simulation sets it, to
+// find the messages of that operation.
+var BeginOperation = func(client int, call time.Time) (end func()) { return func() {} }
 
 var decided sync.Map
 

@@ -30,6 +30,8 @@ func init() {
 		node.Adopted = parent{}
 	}
 	simulation.BeforeRelease = machine.BeforeRelease
+	simulation.BeginOperation = machine.BeginOperation
+	events.IsSimulated = true
 	events.LoggedAt = machine.Kernel.LoggedAt
 	session.NewEngine = func(dir string) engine.Engine { return &simulator{files: process.NewIn(dir), dir: dir} }
 }

@@ -20,6 +20,7 @@ type Job struct {
 	CutOff  time.Time // the real time from which an ordinary test stops, to say where it is; may be zero
 	Fork    *Fork     // may be nil
 	Verbose bool      // fill in Report.Trace, even if the trial leaves no artifacts
+	Follow  bool      // label the effects in Report.Trace with the operations of clients
 
 	// How the test process starts.
 	Args, Env []string
@@ -63,11 +64,20 @@ type Report struct {
 	Coverage *Coverage // nil without -cover
 	Plain    *Observed // nil unless the job has Plain
 
+	Operations []Operation // by the labels in Trace, from 1 on
+
 	CPU time.Duration `json:"-"` // of the trial's process; its parent fills that in
 
 	// RunOnAt, unless it is 0, says that a node was stopped too early to tell whether it is deadlocked. A job with this RunOnAt
 	// lets the nodes run on instead, and its report has only Facts.Stuck.
 	RunOnAt int
+}
+
+// An Operation is one of a client in a history.
+type Operation struct {
+	Client   int
+	Call     time.Duration // since Job.Epoch
+	HasEnded bool          `json:"-"`
 }
 
 // An Epilogue is what has happened while a trial that has passed was running on.

@@ -20,6 +20,7 @@ const (
 	askOfPool
 	askOfUse
 	askToRefuse
+	askOfLabel
 )
 
 // answer runs on the goroutine that makes the operation. callers has its return addresses, the innermost first.
@@ -39,6 +40,8 @@ func (b *body) answer(q question, thing string, callers []uintptr) bool {
 		}
 	case askToRefuse:
 		Refuse("unsupported: " + thing)
+	case askOfLabel:
+		noteValue(callers, user != nil, between)
 	}
 	return false
 }

@@ -90,6 +90,9 @@ func run() (r job.Report) {
 	if Job.Plain != nil {
 		followTests()
 	}
+	if Job.Follow {
+		followOperations()
+	}
 	spawnBare(runEvents)
 	if f := Job.Fork; f != nil {
 		Kernel.Queue.At(f.At, func() { Kernel.Reseed(f.Seed) })
@@ -159,7 +162,7 @@ func factsSoFar() facts.Simulation {
 func withTrace(r job.Report) job.Report {
 	r.Facts = factsSoFar()
 	if Job.Verbose || r.Files != nil {
-		r.Trace = Kernel.Queue.Trace.Effects()
+		r.Trace, r.Operations = Kernel.Queue.Trace.Effects(), operations
 	}
 	return r
 }

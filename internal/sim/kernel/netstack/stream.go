@@ -38,6 +38,8 @@ type stream struct {
 	link     *Link // to the peer
 	in       bytes.Buffer
 	unread   []unreadWrite // of in, and of the peer's out; only with Net.WholeWrites
+	labels   []labeled     // of in; only with a sched.Labeler
+	dialing  *sched.Effect // of the dialer's end; may be nil
 	eof      bool
 	out      []segment // not yet delivered
 	inFlight int       // the bytes in out
@@ -142,7 +144,8 @@ func (s *Socket) dial(p path) syscall.Errno {
 	if len(n.conns) > n.pruneAt {
 		n.pruneAt = 2 * len(n.Conns())
 	}
-	n.queue.Record(s.host.Name, "dials", p.host.Name, nil)
+	s.dialing = n.queue.Record(s.host.Name, sched.Dials, p.host.Name, nil)
+	s.dialing.SetInFlight(true)
 	s.link.dialed()
 	s.transmit(segment{kind: syn})
 	return syscall.EINPROGRESS
@@ -281,6 +284,7 @@ func (s *Socket) take(b []byte) int {
 	wasWritable, wasHeldUp := s.peer.isWritable(), s.peer.hasZeroWindow()
 	n := copy(b, s.in.Next(len(b)))
 	s.noteRead(n)
+	s.passLabel(n)
 	if !wasWritable && s.peer.isWritable() {
 		s.peer.Writable.Broadcast()
 	}
@@ -395,6 +399,7 @@ func (s *Socket) receive(seg segment) {
 			s.abort()
 		}
 	case seg.kind == synAck:
+		s.host.net.queue.Answer(s.dialing, false)
 		s.state = connected
 		s.updateTimers()
 		s.Writable.Broadcast()
@@ -407,6 +412,7 @@ func (s *Socket) receive(seg segment) {
 		s.host.net.queue.Arrive(seg.effect)
 		s.owesAck = s.link.Cut
 		s.in.Write(seg.data)
+		s.labelInput(len(seg.data), seg.effect)
 		s.Readable.Broadcast()
 	}
 }
@@ -417,6 +423,7 @@ func (s *Socket) abort() {
 		s.dropUnaccepted()
 	}
 	s.state = ended
+	s.dialing.SetInFlight(false)
 	if len(s.out) == 0 || s.out[len(s.out)-1].kind != rst {
 		s.transmit(segment{kind: rst})
 	}
@@ -432,6 +439,7 @@ func (s *Socket) reset() {
 		s.discard()
 		s.wake()
 	case s.state == connecting:
+		s.host.net.queue.Answer(s.dialing, true)
 		s.end(syscall.ECONNREFUSED)
 	case s.eof:
 		s.end(syscall.EPIPE)
@@ -445,6 +453,7 @@ func (s *Socket) end(errno syscall.Errno) {
 		s.state = ended
 		s.err = errno
 	}
+	s.dialing.SetInFlight(false)
 	s.discard()
 	s.updateTimers()
 	s.wake()

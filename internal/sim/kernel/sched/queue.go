@@ -25,6 +25,8 @@ type Queue struct {
 	Epoch time.Time // the date at the start
 	Trace Trace
 
+	Labeler Labeler // nil unless the trial follows operations
+
 	seed       uint64
 	streams    []stream
 	variations map[vary.Kind]*variation

@@ -37,10 +37,15 @@ type Effect struct {
 	IsReply  bool          `json:",omitempty"` // the server has sent it
 	Arrived  time.Duration `json:",omitempty"` // 0 if it has not
 	InFlight bool          `json:",omitempty"` // otherwise it has arrived, or is lost
+	Refused  bool          `json:",omitempty"` // of a dial
+	Label    uint32        `json:",omitempty"` // of the goroutine: see Labeler
 }
 
-// SendsDatagram is the Verb of a datagram.
-const SendsDatagram = "sends a datagram to"
+// Some values of Verb.
+const (
+	SendsDatagram = "sends a datagram to"
+	Dials         = "dials" // it is in flight until the dialer gives up, or the answer arrives
+)
 
 // SetInFlight changes an effect, unless that is nil.
 func (e *Effect) SetInFlight(inFlight bool) {
@@ -53,6 +58,13 @@ func (e *Effect) SetInFlight(inFlight bool) {
 func (q *Queue) Arrive(e *Effect) {
 	if e != nil {
 		e.Arrived = q.Now()
+	}
+}
+
+// Answer notes that the answer to a dial has arrived. The effect may be nil.
+func (q *Queue) Answer(dial *Effect, isRefusal bool) {
+	if dial != nil && dial.InFlight {
+		dial.Arrived, dial.InFlight, dial.Refused = q.Now(), false, isRefusal
 	}
 }
 
@@ -76,6 +88,9 @@ func (q *Queue) Record(who, verb, object string, data []byte) *Effect {
 		return nil
 	}
 	e := Effect{At: q.Now(), Who: who, Verb: verb, Object: object, Size: uint32(len(data)), Checksum: checksum}
+	if q.Labeler != nil {
+		e.Label = q.Labeler.Label()
+	}
 	if t.kept+len(data) <= maxData {
 		e.Data = make([]byte, len(data))
 		t.kept += copy(e.Data, data)
