@@ -53,7 +53,8 @@
 // # Messages
 //
 // If the run's directory has a file of messages, an excerpt of it is drawn as a sequence diagram, like a failed run of a
-// sweep. The other messages are only counted, so the page does not grow with them.
+// sweep. If the file knows the operations of its messages, the excerpt follows those that prove the anomaly. The other messages are
+// folded, and the folds list a limited number, so the page does not grow with them.
 //
 // # JSON
 //

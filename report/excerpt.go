@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/events"
@@ -15,13 +16,16 @@ import (
 
 // This file chooses what the diagram of a test's messages shows. Each sort of row has a quota, so that the page does not grow with
 // the traffic. A quota goes to what is nearest to the moments that matter.
+//
+// If the record says which operations the messages belong to, those of the witness are shown, and those of other operations never.
 
 const (
 	maxDisturbed   = 6  // messages that were not on time
 	maxOccasional  = 32 // messages that are not routine
 	maxPerLabel    = 4  // of those
 	maxBesideMark  = 3  // any messages, within besideMark of each mark
-	maxWitnessRows = 4
+	maxWitnessRows = 8
+	maxOfOperation = 24 // messages of one of those
 	maxFaultRows   = 8
 	maxLogRows     = 8 // besides the rare ones
 
@@ -38,6 +42,9 @@ type excerpt struct {
 	shown    map[*traffic.Message]bool
 	next     map[*traffic.Message]*traffic.Message // for a late or lost one, what is probably its retry
 	remarks  []remark
+
+	witness traffic.Witness    // nil unless it has been followed
+	nearby  []*traffic.Message // those of messages that may be chosen by their time
 }
 
 // A remark is a row that is not a message.
@@ -79,6 +86,11 @@ func excerptOf(t *Test, all []Event, own []int, witness []witnessOp, messages []
 			x.messages = append(x.messages, m)
 		}
 	}
+
+	if len(t.Failures) > 0 && anomalyOf(all, own, t.Failures[0].Event) >= 0 {
+		x.follow(witness, t.Zero, messages)
+	}
+	x.nearby = slices.DeleteFunc(slices.Clone(x.messages), func(m *traffic.Message) bool { return x.witness.Has(m) || x.witness.Excludes(m) })
 
 	var focus moments
 	for _, mark := range marks {
@@ -122,6 +134,45 @@ func marksOf(t *Test, all []Event, own []int, witness []witnessOp) (marks []rema
 	return marks, t.Begin, root.At
 }
 
+// follow sets the witness, if the record knows its messages, and shows them. Of many, it prefers those that have failed, and then a
+// variety. zero is the time from which the calls count.
+func (x *excerpt) follow(ops []witnessOp, zero time.Duration, record []traffic.Message) {
+	witness := make(traffic.Witness)
+	for k, o := range ops {
+		op := traffic.Operation{Client: o.client, Call: zero + o.call}
+		witness[op] = strings.TrimSuffix(o.Label, ".")
+		if hasMark := k >= len(ops)-maxWitnessRows; hasMark {
+			own := slices.DeleteFunc(slices.Clone(x.messages), func(m *traffic.Message) bool { return !m.HasOperation() || m.Op != op })
+			x.show(varied(failedFirst(own), maxOfOperation, maxOfOperation, routeOf)...)
+		}
+	}
+	x.witness = witness.FollowedIn(record)
+}
+
+// failedFirst sorts the messages that were late, lost or in vain before the others, in place.
+func failedFirst(messages []*traffic.Message) []*traffic.Message {
+	rank := func(m *traffic.Message) int {
+		if m.Fate != traffic.OnTime || m.IsInVain() {
+			return 0
+		}
+		return 1
+	}
+	slices.SortStableFunc(messages, func(a, b *traffic.Message) int { return cmp.Compare(rank(a), rank(b)) })
+	return messages
+}
+
+// choice says what the shown messages have to do with the failure.
+func (x *excerpt) choice() string {
+	const followed = "Each numbered message belongs to the operation with that number."
+	switch {
+	case x.witness == nil:
+		return "These messages are only nearby in time, and may have nothing to do with the failure."
+	case slices.ContainsFunc(x.nearby, func(m *traffic.Message) bool { return x.shown[m] }):
+		return followed + " The others belong to no known operation, and are only nearby in time."
+	}
+	return followed
+}
+
 func (x *excerpt) show(messages ...*traffic.Message) {
 	for _, m := range messages {
 		x.shown[m] = true
@@ -135,7 +186,7 @@ func routeOf(m *traffic.Message) [3]string { return [3]string{m.From, m.To, m.La
 
 // showBeside shows messages even if they are routine, as those of a witness are.
 func (x *excerpt) showBeside(mark time.Duration) {
-	near := moments{mark}.nearest(x.messages, func(m *traffic.Message) bool {
+	near := moments{mark}.nearest(x.nearby, func(m *traffic.Message) bool {
 		return !m.IsPing && (m.At-mark).Abs() <= besideMark
 	})
 	x.show(varied(near, maxBesideMark, 1, routeOf)...)
@@ -143,7 +194,7 @@ func (x *excerpt) showBeside(mark time.Duration) {
 
 // showDisturbed shows messages that were not on time, with their retries, and returns their moments.
 func (x *excerpt) showDisturbed(focus moments, until time.Duration) (added moments) {
-	disturbed := focus.nearest(x.messages, func(m *traffic.Message) bool {
+	disturbed := focus.nearest(x.nearby, func(m *traffic.Message) bool {
 		isOverdue := m.Fate == traffic.Pending && until-m.At > besideMark
 		return m.IsLateOrLost() || isOverdue
 	})
@@ -164,7 +215,7 @@ func (x *excerpt) showDisturbed(focus moments, until time.Duration) (added momen
 
 // overtaker returns the first message like m that was sent after it, and arrived before or instead of it; or nil.
 func (x *excerpt) overtaker(m *traffic.Message) *traffic.Message {
-	for _, other := range x.messages[slices.Index(x.messages, m)+1:] {
+	for _, other := range x.nearby[slices.Index(x.nearby, m)+1:] {
 		arrivesFirst := other.Arrives() && (!m.Arrives() || other.End() < m.End())
 		if arrivesFirst && routeOf(other) == routeOf(m) {
 			return other
@@ -175,7 +226,7 @@ func (x *excerpt) overtaker(m *traffic.Message) *traffic.Message {
 
 func (x *excerpt) showOccasional(focus moments) {
 	counts := countLabels(x.messages)
-	occasional := focus.nearest(x.messages, func(m *traffic.Message) bool {
+	occasional := focus.nearest(x.nearby, func(m *traffic.Message) bool {
 		isRoutine := m.IsPing || counts[m.Label] > max(routineCount, len(x.messages)/routineShare)
 		return !isRoutine
 	})

@@ -2,11 +2,7 @@ package report
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -48,7 +44,7 @@ func historiesOf(r *Run, a *Analysis, dir string) (histories []pageHistory) {
 			h.Note = fmt.Sprintf("The history is not shown: a page holds at most %d.", maxHistories)
 			continue
 		}
-		log, anomalies, err := readHistory(dir, h.Event.File)
+		log, anomalies, err := oplog.ReadSaved(dir, h.Event.File)
 		if err != nil {
 			h.Note = "The history is not shown: " + oneLine(err.Error())
 			continue
@@ -90,40 +86,6 @@ func shift(log *oplog.Log, by time.Duration) {
 		log.Faults[i].From += by
 		log.Faults[i].To += by
 	}
-}
-
-// readHistory reads a regular file in dir. The name comes from an events file, which is untrusted,
-// so neither the name nor a symbolic link may lead out of dir.
-func readHistory(dir, name string) (*oplog.Log, []oplog.Anomaly, error) {
-	if dir == "" {
-		return nil, nil, errors.New("the run's directory is not known")
-	}
-	if !filepath.IsLocal(name) {
-		return nil, nil, fmt.Errorf("%q is not in the run's directory", name)
-	}
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer root.Close()
-	switch info, err := root.Stat(name); {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil, nil, fmt.Errorf("%s is missing from the run's directory", name)
-	case err != nil:
-		return nil, nil, err
-	case !info.Mode().IsRegular(): // opening a named pipe would block
-		return nil, nil, fmt.Errorf("%s is not a regular file", name)
-	}
-	f, err := root.Open(name)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer f.Close()
-	log, anomalies, err := oplog.ReadFrom(f)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%s is damaged: %w", name, err)
-	}
-	return log, anomalies, nil
 }
 
 // oneLine makes a text from a history file short and safe to show.

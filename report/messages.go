@@ -18,6 +18,7 @@ import (
 const (
 	maxDiagrams     = 10 // of one page. A record is that of one test, but its subtests may have their own clusters.
 	maxFoldedLabels = 3
+	maxFoldedLines  = 2000 // in all open folds of a diagram together
 
 	// The first and the last lifeline, in percent. The times are on their left.
 	firstLifeline = 10
@@ -50,13 +51,14 @@ func diagramsOf(r *Run, a *Analysis, histories []pageHistory, record traffic.Rec
 func firstWitness(histories []pageHistory, test int) []witnessOp {
 	for _, h := range histories {
 		if h.Test == test && h.Shift == "" && len(h.Witnesses) > 0 {
-			return h.Witnesses[0].Ops
+			return h.Witnesses[0].evidence
 		}
 	}
 	return nil
 }
 
 func (s *sequence) drawExcerpt(x *excerpt, t *Test) {
+	s.Choice = x.choice()
 	lifelines := s.spread(x.nodes(), firstLifeline, lastLifeline)
 	end := t.End
 	if len(t.Failures) > 0 {
@@ -70,7 +72,12 @@ func (s *sequence) drawExcerpt(x *excerpt, t *Test) {
 	var folded []*traffic.Message
 	for _, m := range x.messages {
 		if x.shown[m] {
-			s.Rows = append(s.Rows, rowsOf(m, x.next[m], arrow{From: lifelines[m.From], To: lifelines[m.To]}, when)...)
+			for _, row := range rowsOf(m, x.next[m], arrow{From: lifelines[m.From], To: lifelines[m.To]}, when) {
+				if x.witness.Has(m) {
+					row.Text = x.witness[m.Op] + ". " + row.Text
+				}
+				s.Rows = append(s.Rows, row)
+			}
 		} else {
 			folded = append(folded, m)
 		}
@@ -86,7 +93,7 @@ func (s *sequence) drawExcerpt(x *excerpt, t *Test) {
 			row.Class = "call"
 		}
 	}
-	s.Rows = withFolds(joinReplies(s.Rows), folded)
+	s.Rows = x.withFolds(joinReplies(s.Rows), folded, when)
 	connectHalves(s.Rows)
 	for i := range s.Rows {
 		s.Rows[i].alignText()
@@ -96,7 +103,11 @@ func (s *sequence) drawExcerpt(x *excerpt, t *Test) {
 // rowsOf returns the row of a message. A late one has a second row, where it arrives. overtaker may be nil.
 func rowsOf(m, overtaker *traffic.Message, way arrow, when func(time.Duration) string) []sequenceRow {
 	label := oneLine(m.Label)
-	sent := sequenceRow{at: m.At, message: m, Text: label, Title: oneLine(m.String()), Left: min(way.From, way.To)}
+	at := max(m.At, m.Op.Call) // a simulated clock is ahead of the network's by a nanosecond for each reading
+	sent := sequenceRow{at: at, message: m, Text: label, Title: oneLine(m.String()), Left: min(way.From, way.To)}
+	if m.IsInVain() {
+		sent.Class, sent.Text, way.Lost = "broken", sent.Title, m.IsRefused
+	}
 	if m.Fate == traffic.OnTime {
 		return []sequenceRow{sent.with(way)}
 	}
@@ -153,18 +164,22 @@ func isPromptReply(reply, request *traffic.Message) bool {
 	}
 	areOnTime := request.Fate == traffic.OnTime && reply.Fate == traffic.OnTime
 	matches := reply.IsReply && routeOf(reply) == [3]string{request.To, request.From, point.ReplyTo + request.Label}
-	return areOnTime && matches && reply.At-request.At <= besideMark
+	return areOnTime && matches && reply.Op == request.Op && !request.IsUnanswered && reply.At-request.At <= besideMark
 }
 
-// withFolds inserts a row wherever messages are left out.
-func withFolds(rows []sequenceRow, folded []*traffic.Message) (all []sequenceRow) {
+// withFolds inserts a row wherever messages are left out, except before a message of the witness, whose rows would be hard to follow.
+func (x *excerpt) withFolds(rows []sequenceRow, folded []*traffic.Message, when func(time.Duration) string) (all []sequenceRow) {
 	for i, row := range rows {
 		n := slices.IndexFunc(folded, func(m *traffic.Message) bool { return m.At >= row.at })
-		if n < 0 || i == len(rows)-1 {
+		switch isLast := i == len(rows)-1; {
+		case !isLast && row.message != nil && x.witness.Has(row.message):
+			n = 0
+		case isLast, n < 0:
 			n = len(folded)
 		}
 		if n > 0 {
-			all = append(all, sequenceRow{Class: "fold", Text: foldText(folded[:n]), Left: firstLifeline})
+			lines := foldLines(folded[:n], max(maxFoldedLines/len(rows), 1), when)
+			all = append(all, sequenceRow{Class: "fold", Text: x.foldText(folded[:n]), Left: firstLifeline, Folded: lines})
 		}
 		all = append(all, row)
 		folded = folded[n:]
@@ -172,8 +187,28 @@ func withFolds(rows []sequenceRow, folded []*traffic.Message) (all []sequenceRow
 	return all
 }
 
+// foldLines lists up to limit messages, in order of time. It prefers those that have failed.
+func foldLines(messages []*traffic.Message, limit int, when func(time.Duration) string) (lines []string) {
+	listed := failedFirst(slices.Clone(messages))[:min(len(messages), limit)]
+	slices.SortStableFunc(listed, func(a, b *traffic.Message) int { return cmp.Compare(a.At, b.At) })
+	for _, m := range listed {
+		line := when(m.At) + "  " + oneLine(m.String())
+		if m.HasOperation() {
+			line += fmt.Sprintf(", for client %d", m.Op.Client)
+		}
+		lines = append(lines, line)
+	}
+	if more := len(messages) - len(listed); more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more in %s", more, traffic.FileName))
+	}
+	return lines
+}
+
 // foldText returns "⋯ 90 messages (2 late): GET /ping, POST /kv", with the most frequent requests.
-func foldText(messages []*traffic.Message) string {
+func (x *excerpt) foldText(messages []*traffic.Message) string {
+	if !slices.ContainsFunc(messages, func(m *traffic.Message) bool { return !x.witness.Excludes(m) }) {
+		return "⋯ " + plural.Of(len(messages), "message") + " of other operations"
+	}
 	counts := make(map[string]int)
 	fates := make(map[traffic.Fate]int)
 	for _, m := range messages {

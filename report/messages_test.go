@@ -48,7 +48,7 @@ func TestLastRareLineIsKept(t *testing.T) {
 func TestDiagramShowsWhatStandsOut(t *testing.T) {
 	run, dir := lateInstall(t)
 	write := witnessOp{call: time.Second, Label: "1.", Who: "client 2", Text: "write(0, 1)"}
-	histories := []pageHistory{{Witnesses: []witness{{Ops: []witnessOp{write}}}}}
+	histories := []pageHistory{{Witnesses: []witness{{evidence: []witnessOp{write}}}}}
 	rows := diagramsOf(run, Analyze(run), histories, traffic.Load(dir))[0].Rows
 	var got []string
 	for _, row := range rows {
@@ -70,6 +70,50 @@ func TestDiagramShowsWhatStandsOut(t *testing.T) {
 	}
 }
 
+func TestDiagramFollowsTheWitness(t *testing.T) {
+	const s = time.Second
+	run, _ := lateInstall(t)
+	histories := []pageHistory{{Witnesses: []witness{{evidence: []witnessOp{{client: 2, call: 2 * s, Label: "1.", Who: "client 2", Text: "read"}}}}}}
+	read, other := traffic.Operation{Client: 2, Call: 2 * s}, traffic.Operation{Client: 3, Call: 2 * s}
+	messages := []traffic.Message{
+		{At: 2*s - 1, To: "a", Label: "GET /mine", Op: read},
+		{At: 2 * s, To: "a", Label: "GET /other", Fate: traffic.Lost, Op: other},
+		{At: 3 * s, From: "a", To: "b", Label: traffic.Dial, IsRefused: true, Op: read},
+		{At: 4 * s, From: "a", Label: "reply to GET /mine", IsReply: true, Op: read},
+		{At: 7 * s, From: "b", To: "a", Label: "POST /copy", Fate: traffic.Lost},
+	}
+	d := diagramsOf(run, Analyze(run), histories, traffic.Record{Messages: messages})[0]
+	var got []string
+	for _, row := range d.Rows {
+		if row.Class != "log" && row.Class != "rare" {
+			got = append(append(got, row.Class+": "+row.Text), row.Folded...)
+		}
+	}
+	want := []string{
+		"mark: witness 1. client 2: read",
+		": 1. GET /mine",
+		"fold: ⋯ 1 message of other operations",
+		"2.0000 s  GET /other from the test to a is lost, for client 3",
+		"broken: 1. a dial from a to b is refused",
+		": 1. reply to GET /mine",
+		"broken: POST /copy from b to a is lost",
+		"mark: anomaly: lost write",
+	}
+	// Log lines are left out above, so a fold may be before any of them.
+	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) || !slices.Equal(got[:2], want[:2]) {
+		t.Errorf("got\n%q, want\n%q", got, want)
+	}
+	if !strings.Contains(d.Choice, "The others belong to no known operation") {
+		t.Errorf("the choice is %q", d.Choice)
+	}
+
+	histories[0].Witnesses[0].evidence[0].client = 9 // which has no messages
+	d = diagramsOf(run, Analyze(run), histories, traffic.Record{Messages: messages})[0]
+	if !strings.HasPrefix(d.Choice, "These messages are only nearby") || !strings.HasPrefix(d.Counts, "5 of 5") {
+		t.Errorf("without messages of the witness: %s; %s", d.Counts, d.Choice)
+	}
+}
+
 func TestPageWithMessages(t *testing.T) {
 	run, dir := lateInstall(t)
 	expect := func(want string) {
@@ -83,6 +127,9 @@ func TestPageWithMessages(t *testing.T) {
 		}
 	}
 	expect("400 messages: GET /heartbeat")
+	expect("more in messages.jsonl")
+	run.Simulated = true
+	expect("<strong>simulated</strong>")
 	if err := os.Truncate(filepath.Join(dir, traffic.FileName), 5); err != nil {
 		t.Fatal(err)
 	}

@@ -31,6 +31,8 @@ type Run struct {
 	Args    []string `json:"args,omitempty"`
 	Within  string   `json:"within,omitempty"` // the dist test or go test that it is a part of
 
+	Simulated bool `json:"simulated,omitempty"` // Start and all other times are virtual
+
 	Events []Event `json:"-"` // by T
 
 	Cut       bool `json:"cut,omitempty"`       // the last line is not whole

@@ -21,6 +21,7 @@ type sequence struct {
 	Test               int      // index in Analysis.Tests; -1: none
 	Label, Way, Result string   // of the broken exchange
 	Counts             string   // of an excerpt
+	Choice             string   // how its messages were chosen
 	Notes              []string // what its record lacks
 	Lifelines          []lifeline
 	Rows               []sequenceRow
@@ -49,6 +50,7 @@ type sequenceRow struct {
 	HasDot         bool // on the lifeline at Left
 	IsRightAligned bool // the text ends at Left
 	Waits          []wait
+	Folded         []string // the lines that a fold has when it is open
 }
 
 // Height is in pixels.

@@ -26,6 +26,8 @@ type witness struct {
 	Ops                 []witnessOp
 	Cycle               bool // the last arrow leads back to the first operation
 	MoreOps, MoreFaults int
+
+	evidence []witnessOp // for the diagram of messages: see oplog.Log.Evidence
 }
 
 // A bar is a span of time in a witness.
@@ -38,6 +40,7 @@ type witnessFault struct {
 
 type witnessOp struct {
 	bar
+	client           int
 	call             time.Duration
 	Label, Who, When string
 	Text, Error      string
@@ -87,19 +90,10 @@ func witnessOf(log *oplog.Log, a oplog.Anomaly) witness {
 	}
 	for k, i := range shown {
 		o := &log.Ops[i]
-		op := witnessOp{
-			bar: scale.bar(o.Call, endOf(o)), Label: fmt.Sprint(k+1, "."), Who: fmt.Sprint("client ", o.Client),
-			call: o.Call, When: seconds(o.Call) + " + " + brief(endOf(o)-o.Call), Text: oneLine(log.Describe(o)),
-			Outcome: o.Outcome.String(), Error: oneLine(o.Error), Closes: w.Cycle && k == len(shown)-1,
-		}
+		op := witnessOpOf(log, o, fmt.Sprint(k+1))
+		op.bar, op.Closes = scale.bar(o.Call, endOf(o)), w.Cycle && k == len(shown)-1
 		if end := o.Call + log.TTL; startsLease(o) && end > o.Return {
 			op.Lease, op.When = new(scale.bar(o.Return, min(end, to))), op.When+" · its TTL ends at "+seconds(end)
-		}
-		if o.Node != "" {
-			op.Who += " on " + oneLine(o.Node)
-		}
-		if o.Final {
-			op.Who += ", final read"
 		}
 		if k < len(a.Why) && a.Why[k] != "" && (k < len(shown)-1 || op.Closes) {
 			op.Why = fmt.Sprintf("%d before %d: %s", k+1, (k+1)%len(shown)+1, oneLine(a.Why[k]))
@@ -109,7 +103,26 @@ func witnessOf(log *oplog.Log, a oplog.Anomaly) witness {
 		}
 		w.Ops = append(w.Ops, op)
 	}
+	ops, names := log.Evidence(oplog.Anomaly{Ops: shown})
+	for k, i := range ops {
+		w.evidence = append(w.evidence, witnessOpOf(log, &log.Ops[i], names[k]))
+	}
 	return w
+}
+
+// witnessOpOf returns an operation without its place in the drawing.
+func witnessOpOf(log *oplog.Log, o *oplog.Op, name string) witnessOp {
+	op := witnessOp{
+		Label: name + ".", Who: fmt.Sprint("client ", o.Client), client: o.Client, call: o.Call,
+		When: seconds(o.Call) + " + " + brief(endOf(o)-o.Call), Text: oneLine(log.Describe(o)), Outcome: o.Outcome.String(), Error: oneLine(o.Error),
+	}
+	if o.Node != "" {
+		op.Who += " on " + oneLine(o.Node)
+	}
+	if o.Final {
+		op.Who += ", final read"
+	}
+	return op
 }
 
 func startsLease(o *oplog.Op) bool {

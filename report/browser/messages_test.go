@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
+
 	"github.com/distkit/dist/report/internal/sample"
 )
 
@@ -14,7 +16,7 @@ func TestManyMessages(t *testing.T) {
 	if got := p.text(".messages .note"); !strings.Contains(got, "cut off") {
 		t.Errorf("note: %q", got)
 	}
-	if size := eval[int](p, `document.querySelector(".messages").outerHTML.length`); size > 50_000 {
+	if size := eval[int](p, `document.querySelector(".messages").outerHTML.length`); size > 200_000 {
 		t.Errorf("the diagram has %d bytes", size)
 	}
 	clipped := eval[[]string](p, `[...document.querySelectorAll(".messages text")].filter(e => {
@@ -24,4 +26,11 @@ func TestManyMessages(t *testing.T) {
 	if len(clipped) > 0 {
 		t.Errorf("clipped: %q", clipped)
 	}
+
+	const isOpen = `document.querySelector(".messages details pre").checkVisibility()`
+	if eval[bool](p, isOpen) {
+		t.Error("a fold is open at first")
+	}
+	p.do(chromedp.Click(chromedp.CSS(".messages summary")))
+	p.until(isOpen)
 }

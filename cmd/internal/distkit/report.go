@@ -187,7 +187,7 @@ func runReport(r *kept.Run, others []*kept.Run, out string, show, asJSON bool, s
 	} else {
 		fmt.Fprintln(s.err, "distkit report:", inert.Line(summaryOf(run, a)))
 		if len(a.Tests) > 0 {
-			for _, clue := range cluesOf(&a.Tests[0], traffic.Load(r.Dir).Messages) {
+			for _, clue := range cluesOf(&a.Tests[0], witnessOf(&a.Tests[0], run, r.Dir), traffic.Load(r.Dir).Messages) {
 				fmt.Fprintln(s.err, "    "+inert.Line(clue))
 			}
 		}
