@@ -33,8 +33,10 @@ import (
 // needs a lock.
 //
 // ctx bounds only the wait. When the node is stopped, or after the test and its cleanups finish, fn
-// gets SIGTERM if it has called signal.Notify, and then its context is canceled. It has half of
-// stop_timeout to return, or half a second at the end of the test, and its error is ignored.
+// gets SIGTERM if it has called signal.Notify. Its context is canceled once its signal handler is
+// done, and its listeners are closed last. If the handler exits the process, the node's cleanups do
+// not run. fn has half of stop_timeout to return, or half a second at the end of the test, and an
+// error that it returns meanwhile is only logged.
 // An earlier error or a panic counts as an exit of the node:
 // it fails the test, unless a fault explains it or [Node.Wait] expects it.
 //

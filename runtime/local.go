@@ -217,8 +217,8 @@ type (
 //     how. So do those that arrive before it is restarted. All nodes must then arrive again.
 //   - If a function returns without reaching the barrier while another from the same CallAll or
 //     CallNodes is waiting, all waiters immediately get the error, with that function's result.
-//   - If the test and all of its nodes wait for each other, without a deadline, all waiters get
-//     the error, and the test fails.
+//   - If the test and all of its nodes wait for each other, and no deadline or timer could still
+//     end the wait, all waiters get the error, and the test fails at once.
 //   - Barrier waits for paused nodes, and has no timeout of its own.
 //
 // In a function that has called [github.com/distkit/dist.T], a failed Barrier does not return: it

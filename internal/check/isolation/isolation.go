@@ -4,6 +4,16 @@
 // order (Kingsbury and Alvaro, Elle, 2020). That gives the dependencies between transactions
 // (keys.go), whose cycles (graph.go, cycles.go) are the anomalies of Adya's thesis. See
 // docs/reference/isolation.md.
+//
+// # Sources
+//
+//   - Atul Adya, Weak Consistency, PhD thesis, MIT, 1999, defines the edges, anomalies and levels:
+//     https://pmg.csail.mit.edu/papers/adya-phd.pdf
+//   - Kyle Kingsbury and Peter Alvaro, Elle: Inferring Isolation Anomalies from Experimental
+//     Observations, VLDB 2020, shows how to infer them from list appends:
+//     https://arxiv.org/abs/2003.10554
+//   - Andrea Cerone and Alexey Gotsman, Analysing Snapshot Isolation, JACM 2018, proves that snapshot
+//     isolation allows exactly the cycles with two adjacent rw edges: https://doi.org/10.1145/3152396
 package isolation
 
 import (

@@ -127,7 +127,7 @@ func remedy(op string, err error) string {
 	switch {
 	case op == opFusermount && fusermount.Path() == "":
 		return "install the package fuse3 (as root: apt-get install fuse3)"
-	case op == opFusermount:
+	case op == opFusermount: // AppArmor may limit where it mounts, as on Ubuntu 25.04
 		return fusermount.Path() + " must be setuid root and allowed to mount in " + os.TempDir() + " (try TMPDIR=/tmp), without no_new_privs"
 	case op == "open "+device && errors.Is(err, unix.ENOENT), errors.Is(err, unix.ENODEV), errors.Is(err, unix.ENXIO):
 		return "load the kernel's module as root (modprobe fuse)" + inContainer

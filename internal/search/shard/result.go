@@ -44,7 +44,12 @@ const (
 	maxName     = 16 << 10 // bytes in the name of a test
 )
 
-// A Result is what one call of explore.Run has found so far. docs/reference/shards.md describes its JSON.
+// A Result is what one call of explore.Run has found so far. Its JSON is a stored format, which later releases have to read
+// (docs/reference/compatibility.md). Durations are in nanoseconds.
+//
+// Seed is the search's first seed, and Elapsed its time so far. Verdict is "passed", "failed", "unknown", "skipped" or "unusable".
+// Totals has the figures of the summary: verdicts, operations, outage, hits, uncounted, points, sometimes, reached, limits and
+// excused. Its field owed lists what the search had to exercise, each item with kind, subject, met and why.
 type Result struct {
 	Version  int    `json:"version"`
 	ID       string `json:"id"`       // random

@@ -14,7 +14,7 @@ import (
 const RosterName = "searches.json"
 
 // A Roster lists the searches in the source of one package. distkit search writes it before it begins any of them, so that a
-// merge knows what is missing, whatever has ended the command. docs/reference/shards.md describes its JSON.
+// merge knows what is missing, whatever has ended the command. Its JSON is a stored format, like that of a [Result].
 type Roster struct {
 	Version int                  `json:"version"`
 	Package string               `json:"package"`
