@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/order"
+	"github.com/distkit/dist/internal/text/columns"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/result"
@@ -45,32 +45,26 @@ func (v *interleaver) reportOrders() {
 
 // columns shows the steps of each request under its name.
 func (v *interleaver) columns(t *order.Trace) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "\t%s, on %s\t%s, on %s\n", requestNames[0], v.nameOf(v.first()), requestNames[1], v.nameOf(v.second()))
+	table := columns.Table{Heads: []string{requestNames[0] + ", on " + v.nameOf(v.first()), requestNames[1] + ", on " + v.nameOf(v.second())}}
 	number := 0
 	for i, s := range t.Slices {
-		row := func(number, text string) {
-			var cells [2]string
-			cells[s.Request] = text
-			fmt.Fprintf(&b, "%4s\t%s\t%s\n", number, cells[0], cells[1])
-		}
 		steps := shownSteps(t, s)
 		for i, step := range steps {
 			if number++; isShown(i, len(steps)) {
-				row(fmt.Sprint(number), v.cellOf(step.Exchange))
+				table.Add(fmt.Sprint(number), s.Request, v.cellOf(step.Exchange))
 			} else if isShown(i-1, len(steps)) {
-				row("", "…")
+				table.Add("", s.Request, "…")
 			}
 		}
 		if s.Wait != nil {
-			row("", "("+waitRemark(s)+")")
+			table.Add("", s.Request, "("+waitRemark(s)+")")
 		}
 		if both := t.Together; i == 1 && both[0] != nil {
 			number++
-			fmt.Fprintf(&b, ">%3d\t%s\t%s\n", number, v.cellOf(both[0].Exchange), v.cellOf(both[1].Exchange))
+			table.Rows = append(table.Rows, columns.Row{Label: fmt.Sprintf(">%3d", number), Cells: []string{v.cellOf(both[0].Exchange), v.cellOf(both[1].Exchange)}})
 		}
 	}
-	return aligned(b.String())
+	return table.String()
 }
 
 // shownSteps returns the steps of a slice, without the repeats of a poll, and without preparing what is then executed.
