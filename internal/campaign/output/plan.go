@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/campaign"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -55,7 +56,7 @@ func stepsOf(f *campaign.Failure) []string {
 // race says where goroutines were parked, if that is known.
 func race(f *campaign.Failure) []string {
 	if text := f.Trial.Race(); text != "" && isRunOfPlan(f) {
-		return []string{text}
+		return stack.Fold(strings.Split(text, "\n"))
 	}
 	return nil
 }

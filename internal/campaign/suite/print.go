@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/campaign/policy"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/transcript"
 )
@@ -119,6 +120,9 @@ func failedLog(t *transcript.Test, abridge bool, indent string) []string {
 		} else if a.Subtest != nil && a.Subtest.HasFailed() {
 			ofSubtests = append(ofSubtests, failedLog(a.Subtest, abridge, indent+"    ")...)
 		}
+	}
+	if abridge {
+		own = stack.Fold(own)
 	}
 	if n := len(own) - maxLogLines; abridge && n > 1 {
 		own = slices.Replace(own, 0, n, fmt.Sprintf("%s    … %d earlier lines, which the replay shows", indent, n))
