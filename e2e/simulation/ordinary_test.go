@@ -74,7 +74,7 @@ func TestUnusedVariationsAreNotSuspected(t *testing.T) {
 func TestOrdinaryTestsThatFail(t *testing.T) {
 	t.Parallel()
 	for way, want := range map[string][]string{
-		"yield":    {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all .*DIST_SEED=`, `report: `, `!/simulation/artifacts`},
+		"yield":    {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all .*DIST_SEED=\d+ DIST_SEED_SHRUNK=`, `report: `, `!/simulation/artifacts`},
 		"date":     {`failed 0 of 3 times\s+the two modes differ`, `the simulated date is`},
 		"gap":      {`allows no gaps`, `replay: DIST_SEED=1 DIST_STRICT=1 `, `!real processes`},
 		"panic":    {`panic: in the test`, `on real processes it failed 3 of 3 times`},

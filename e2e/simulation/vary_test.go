@@ -49,7 +49,7 @@ func TestEachVariationHasItsBug(t *testing.T) {
 
 func TestOutputNamesTheYield(t *testing.T) {
 	p := newProject(t, searches)
-	out := p.run("TestVary", search+"WAY=yield DIST_EXPLORE_SHRINK=10m", 1, `it needs a goroutine that yields`, `!may need`, `!not simulated`)
+	out := p.run("TestVary", search+"WAY=yield DIST_EXPLORE_SHRINK=10m", 1, `it needs a goroutine that yields`, `!may need`, `!not simulated`, lostDeposit)
 	yields := regexp.MustCompile(`yielded at vary_test.go:(\d+), in simulation.depositTwice`).FindAllStringSubmatch(out, -1)
 	source, _ := os.ReadFile(filepath.Join(searches.Dir(), "vary_test.go"))
 	inWindow := slices.ContainsFunc(yields, func(match []string) bool {

@@ -7,6 +7,7 @@ import (
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim/cause"
 )
 
 // A Backend runs the trials of one test, on real processes or in a simulation.
@@ -29,6 +30,9 @@ func (b Backend) IsSimulated() bool { return b.Simulator != nil }
 type Simulator interface {
 	// Sites returns the names of the sites at which a plan's trials can be preempted, those nearest to the plan's own first.
 	Sites(context.Context, faultplan.Plan) []string
+	// Explain shrinks a failed trial to single yields, and records it. With saves, all its events go into a file. It returns nil if the
+	// failure does not repeat, or ctx ends first.
+	Explain(_ context.Context, _ trial.Spec, _ judge.Judgment, saves bool) *cause.Cause
 	// Inevitable returns the moment from which a trial fails in the same way, whatever happens next.
 	Inevitable(context.Context, trial.Result, judge.Judgment) (time.Time, error)
 }

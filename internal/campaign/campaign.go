@@ -19,6 +19,7 @@ import (
 const (
 	EnvExplore = "DIST_EXPLORE"
 	EnvShrink  = "DIST_EXPLORE_SHRINK"
+	EnvShrunk  = "DIST_SEED_SHRUNK" // the text of a vary.Shrunk
 )
 
 // A Test describes the subject of a campaign, and what the user wants of it.
@@ -27,10 +28,11 @@ type Test struct {
 	Ordinary bool
 	Corpus   corpus.Corpus // of its plans; zero for an ordinary test
 
-	Seed   uint64        // of the first new trial; the others are derived from it
-	For    time.Duration // how long the user wants to search; 0 for a plain go test, which has time for only a few trials
-	Shrink time.Duration // the budget for each failure; DefaultShrink, or 0 to neither save nor shrink it
-	Keep   bool          // keep the artifacts of new trials that pass
+	Seed    uint64        // of the first new trial; the others are derived from it
+	For     time.Duration // how long the user wants to search; 0 for a plain go test, which has time for only a few trials
+	Shrink  time.Duration // the budget for each failure; DefaultShrink, or 0 to neither save nor shrink it
+	Verbose bool          // write the events of a simulated failure to a file
+	Keep    bool          // keep the artifacts of new trials that pass
 
 	// FixedDir is where to remember the plans that have passed all their tries. Later replays of those are short, unless Thorough
 	// is set. With "", none is.

@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/simulated"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim/cause"
 )
 
 // This file has what the tests share. They run in the fake time of package synctest, and start no node.
@@ -89,6 +90,10 @@ func simulatedBackend(model, real *simulated.System) Backend {
 type fakeSimulator struct{}
 
 func (fakeSimulator) Sites(context.Context, faultplan.Plan) []string { return nil }
+
+func (fakeSimulator) Explain(context.Context, trial.Spec, judge.Judgment, bool) *cause.Cause {
+	return nil
+}
 
 func (fakeSimulator) Inevitable(context.Context, trial.Result, judge.Judgment) (time.Time, error) {
 	return time.Time{}, errors.New("the fake system has no artifacts")

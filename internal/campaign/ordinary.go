@@ -2,6 +2,8 @@ package campaign
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/search"
@@ -41,6 +43,10 @@ func (c *Campaign) explainSeed(ctx context.Context, f *Failure) {
 		f.Plan = f.Plan.Without(kind)
 	}
 	f.Trial.Plan = f.Plan
+	if f.Trial.Repeat != nil && f.Trial.Repeat.Shrunk != nil {
+		f.Needs = slices.Collect(maps.Keys(f.Plan.Vary))
+		return
+	}
 	if f.Trial.IsCostlyHang() {
 		return
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim/cause"
 )
 
 // A Result is the outcome of a replay, or of a search so far.
@@ -82,6 +83,7 @@ type Failure struct {
 	Needs       []vary.Kind    // the variations that shrinking has shown to matter
 	NeedsPause  bool           // of an ordinary test: it needs only yields, and only those that take time
 	Yielded     []vary.Yielded // where Plan yields; needed if Trial is a run of another plan
+	Cause       *cause.Cause   // nil if it is not known
 	Repeats     Repeats
 	Inevitable  *time.Duration  // since when it was certain, on the report's timeline; nil if that is not known
 	NotBisected string          // why it is not known, if the campaign has tried to find out

@@ -129,6 +129,7 @@ func (c *Campaign) investigate(ctx context.Context, f *Failure, explain func(con
 	explain(ctx, f)
 	f.NeverPassed = !c.hasPassed.Load()
 	c.compareWithMarks(f)
+	c.findCause(ctx, f)
 	if !f.Suspect && !c.test.Ordinary {
 		c.findInevitable(ctx, f)
 	}

@@ -26,6 +26,7 @@ type PlainTrial struct {
 	Plan    faultplan.Plan // its seed, its schedule and what it varies
 	Without []vary.Kind    // see job.Job
 	Timing  *job.Timing    // may be nil
+	Singles *[]vary.Single // see job.Job
 }
 
 // NewPlainTrial returns the trial of a seed, without some variations or parts of them.
@@ -37,6 +38,12 @@ func NewPlainTrial(seed uint64, without []vary.Kind) PlainTrial {
 	for _, kind := range without {
 		t.Plan.Vary = t.Plan.Vary.With(kind, 0)
 	}
+	return t
+}
+
+// Shrunk returns the trial as it has been shrunk.
+func (t PlainTrial) Shrunk(to vary.Shrunk) PlainTrial {
+	t.Plan, t.Singles = shrunkPlan(t.Plan.Seed, to), &to.Yields
 	return t
 }
 
@@ -64,26 +71,35 @@ type Stop struct {
 
 // RunPlain runs a trial. One that outlasts the deadline of ctx has a Stop. The error is the machine's trouble, or context.Canceled.
 func (s *Simulator) RunPlain(ctx context.Context, t PlainTrial) (PlainRun, error) {
-	j := s.plainJob(t)
+	run, _, err := s.runPlain(ctx, s.plainJob(t))
+	return run, err
+}
+
+func (s *Simulator) runPlain(ctx context.Context, j job.Job) (PlainRun, job.Report, error) {
+	records := j.Records // a trial that records does not tell of a crash after its tests
+	j.Records = false
 	report, err := s.execute(ctx, j)
 	if err == nil && report.Plain.CrashedAfter > 0 {
 		// A real process would be gone by then, unless another test kept it alive. TestMain would not have cleaned up in that case.
-		longer := s.plainJob(t)
-		longer.Plain.Linger = report.Plain.CrashedAfter + time.Second
-		if lingering, err := s.execute(ctx, longer); err == nil && isLateCrash(lingering) {
+		longer := j
+		longer.Plain = &job.Plain{Timing: j.Plain.Timing, Linger: report.Plain.CrashedAfter + time.Second}
+		if lingering, lingerErr := s.execute(ctx, longer); lingerErr == nil && isLateCrash(lingering) {
 			lingering.CPU += report.CPU
-			return s.plainRun(longer, lingering, nil), nil
-		} else if trouble.IsMarked(err) {
-			return PlainRun{}, err
+			j, report = longer, lingering
+		} else if trouble.IsMarked(lingerErr) {
+			err = lingerErr
 		}
+	}
+	if j.Records = records; records && err == nil {
+		report, err = s.execute(ctx, j)
 	}
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
-		return PlainRun{}, ctx.Err()
+		return PlainRun{}, report, ctx.Err()
 	case trouble.IsMarked(err):
-		return PlainRun{}, err
+		return PlainRun{}, report, err
 	}
-	return s.plainRun(j, report, err), nil
+	return s.plainRun(j, report, err), report, nil
 }
 
 // watchdogTime is the time after the tests from which a crash that none of them has started is taken for a watchdog of TestMain.
@@ -101,7 +117,7 @@ func (s *Simulator) DebugPlain(ctx context.Context, t PlainTrial, fingerprint st
 
 func (s *Simulator) plainJob(t PlainTrial) job.Job {
 	j := s.newJob(trial.Spec{Plan: t.Plan, Without: t.Without, Discard: true})
-	j.Plain = &job.Plain{Timing: t.Timing}
+	j.Plain, j.Singles = &job.Plain{Timing: t.Timing}, t.Singles
 	return j
 }
 

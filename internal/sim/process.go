@@ -46,6 +46,9 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 		// Many tests seed their own generator with the time.
 		j.Epoch = j.Epoch.Add(time.Duration(rand.New(rand.NewPCG(j.Seed, 0)).IntN(1e6)) * time.Microsecond)
 		j.Vary, j.Yields, j.Without = spec.Plan.Vary, spec.Plan.Yields, spec.Without
+		if spec.Shrunk != nil {
+			j.Singles = &spec.Shrunk.Yields
+		}
 		j.Env = append(guestEnv(s.launch.Env, keep), fmt.Sprint("DIST_SEED=", spec.Plan.Seed), "DIST_REPORT="+job.SummaryDir)
 		return j
 	}
@@ -66,7 +69,7 @@ func guestEnv(env []string, keep string) []string {
 	}
 	dropped := []string{
 		"TZ=", "TMPDIR=", "GOTMPDIR=", "GOCOVERDIR=", "DIST_ARTIFACTS_DIR=", "DIST_ARTIFACTS_KEEP=", "DIST_CLUSTER_ENGINE=",
-		"DIST_EXPLORE", "DIST_SEED=", "DIST_SIMULATE=", "DIST_OWNER=", "DIST_REPORT=", "DIST_DEBUG=", "DIST_COVERDIR=",
+		"DIST_EXPLORE", "DIST_SEED=", "DIST_SEED_SHRUNK=", "DIST_SIMULATE=", "DIST_OWNER=", "DIST_REPORT=", "DIST_DEBUG=", "DIST_COVERDIR=",
 	}
 	return append(own, slices.DeleteFunc(slices.Clone(env), func(v string) bool {
 		return slices.ContainsFunc(dropped, func(prefix string) bool { return strings.HasPrefix(v, prefix) })

@@ -41,7 +41,9 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	began := time.Now()
 	spec.Plan.Origin = ""
 	spec.Plan.Fingerprint = ""
-	if !spec.Replay && !faultplan.IsLean(spec.Plan.Seed) {
+	if spec.Shrunk != nil {
+		spec.Plan = shrunkPlan(spec.Plan.Seed, *spec.Shrunk)
+	} else if !spec.Replay && !faultplan.IsLean(spec.Plan.Seed) {
 		spec.Plan.Vary = vary.Draw(spec.Plan.Seed)
 	}
 	j := s.newJob(spec)
@@ -79,6 +81,7 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	case failed:
 		r.Simulation.Diverged = s.compare(ctx, j, report, r.Artifacts)
 	case s.test.Twice:
+		j.Records = true // which must make no difference
 		if diverged := s.compare(ctx, j, report, r.Artifacts); diverged != "" {
 			return s.withoutVerdict(ctx, spec, fmt.Errorf("the trial with the fingerprint %s does not repeat: %s", r.Simulation.Fingerprint, diverged))
 		}

@@ -27,7 +27,7 @@ func decodeReport(output []byte) (r job.Report, err error) {
 	if d.Decode(&later) != nil {
 		return r, nil
 	}
-	r.Facts.Stuck = later.Stuck
+	r.Facts.Stuck, r.Record = later.Stuck, later.Record
 	if r.Plain != nil {
 		r.Plain.CrashedAfter, r.Plain.Inputs = later.CrashedAfter, later.Inputs
 	}

@@ -78,7 +78,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "cd48a021983a814d",
+		Digest: "4af8a5f458d5fc41",
 	})
 	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
@@ -130,6 +130,7 @@ func init() {
 	dist.RegisterFunc(tcpServe)                                                                // undefined? run: go generate
 	dist.RegisterFunc(tellHostname)                                                            // undefined? run: go generate
 	dist.RegisterFunc(tick)                                                                    // undefined? run: go generate
+	dist.RegisterFunc(useEachKindOfEvent)                                                      // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

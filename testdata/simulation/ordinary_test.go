@@ -91,6 +91,11 @@ func TestWay(t *testing.T) {
 		}
 	case "yield":
 		c.Node(0).Do(ctx, depositTwice)
+	case "events", "events-fail":
+		c.Node(0).Do(ctx, useEachKindOfEvent)
+		if way == "events-fail" {
+			t.Error("so that there is a record")
+		}
 	case "date":
 		c.Node(0).Do(ctx, meetLimit)
 	case "gap":

@@ -29,7 +29,7 @@ To run one seed, pass -seed=N to go tool distkit simulate, or set DIST_SEED=N fo
 
 Goroutines yield at locks, channels, contexts, timers, map writes and system calls. In instrumented code, which by default is your module, they also yield at atomic operations. They never yield between two plain reads or writes of a variable, so use go test -race to find data races.
 
-To understand a line that begins with "a goroutine yielded at", ask what the goroutine had already read, and what others could change before it resumed.`},
+The table below a line that begins with "a goroutine yielded at" shows what other goroutines did meanwhile to its locks, channels and atomics. It leaves out unlocks and plain variables. With -v, the line "events:" names a file with all operations.`},
 
 	{"warning", []string{"warnings", string(vary.SplitWrite)}, `A warning is a failure that does not fail go tool distkit simulate, unless you pass -strict or replay it with -seed. There are four kinds:
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/distkit/dist/internal/campaign/known"
 	"github.com/distkit/dist/internal/campaign/suite"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/goflags"
@@ -44,6 +45,7 @@ slow machine is only a warning. Passes are cached.
 
   -for DURATION   try new seeds for that long, for all tests together
   -seed N         run only this seed, and nothing on real Go
+  -shrunk TEXT    with -seed: run only the yields that a replay command lists
   -strict         let warnings fail
   -known FILE     do not fail for the failures that FILE lists
   -accept         add this run's failures to that file
@@ -97,6 +99,11 @@ func setupSimulate(own *flag.FlagSet) action {
 		}
 		r.Date, r.HasDate = date, true
 		return nil
+	})
+	own.Func("shrunk", "", func(text string) error {
+		shrunk, err := vary.ParseShrunk(text)
+		r.Shrunk = &shrunk
+		return err
 	})
 	own.Func("without", "", r.readWithout)
 	own.StringVar(&r.knownFile, "known", "", "")

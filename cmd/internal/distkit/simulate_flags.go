@@ -35,6 +35,9 @@ func (r *simulateRun) readFlags(ctx context.Context) error {
 	if r.Leaks {
 		r.Command.Flags = append(r.Command.Flags, "-leaks")
 	}
+	if r.Shrunk != nil && r.Seed == 0 {
+		return errors.New("-shrunk needs the -seed of its replay command: add that, or leave -shrunk out")
+	}
 	if r.For < 0 {
 		return fmt.Errorf("-for=%v: it must not be negative", r.For)
 	}
@@ -60,6 +63,7 @@ func (r *simulateRun) readFlags(ctx context.Context) error {
 		r.BuildFlags = append(r.BuildFlags, "-cover")
 	}
 	r.printer.Cover, r.KeepLogs = r.Cover, r.printer.Verbose || r.printer.JSON
+	r.Verbose = r.printer.Verbose
 	return nil
 }
 

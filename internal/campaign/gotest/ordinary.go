@@ -90,7 +90,16 @@ func (s subject) beginOrdinary(needs requirement.Requirement) (r *run, first tri
 	if err != nil {
 		return nil, first, err
 	}
-	r = s.newRun(s.simulatedBackend(simulator, campaign.Backend{Run: simulator.RunReal, Parallel: 1}), corpus.Corpus{})
+	b := s.simulatedBackend(simulator, campaign.Backend{Run: simulator.RunReal, Parallel: 1})
+	if whole := b.Run; s.settings.shrunk != nil {
+		b.Run = func(ctx context.Context, spec trial.Spec, enter func(trial.Phase)) trial.Result {
+			if !spec.Replay && spec.Plan.Seed == s.settings.seed {
+				spec.Shrunk = s.settings.shrunk
+			}
+			return whole(ctx, spec, enter)
+		}
+	}
+	r = s.newRun(b, corpus.Corpus{})
 	first, err = r.probe()
 	return r, first, err
 }

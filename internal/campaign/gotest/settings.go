@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/campaign"
 	"github.com/distkit/dist/internal/search/shard"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/session"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/simulation"
@@ -29,6 +30,7 @@ const (
 type settings struct {
 	search       time.Duration // how long to search; 0 means one trial
 	seed         uint64        // 0: not set
+	shrunk       *vary.Shrunk  // how the trial of that seed is shrunk; may be nil
 	failures     int           // the search stops after this many distinct failures
 	artifacts    config.Artifacts
 	parallel     int
@@ -47,7 +49,7 @@ const maxParallel = 1024
 
 func readSettings() (settings, error) {
 	s := settings{shrink: campaign.DefaultShrink, failures: 1}
-	var errs [7]error
+	var errs [8]error
 	c, _ := config.Load(scope.ConfigDir) // the first trial reports an error
 	if text := os.Getenv(envExplore); text != "" {
 		if s.search, errs[0] = time.ParseDuration(text); errs[0] != nil || s.search < 0 {
@@ -65,6 +67,14 @@ func readSettings() (settings, error) {
 		errs[2] = fmt.Errorf("%s=%s is not a valid number of concurrent trials: write a number from 1 to %d", envParallel, text, maxParallel)
 	}
 	s.seed, errs[3] = scope.SeedFromEnv()
+	if text := os.Getenv(campaign.EnvShrunk); text != "" {
+		shrunk, err := vary.ParseShrunk(text)
+		if s.shrunk = &shrunk; err != nil {
+			errs[7] = fmt.Errorf("%s=%s is not valid: %w", campaign.EnvShrunk, text, err)
+		} else if s.seed == 0 {
+			errs[7] = fmt.Errorf("%s needs the DIST_SEED of its replay command: set that too, or unset it", campaign.EnvShrunk)
+		}
+	}
 	if text := os.Getenv(envFailures); text != "" {
 		if s.failures, errs[4] = strconv.Atoi(text); errs[4] != nil || s.failures < 1 || s.failures > shard.MaxFailures {
 			errs[4] = fmt.Errorf("%s=%s is not a valid number of failures: write a number from 1 to %d", envFailures, text, shard.MaxFailures)

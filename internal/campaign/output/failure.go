@@ -49,17 +49,18 @@ func (p *Printer) failure(f *campaign.Failure) (_ result.Text, details string) {
 	}
 
 	before := alsoWrong(f.Trial, excerpt.Lines(text.Problem, "  "))
-	after := slices.Concat(race(f), variations(f), adaptations(f), doubts, saveError(f))
+	needs, after := slices.Concat(race(f), variations(f)), slices.Concat(adaptations(f), doubts, saveError(f))
 	if !p.Ordinary {
 		before = append(before, stepsHeader(f)...)
 	}
-	text.Causes = slices.Concat(before, after)
+	text.Causes = slices.Concat(before, needs, after)
 	steps := stepsOf(f)
 	if room := max(maxLines-text.Lines(), 2); len(steps) > max(room, fewSteps) && f.Saved != nil {
 		more = append(append(more, "all steps:"), steps...)
 		steps = append(steps[:room-1:room-1], fmt.Sprintf("  … and %d more", len(steps)-room+1))
 	}
-	text.Causes = slices.Concat(before, steps, after)
+	text.Causes = slices.Concat(before, steps, needs, after)
+	text.Causes = slices.Concat(before, steps, needs, f.Cause.Lines(text), after)
 
 	more = slices.Concat(more, statistics(f), ofSimulation, p.furtherCommands(f))
 	if len(more) == 0 {
@@ -203,6 +204,9 @@ func planItem(f *campaign.Failure) result.Item {
 func (p *Printer) ReplayCommand(f *campaign.Failure) rerun.Command {
 	if f.Replay != nil {
 		return p.Command(f.Replay.Name())
+	}
+	if spec := f.Trial.Repeat; spec != nil && spec.Shrunk != nil {
+		return p.Command(SearchName).With(campaign.EnvShrunk, spec.Shrunk.String()).With("DIST_SEED", strconv.FormatUint(f.Seed, 10))
 	}
 	return p.SeedCommand(f.Seed)
 }

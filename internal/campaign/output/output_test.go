@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/search/replay"
 	"github.com/distkit/dist/internal/search/simulated"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/sys/rerun"
 )
 
@@ -103,6 +104,10 @@ func (s scene) backend(t *testing.T) campaign.Backend {
 type simulator struct{}
 
 func (simulator) Sites(context.Context, faultplan.Plan) []string { return nil }
+
+func (simulator) Explain(context.Context, trial.Spec, judge.Judgment, bool) *cause.Cause {
+	return nil
+}
 
 func (simulator) Inevitable(context.Context, trial.Result, judge.Judgment) (time.Time, error) {
 	return time.Time{}, nil

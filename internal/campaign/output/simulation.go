@@ -31,6 +31,9 @@ func variations(f *campaign.Failure) (lines []string) {
 	if f.Trial.Simulation.Fingerprint == f.Plan.Fingerprint {
 		yielded = f.Trial.Simulation.Yielded
 	}
+	if f.Cause != nil {
+		yielded = f.Cause.Yielded
+	}
 	if f.NeedsPause {
 		const pause = "it needs only a goroutine that pauses, for at most a few milliseconds: the code probably assumes a quick machine"
 		return append([]string{pause}, Yields(f.Plan.Vary, yielded)...)

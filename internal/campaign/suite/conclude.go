@@ -127,7 +127,7 @@ func (s *search) mayNeedOthers(o occurrence) bool {
 	return slices.ContainsFunc(earlier, func(t *Test) bool { return t != s.test && s.pkg.isLeftOut(t) && !t.isRed() })
 }
 
-// maxNarrowed is how many subtests of a test that always fail get a replay of their own. Each costs a trial.
+// maxNarrowed is how many subtests of a test that always fail get a replay and an explanation of their own. Each costs a few trials.
 const maxNarrowed = 20
 
 // explainConstant gives its finding to a failure that no seed has got past.
@@ -147,8 +147,11 @@ func (s *search) explainConstant(ctx context.Context, c *failureCase) error {
 		cause = "it fails whenever it lacks something"
 	}
 	c.finding = s.findingOf(o, c.seeds)
-	c.finding.Text.Causes = append([]string{cause}, denials(o)...)
-	return unlessCanceled(err)
+	if c.PassesWithOthers || s.constants > maxNarrowed || err != nil {
+		c.finding.Text.Causes = append([]string{cause}, denials(o)...)
+		return unlessCanceled(err)
+	}
+	return unlessCanceled(s.showCause(ctx, c, o, shrunk{PlainTrial: o.recipe.trial()}, cause))
 }
 
 // findings returns those of the failures that are to be reported.

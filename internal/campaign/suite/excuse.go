@@ -93,7 +93,7 @@ func (e *experiment) passesWithout(t sim.PlainTrial, part, of vary.Kind) bool {
 		if e.fails(t) {
 			return false
 		}
-		t.Plan.Vary = t.Plan.Vary.With(of, 2)
+		t.Plan.Vary, t.Singles = t.Plan.Vary.With(of, 2), nil
 		t.Plan.Schedule++
 	}
 	return true
@@ -102,6 +102,11 @@ func (e *experiment) passesWithout(t sim.PlainTrial, part, of vary.Kind) bool {
 // findExcuse returns the excuse of a failed check, or nil. least is its shrunk trial.
 func (s *search) findExcuse(ctx context.Context, o occurrence, least shrunk) (found *excuse, _ error) {
 	e, t := &experiment{search: s, ctx: ctx, failure: o}, least.PlainTrial
+	if t.Singles != nil { // other schedules yield at the same sites
+		for _, y := range least.yielded {
+			t.Plan.Yields = append(t.Plan.Yields, y.Site)
+		}
+	}
 	if t.Plan.Vary[vary.Yield] > 0 && !slices.Contains(t.Without, vary.Pause) {
 		found = e.slowMachine(t)
 	}

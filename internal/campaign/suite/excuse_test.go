@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist/internal/campaign/policy"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/text/transcript"
 )
@@ -22,10 +23,19 @@ type fakeTrial struct {
 	slack              time.Duration // of its sleep
 }
 
+type fakeSimulator func(sim.PlainTrial) sim.PlainRun
+
+func (f fakeSimulator) RunPlain(_ context.Context, t sim.PlainTrial) (sim.PlainRun, error) {
+	return f(t), nil
+}
+func (fakeSimulator) ExplainPlain(context.Context, sim.PlainTrial, sim.PlainFailure, bool) *cause.Cause {
+	return nil
+}
+
 // outcomeOf searches a made-up test with so many seeds.
 func outcomeOf(t *testing.T, seeds int, fails func(fakeTrial) bool) policy.Outcome {
 	r := &run{Options: Options{Progress: func(string) {}}}
-	r.runTrial = func(_ context.Context, _ *Package, _ recipe, _ string, t sim.PlainTrial) (sim.PlainRun, error) {
+	run := func(t sim.PlainTrial) sim.PlainRun {
 		f := fakeTrial{seed: t.Plan.Seed, isOwnSchedule: t.Plan.Schedule == 0, yields: t.Plan.Vary[vary.Yield] > 0, shortReads: t.Plan.Vary[vary.ShortRead] > 0}
 		f.pauses, f.splits = f.yields && !slices.Contains(t.Without, vary.Pause), f.shortReads && !slices.Contains(t.Without, vary.SplitWrite)
 		log := &transcript.Test{Name: "TestA", Verdict: transcript.Pass}
@@ -36,8 +46,9 @@ func outcomeOf(t *testing.T, seeds int, fails func(fakeTrial) bool) policy.Outco
 		if fails(f) {
 			log.Verdict, run.Failures = transcript.Fail, []sim.PlainFailure{{Test: "TestA", How: sim.Check}}
 		}
-		return run, nil
+		return run
 	}
+	r.simulatorOf = func(*Package, recipe, string) simulator { return fakeSimulator(run) }
 	p := &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
 	s := r.newSearch(p, p.Tests[0])
 	if err := s.advance(t.Context(), seeds, time.Time{}, 1); err != nil {

@@ -1,8 +1,10 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -83,16 +85,51 @@ func (s *search) investigate(ctx context.Context, c *failureCase) (err error) {
 		text.Notes = append(text.Notes, "the simulation may not repeat exactly: a second run had another fingerprint")
 	}
 
-	least, needs := s.fewestVariations(ctx, o)
+	least, needs := s.fewestVariations(ctx, o), ""
 	if c.Kind == policy.Check {
 		if c.excuse, err = s.findExcuse(ctx, o, least); c.excuse != nil {
-			c.Needs, needs = c.excuse.need, []string{c.excuse.text}
+			c.Needs, needs = c.excuse.need, c.excuse.text
 		}
 	}
-	text.Causes = slices.Concat(text.Causes, needs, output.Yields(least.Plan.Vary, least.yielded))
-	if least.Plan.Vary == nil && s.isReplay() { // in a search, other seeds have passed despite them
-		text.Causes = append(text.Causes, denials(o)...)
+	return cmp.Or(err, s.showCause(ctx, c, o, least, needs))
+}
+
+// showCause shrinks a failure to single yields, and adds to its finding what it needs, and its table. The log and the replay become
+// those of that trial. needs, unless it is "", stands for the list of its variations.
+func (s *search) showCause(ctx context.Context, c *failureCase, o occurrence, least shrunk, needs string) error {
+	f := c.finding
+	why := s.simulatorOf(s.pkg, o.whole(), "").ExplainPlain(ctx, least.PlainTrial, o.PlainFailure, s.Verbose)
+	if why != nil {
+		least.yielded = why.Yielded
+		if why.IsMinimal && len(why.Yields) == 0 {
+			least.Plan = least.Plan.Without(vary.Yield)
+		} else if why.IsMinimal {
+			least.proven = append(least.proven, vary.Yield)
+		}
 	}
+	if needs != "" {
+		f.Text.Causes = append(f.Text.Causes, needs)
+	} else {
+		f.Text.Causes = append(f.Text.Causes, output.Needs(least.Plan.Vary, least.proven)...)
+	}
+	f.Text.Causes = append(f.Text.Causes, output.Yields(least.Plan.Vary, least.yielded)...)
+	if least.Plan.Vary == nil && s.isReplay() || c.IsConstant { // otherwise some seeds have passed despite them
+		f.Text.Causes = append(f.Text.Causes, denials(o)...)
+	}
+	if why == nil {
+		return ctx.Err()
+	}
+	var err error
+	r := o.recipe
+	if r.shrunk = vary.NewShrunk(least.Plan.Schedule, least.Plan.Vary, why.Yields); r.shrunk != nil && !o.isCalm() {
+		var a attempt
+		a, err = s.attempt(ctx, r, o.omitted)
+		if again, occurs := o.in(a); occurs {
+			short := s.findingOf(again, 0)
+			f.Log, f.Text.Problem, f.Text.Next = short.Log, short.Text.Problem, short.Text.Next
+		}
+	}
+	f.Text.Causes = append(f.Text.Causes, why.Lines(f.Text)...)
 	return err
 }
 
@@ -188,17 +225,21 @@ func (s *search) onlySubtest(ctx context.Context, o occurrence, isConstant bool)
 type shrunk struct {
 	sim.PlainTrial
 	yielded []vary.Yielded
+	proven  []vary.Kind // without which it has passed
 }
 
-// fewestVariations shrinks the trial of a failure, and returns the lines that say what it needs.
-func (s *search) fewestVariations(ctx context.Context, o occurrence) (least shrunk, needs []string) {
-	least = shrunk{o.recipe.trial(), o.run.Facts.Yielded}
+// fewestVariations shrinks the trial of a failure.
+func (s *search) fewestVariations(ctx context.Context, o occurrence) shrunk {
+	least := shrunk{PlainTrial: o.recipe.trial(), yielded: o.run.Facts.Yielded}
 	for _, kind := range o.run.Facts.Unused {
 		least.Plan = least.Plan.Without(kind)
 	}
 	isCostlyHang := (o.How == sim.Hang || o.How == sim.Deadlock) && o.run.CPU > usualCost
-	if least.Plan.Vary == nil || isCostlyHang {
-		return least, output.Needs(least.Plan.Vary, nil)
+	if o.recipe.shrunk != nil {
+		least.proven = slices.Collect(maps.Keys(least.Plan.Vary))
+	}
+	if o.recipe.shrunk != nil || least.Plan.Vary == nil || isCostlyHang {
+		return least
 	}
 	// The shrinker sees only this failure, whatever else a trial has.
 	resultOf := func(t sim.PlainTrial, run sim.PlainRun) trial.Result {
@@ -219,8 +260,8 @@ func (s *search) fewestVariations(ctx context.Context, o occurrence) (least shru
 	}}
 	first := resultOf(least.PlainTrial, o.run)
 	best := shrink.Variations(ctx, seeds.Stage{Searcher: searcher}, seeds.Outcome{Result: first, Judgment: judge.Trial(first, nil)}, shrinkTime, func(shrink.Result) {})
-	least.Plan, least.yielded = best.Plan, best.Yielded
-	return least, output.Needs(best.Plan.Vary, best.Needs)
+	least.Plan, least.yielded, least.proven = best.Plan, best.Yielded, best.Needs
+	return least
 }
 
 // listOf names the first few of some tests.

@@ -145,6 +145,9 @@ func (s *search) trySeeds(ctx context.Context, n int) error {
 	var wg sync.WaitGroup
 	for i := range n {
 		c := s.base.withSeed(s.nextSeed())
+		if isReplayed := s.seeds == 0 && (s.isTogether() || len(s.pkg.searches) == 1); isReplayed {
+			c.shrunk = s.Shrunk
+		}
 		if s.drawsOrder() {
 			c.shuffle = newShuffle()
 		}
@@ -181,7 +184,7 @@ func (s *search) rerun(ctx context.Context, a attempt, t sim.PlainTrial) (sim.Pl
 	if s.runs.Add(1) > sim.MaxCovered {
 		coverDir = ""
 	}
-	run, err := s.runTrial(ctx, s.pkg, a.whole(), coverDir, t)
+	run, err := s.simulatorOf(s.pkg, a.whole(), coverDir).RunPlain(ctx, t)
 	if err != nil {
 		return run, err
 	}

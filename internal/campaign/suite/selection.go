@@ -24,14 +24,23 @@ type recipe struct {
 	top     string // the only test that the Selection has; "" if it has several
 	seed    uint64
 	without []vary.Kind
-	shuffle string // the number for -shuffle; "" for the order of the source
+	shrunk  *vary.Shrunk // nil for all that the seed draws
+	shuffle string       // the number for -shuffle; "" for the order of the source
 }
 
-func (c recipe) trial() sim.PlainTrial { return sim.NewPlainTrial(c.seed, c.without) }
+func (c recipe) trial() sim.PlainTrial {
+	t := sim.NewPlainTrial(c.seed, c.without)
+	if c.shrunk != nil {
+		return t.Shrunk(*c.shrunk)
+	}
+	return t
+}
 
 // withSeed returns the recipe of another seed.
 func (c recipe) withSeed(seed uint64) recipe {
-	c.seed = seed
+	if seed != c.seed {
+		c.seed, c.shrunk = seed, nil
+	}
 	return c
 }
 
@@ -140,6 +149,9 @@ func (r *run) command(p *Package, c recipe) string {
 	command.Pattern, command.Flags = run, slices.Concat([]string{fmt.Sprint("-seed=", c.seed)}, command.Flags)
 	if len(c.without) > 0 {
 		command.Flags = append(command.Flags, "-without="+vary.Join(c.without))
+	}
+	if c.shrunk != nil {
+		command.Flags = append(command.Flags, "-shrunk="+c.shrunk.String())
 	}
 	if c.shuffle != "" {
 		command.Flags = append(command.Flags, "-shuffle="+c.shuffle)

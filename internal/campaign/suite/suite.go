@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/progress"
 )
@@ -36,6 +37,7 @@ type Options struct {
 	Args       []string // for the test binaries
 
 	Seed     uint64        // the only seed, or with For the first; 0 if the user has named none
+	Shrunk   *vary.Shrunk  // how the trial of Seed is shrunk; may be nil
 	Seeds    int           // for each test, if there is neither Seed nor For
 	For      time.Duration // how long to try new seeds, for all tests together
 	Date     time.Time     // when the simulated clock starts
@@ -52,6 +54,7 @@ type Options struct {
 	Leaks    bool // a goroutine that is stuck for good fails its test
 	Cover    bool
 	Debug    bool // open the trial of the only test in Delve
+	Verbose  bool // write the events of each failure to a file
 	KeepLogs bool // also of the tests that pass
 
 	Dir     string   // what Patterns are relative to
@@ -77,12 +80,18 @@ type run struct {
 	builtAt     time.Time     // no trial has begun before
 	trimOnce    sync.Once
 
-	// runTrial runs a trial of the tests of a recipe. Unit tests replace it.
-	runTrial func(_ context.Context, _ *Package, _ recipe, coverDir string, _ sim.PlainTrial) (sim.PlainRun, error)
+	// simulatorOf returns the simulator for the tests of a recipe. Unit tests replace it.
+	simulatorOf func(_ *Package, _ recipe, coverDir string) simulator
 
 	hasFailure    atomic.Bool
 	tests, judged atomic.Int64 // that may be simulated, and those that have had their first seeds
 	trials        atomic.Int64
+}
+
+// A simulator is what a search needs of a sim.Simulator.
+type simulator interface {
+	RunPlain(context.Context, sim.PlainTrial) (sim.PlainRun, error)
+	ExplainPlain(context.Context, sim.PlainTrial, sim.PlainFailure, bool) *cause.Cause
 }
 
 // isReplay reports whether the user wants only one seed. That means nothing on real Go.
@@ -99,9 +108,7 @@ func (r *run) withTimeout(ctx context.Context) (context.Context, context.CancelF
 // If ctx ends, the tests that are left have no verdict. The error is a refusal or the machine's trouble, with a remedy.
 func Run(ctx context.Context, o Options, report func(*Package)) error {
 	r := &run{Options: o, slots: make(chan struct{}, o.Parallel), realSlots: make(chan struct{}, o.Parallel), realShuffle: o.Shuffle}
-	r.runTrial = func(ctx context.Context, p *Package, c recipe, coverDir string, t sim.PlainTrial) (sim.PlainRun, error) {
-		return r.simulator(p, c, coverDir).RunPlain(ctx, t)
-	}
+	r.simulatorOf = func(p *Package, c recipe, coverDir string) simulator { return r.simulator(p, c, coverDir) }
 	if o.Shuffle == "on" {
 		r.realShuffle = newShuffle()
 	}

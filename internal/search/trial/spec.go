@@ -32,7 +32,8 @@ type Spec struct {
 	Keep    bool // keep the trial's artifacts, even if it passes
 	Discard bool // discard the trial's artifacts, even if it fails
 
-	Without []vary.Kind `json:",omitempty"` // what a simulation of an ordinary test leaves out, whatever the plan says
+	Without []vary.Kind  `json:",omitempty"` // what a simulation of an ordinary test leaves out, whatever the plan says
+	Shrunk  *vary.Shrunk `json:",omitempty"` // what that varies instead of what its seed draws; may be nil
 
 	// What earlier trials have shown. A replay ignores it.
 	FileMisses map[string]int // by file pattern: how often steps have waited for it without a hit; 0 once a step has hit it

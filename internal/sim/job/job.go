@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/record"
 )
 
 // A Job describes one trial.
@@ -38,6 +39,12 @@ type Job struct {
 
 	Discard bool // leave out Report.Files. The trial does not know that, so it runs alike.
 
+	// These serve to explain a failure. The trial does not know of them, unless they change its yields.
+	Singles     *[]vary.Single // unless it is nil, these yields are taken instead of those that the seed draws
+	ListsYields bool           // fill in Report.Yields
+	Records     bool           // let the trial run on, whatever its result, and fill in Epilogue.Record
+	HangsAt     time.Duration  // the virtual time from which an ordinary test counts as hung; 0 for the usual limits
+
 	FindStuck bool // look for goroutines that are stuck for good. The trial does not know that either.
 	RunOnAt   int  // see Report.RunOnAt
 }
@@ -63,6 +70,8 @@ type Report struct {
 	Trace    []sched.Effect
 	Coverage *Coverage // nil without -cover
 	Plain    *Observed // nil unless the job has Plain
+	Yields   []vary.Single
+	Record   *record.Record `json:"-"` // from the Epilogue
 
 	Operations []Operation // by the labels in Trace, from 1 on
 
@@ -87,6 +96,7 @@ type Epilogue struct {
 	// has not.
 	CrashedAfter time.Duration
 	Inputs       *Inputs // replaces those of the report; may be nil
+	Record       *record.Record
 }
 
 // An OrdinaryRun is what a test binary has done that was to run one ordinary test.
@@ -108,6 +118,7 @@ type Hang struct {
 	Test      string            // the goroutine dump of its process
 	Nodes     map[string]string // those of the nodes, by their names
 	Obstacles []string          // the barriers, faults and stopped nodes of its clusters
+	Since     time.Duration     // of virtual time, from which no test has been woken
 	IsForGood bool              // no longer wait could help
 }
 

@@ -52,6 +52,14 @@ func (p *Process) descriptor(fd int) *descriptor {
 	return p.descriptors[fd]
 }
 
+// Connection returns the ID of the connection of TCP that a descriptor is an end of, or 0.
+func (p *Process) Connection(fd Arg) uint32 {
+	if d := p.descriptor(fd.int()); d != nil && d.isSocket() && d.socket.Conn() != nil {
+		return d.socket.Conn().ID
+	}
+	return 0
+}
+
 // install gives a new description the lowest free descriptor. flags are those of open(2).
 func (p *Process) install(d *description, flags int) int {
 	d.flags = flags &^ (unix.O_CLOEXEC | unix.O_CREAT | unix.O_EXCL | unix.O_TRUNC | unix.O_NOCTTY)

@@ -21,6 +21,7 @@ type goroutine struct {
 	callers  []uintptr
 	creator  uintptr
 	isLeaked bool // known only in withLeaks
+	id       uint64
 }
 
 // A position is what the stack of a goroutine says about it.
@@ -39,6 +40,7 @@ type userGoroutine struct {
 	state    string
 	waited   time.Duration
 	isLeaked bool
+	id       uint64
 }
 
 func (g userGoroutine) waitsForLock() bool {
@@ -54,7 +56,7 @@ func userGoroutines(processes ...*kernel.Process) (all []userGoroutine) {
 	for _, p := range processes {
 		visitGoroutines(bodyOf(p).handle, func(g *goroutine) {
 			if at := positionOf(g); at.frame.Function != "" {
-				all = append(all, userGoroutine{at, p, strings.TrimSuffix(g.state, " (durable)"), g.waited, g.isLeaked})
+				all = append(all, userGoroutine{at, p, strings.TrimSuffix(g.state, " (durable)"), g.waited, g.isLeaked, g.id})
 			}
 		})
 	}

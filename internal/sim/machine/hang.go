@@ -38,10 +38,15 @@ func (w *hangWatch) check() (_ job.Report, ends bool) {
 	s := patience.Sample{Now: now()}
 	s.Turns, s.Sleep, s.Timer = progress(bodyOf(Test).handle, patience.MaxTime)
 	switch {
-	case w.patience.Hangs(s):
+	case w.patience.Hangs(s), Job.HangsAt > 0 && s.Now >= Job.HangsAt:
 		isForGood := isIdle(userGoroutines(Test)) || slices.ContainsFunc(withProofs(Kernel.Processes()...), userGoroutine.explainsHang)
 		h := describeHang(false)
 		h.IsForGood = isForGood
+		for _, g := range userGoroutines(Test) {
+			if g.isTest {
+				h.Since = max(h.Since, now()-g.waited)
+			}
+		}
 		return withTrace(ordinaryReport(h)), true
 	case isPastCutOff():
 		return withTrace(job.Report{Ordinary: &job.OrdinaryRun{IsCutOff: true, Hang: describeHang(true)}}), true

@@ -63,8 +63,13 @@ func main() {
 	if Job.Plain != nil {
 		completePlain(&report)
 	}
+	if chooser != nil {
+		report.Yields = chooser.Taken
+	}
 	write(report)
-	if Job.FindStuck && hasPassed && report.Problem == "" {
+	if Job.Records {
+		write(job.Epilogue{Record: runOnForRecord()})
+	} else if Job.FindStuck && hasPassed && report.Problem == "" {
 		write(runOnAfterExit())
 	}
 }
@@ -87,9 +92,7 @@ func run() (r job.Report) {
 	setAnswer((*body).answer, Job.Ordinary)
 	setBeforeExit((*body).beforeExit)
 	setLimits(job.MaxTurn, job.MaxCPU, job.MaxMemory, checkers)
-	if Job.Plain != nil {
-		followTests()
-	}
+	watchEvents()
 	if Job.Follow {
 		followOperations()
 	}
@@ -134,7 +137,7 @@ func awaitTest() (_ job.Report, hasReport bool) {
 		case <-Test.Done:
 			return job.Report{}, false
 		case <-exits:
-			hasPassed = true
+			hasPassed = heldStatus == 0
 			return job.Report{}, false
 		case <-samples:
 			if r, ends := watch.check(); ends {
@@ -192,7 +195,10 @@ func (b *body) call(trap uintptr, args kernel.Args) (int, syscall.Errno) {
 	}()
 	b.flush()
 	noteCall(trap, &args)
+	var connection uint32
+	withRecorder(func(*recorder) { connection = b.process.Connection(args[0]) })
 	result, errno := b.process.Call(trap, args)
+	withRecorder(func(r *recorder) { r.noteCall(b, trap, connection, errno) })
 	if errno == kernel.Unsupported {
 		Refuse(fmt.Sprintf("unsupported: %s %s", b.process.Host.Net.Name, kernel.Refusal(trap)))
 	}

@@ -3,6 +3,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"syscall"
@@ -31,8 +32,8 @@ func ordinaryReport(hang *job.Hang) job.Report {
 	run := &job.OrdinaryRun{Output: testLog.Tail(job.MaxOutput), Hang: hang, HasFaults: hasFaults}
 	if Test.Killer != 0 {
 		run.Exit = "signal: " + Test.Killer.String()
-	} else if Test.Status != 0 {
-		run.Exit = fmt.Sprint("exit status ", Test.Status)
+	} else if status := cmp.Or(heldStatus, Test.Status); status != 0 {
+		run.Exit = fmt.Sprint("exit status ", status)
 	}
 	visitFiles(summaryDir, "", func(_ string, file *memfs.Inode) { run.Summary = file.Tail(job.MaxOutput) })
 

@@ -4,26 +4,12 @@ package machine
 
 import (
 	"slices"
-	"time"
 
-	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/sim/job"
 )
 
 // This file follows plain tests: see job.Plain. It uses no map, which would draw its seed from the numbers of the test's process.
-
-// An event has the values of the runtime's simEvent.
-type event int
-
-const (
-	eventFailure     event = iota // the test that the text names fails
-	eventVariable                 // the variable that the text names is looked up
-	eventEnvironment              // all variables are read
-	eventTestsEnd                 // the last test has ended; the answer is how long to linger
-	eventWait                     // a sleep, a timer or a deadline is set to n; the answer is added to it
-	eventClock                    // the clock is read; the answer is subtracted from it
-)
 
 var (
 	plain            job.Observed
@@ -35,48 +21,14 @@ var (
 // maxRepeats is how many failures of a test are kept that have the same callers. A loop can have any number.
 const maxRepeats = 8
 
-// followTests is called before the test's process starts.
-func followTests() {
-	Kernel.DeniesServers = true
-	wanted := uint(1<<eventFailure | 1<<eventVariable | 1<<eventEnvironment | 1<<eventTestsEnd)
-	if Job.Plain.Timing != nil {
-		wanted |= 1<<eventWait | 1<<eventClock
+func noteVariable(name string) {
+	if i, has := slices.BinarySearch(variables, name); !has {
+		variables = slices.Insert(variables, i, name)
 	}
-	setObserver(observe, wanted)
-}
-
-// observe runs on the goroutine that has the event. callers has its return addresses, the innermost first.
-func observe(e event, text string, n time.Duration, callers []uintptr) (answer time.Duration) {
-	switch e {
-	case eventFailure:
-		noteFailure(text, callers)
-	case eventVariable:
-		if i, has := slices.BinarySearch(variables, text); !has {
-			variables = slices.Insert(variables, i, text)
-		}
-	case eventEnvironment:
-		readsEnvironment = true
-	case eventTestsEnd:
-		plain.TestsEndAt = now()
-		return Job.Plain.Linger
-	case eventWait:
-		return noteWait(n, callers)
-	case eventClock:
-		return noteReading(callers)
-	}
-	return 0
 }
 
 func noteFailure(test string, callers []uintptr) {
-	var frames []stack.Frame
-	for _, pc := range callers {
-		frames = append(frames, framesAt(pc)...)
-	}
-	isFail := func(f stack.Frame) bool { return f.Function == "testing.(*common).Fail" }
-	if i := slices.IndexFunc(frames, isFail); slices.ContainsFunc(frames[i+1:], isFail) { // a subtest passes its failure on
-		return
-	}
-	repeats := 0
+	frames, repeats := framesOf(callers), 0
 	for _, f := range plain.Failures {
 		if f.Test == test && slices.Equal(f.Callers, frames) {
 			repeats++

@@ -9,6 +9,8 @@ import (
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel"
+	"github.com/distkit/dist/internal/sim/patience"
+	"github.com/distkit/dist/internal/sim/record"
 )
 
 // This file lets a trial that has passed run on, so that goroutines finish, or show that they are stuck. Of what they do
@@ -19,20 +21,25 @@ var exits = make(chan struct{}, 1)
 
 var (
 	isRunningOn bool          // the trial is over
+	heldStatus  int           // with which the test's process has tried to exit before that
 	crashedAt   time.Duration // just after the test's process has tried to exit with an error since then; 0 if it has not
 )
 
 // beforeExit is called by a goroutine that is about to end its process. It does not return if that is a test that has passed.
 func (b *body) beforeExit(status int) {
+	if status == 2 {
+		withRecorder(func(r *recorder) { r.note(b, record.Event{Op: record.Crash}, ownCallers()) })
+	}
 	if b.process != Test {
 		b.beforeEnd(status == 0 && b.isTestBinary) // a program's main function leaves its idle goroutines behind
 		return
 	}
 	if status != 0 && !isRunningOn {
-		noteEnd()
-		return
-	}
-	if status != 0 && crashedAt == 0 {
+		if noteEnd(); !Job.Records || !Job.Ordinary {
+			return
+		}
+		heldStatus = status
+	} else if status != 0 && crashedAt == 0 {
 		crashedAt = now() + 1
 	}
 	b.flush()
@@ -82,6 +89,18 @@ func runOnAfterExit() (e job.Epilogue) {
 	return e
 }
 
+// runOnForRecord resumes the test's process, whatever its result, and returns the record. So that has what a delayed goroutine was
+// about to do, and which goroutines never go on.
+func runOnForRecord() *record.Record {
+	select {
+	case <-Test.Done:
+	default:
+		pause(bodyOf(Test).handle, false)
+		runOn(settling(), Kernel.Processes()...)
+	}
+	return recording.end(Kernel.Processes()...)
+}
+
 // hasTimer reports whether the process of plain tests has a timer, whose function may yet crash it.
 func hasTimer() bool {
 	_, _, left := progress(bodyOf(Test).handle, settlingTime)
@@ -98,10 +117,28 @@ func runOn(first budget, processes ...*kernel.Process) []facts.Stuck {
 	if first.spend(func() bool { return true }) {
 		began := now()
 		isUnconfirmed := func(g userGoroutine) bool { return g.waitsForLock() && g.waited >= now()-began && !g.isStuck() }
-		confirming.spend(func() bool { return slices.ContainsFunc(userGoroutines(processes...), isUnconfirmed) })
+		if confirming.spend(func() bool { return slices.ContainsFunc(userGoroutines(processes...), isUnconfirmed) }) {
+			outlastSleepers(processes)
+		}
 	}
 	inspect(processes...)
 	return stuck
+}
+
+// outlastSleepers lets the processes run until all sleeps and timers that they have now are over, while some goroutine has waited
+// for a lock for long. Its holder may merely sleep.
+func outlastSleepers(processes []*kernel.Process) {
+	longest, began := time.Duration(0), now()
+	for _, p := range processes {
+		_, sleep, timer := progress(bodyOf(p).handle, patience.MaxTime)
+		longest = max(longest, sleep, timer)
+	}
+	isSuspect := func(g userGoroutine) bool {
+		return g.waitsForLock() && g.waited >= deadlockTime+now()-began && !g.isLeaked
+	}
+	b := confirming
+	b.time, b.step = longest+time.Second, longest/64+time.Second
+	b.spend(func() bool { return longest > 0 && slices.ContainsFunc(userGoroutines(processes...), isSuspect) })
 }
 
 // spend lets the processes run while that is useful. It returns false if they cannot go on, as after a panic of the test.

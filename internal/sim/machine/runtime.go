@@ -110,10 +110,13 @@ func aside(f func())
 func setBeforeExit(f func(b *body, status int))
 
 //go:linkname setObserver runtime.simSetObserver
-func setObserver(f func(e event, text string, n time.Duration, callers []uintptr) time.Duration, wanted uint)
+func setObserver(f func(b *body, e event, text string, n time.Duration, callers []uintptr) time.Duration, wanted uint)
 
 //go:linkname currentTest runtime.simCurrentTest
 func currentTest() string
+
+//go:linkname currentGoroutine runtime.simCurrentGoroutine
+func currentGoroutine() uint64
 
 // driver implements sched.Driver.
 type driver struct{}

@@ -75,7 +75,7 @@ func (b *body) beforeEnd(isIntact bool) {
 			inspect(b.process)
 			return
 		}
-		record(all)
+		noteStuck(all)
 		isSuspect := func(g userGoroutine) bool {
 			return g.waitsForLock() && g.waited >= min(now()-b.released.at, contentionTime) && g.finding().IndexIn(stuck) < 0
 		}
@@ -86,7 +86,7 @@ func (b *body) beforeEnd(isIntact bool) {
 }
 
 // inspect records the goroutines of some processes that are stuck.
-func inspect(processes ...*kernel.Process) { record(withProofs(processes...)) }
+func inspect(processes ...*kernel.Process) { noteStuck(withProofs(processes...)) }
 
 // withProofs is userGoroutines, but also finds out which have leaked.
 func withProofs(processes ...*kernel.Process) []userGoroutine {
@@ -112,8 +112,8 @@ func (g userGoroutine) finding() facts.Stuck {
 	return s
 }
 
-// record adds the goroutines that are stuck to the findings. It may have seen them before.
-func record(all []userGoroutine) {
+// noteStuck adds the goroutines that are stuck to the findings. It may have seen them before.
+func noteStuck(all []userGoroutine) {
 	var found []facts.Stuck
 	for _, g := range all {
 		if g.isStuck() {

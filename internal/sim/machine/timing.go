@@ -38,7 +38,7 @@ const longestWait = time.Hour
 
 // notePause is called when a goroutine begins a pause, whose length may be 0.
 func notePause(length time.Duration) {
-	if length == 0 || Job.Plain == nil || Job.Plain.Timing == nil {
+	if length == 0 || !isTimed() {
 		return
 	}
 	if n := len(pauses); n > 0 && pauses[n-1].to >= now() {
@@ -93,10 +93,7 @@ func noteReading(callers []uintptr) time.Duration {
 // placeInTests returns the line of the tests, or of their mocks, that has made a call through functions with some prefixes; "" if
 // other code has made it.
 func placeInTests(callers []uintptr, through ...string) string {
-	var frames []stack.Frame
-	for _, pc := range callers {
-		frames = append(frames, framesAt(pc)...)
-	}
+	frames := framesOf(callers)
 	i := slices.IndexFunc(frames, func(f stack.Frame) bool {
 		return isTestFile(&f) || !slices.ContainsFunc(through, func(prefix string) bool { return strings.HasPrefix(f.Function, prefix) })
 	})

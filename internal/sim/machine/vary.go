@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/kernel/yield"
+	"github.com/distkit/dist/internal/sim/record"
 )
 
 // This file connects the runtime's choices to what the trial varies.
@@ -23,10 +24,15 @@ func Vary(odds vary.Odds, sites []string) {
 	if slices.Contains(Job.Without, vary.SplitWrite) {
 		Kernel.Net.WholeWrites = vary.SmallWrite
 	}
-	if odds[vary.Yield] > 0 {
+	if chooser.ListsYields = Job.ListsYields; Job.Singles != nil {
+		chooser.TakeOnly(*Job.Singles)
+	}
+	if odds[vary.Yield] > 0 || Job.Singles != nil && len(*Job.Singles) > 0 {
 		setYields(func(b *body, o *yield.Offer) (int, time.Duration) {
 			turns, pause := chooser.Choose(o, &b.budget)
-			notePause(pause)
+			if notePause(pause); turns > 0 || pause > 0 {
+				withRecorder(func(r *recorder) { r.note(b, record.Event{Op: record.Yield, Length: pause}, ownCallers()) })
+			}
 			return turns, pause
 		})
 	}

@@ -32,6 +32,8 @@ var Table = []Variable{
 		"Run N trials at once. By default, the number adapts to the machine."},
 	{"DIST_EXPLORE_SHRINK", "DURATION",
 		"Limit the time for shrinking a failure. Under `DIST_EXPLORE`, the default is 90 s to 5 minutes, depending on the trial. With `0`, failures are neither saved nor shrunk."},
+	{"DIST_SEED_SHRUNK", "TEXT",
+		"With `DIST_SEED`, run only the yields and variations that a failure of a simulated test needs. Its replay command has the text."},
 	{"DIST_CRASH", "all|DIR",
 		"Choose what a storage sweep verifies. `all` makes `Crashes` and `DiskErrors` leave nothing out to save time. A directory, which a failure prints, is the one state to verify."},
 	{"DIST_EXCHANGE", "all|RUN",

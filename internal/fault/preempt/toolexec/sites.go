@@ -71,6 +71,7 @@ type rewriter struct {
 
 	function   string // the function that is being visited, as a stack trace names it
 	insertions []insertion
+	closings   []insertion         // follow all other insertions at their positions
 	originals  map[string][]string // the lines of the files that line directives name
 }
 
@@ -88,6 +89,7 @@ func (r *rewriter) apply(f *ast.File, hook string) []byte {
 		return nil
 	}
 	r.insert(f.Name.End(), fmt.Sprintf("; import %s %q", hookName, hook))
+	r.insertions = append(r.insertions, r.closings...)
 	slices.SortStableFunc(r.insertions, func(a, b insertion) int { return cmp.Compare(a.at, b.at) })
 	out, copied := fmt.Appendf(nil, "//line %s:1:1\n", r.file.Name()), 0
 	for _, in := range r.insertions {
@@ -189,7 +191,7 @@ func (r *rewriter) statement(s ast.Stmt) {
 	}
 
 	var first, last ast.Node
-	var opens []token.Pos
+	var opens []insertion
 	end := s.End()
 	if s, ok := s.(*ast.IfStmt); ok {
 		end = s.Body.Pos() // no statement can stand before an "else if"
@@ -206,19 +208,52 @@ func (r *rewriter) statement(s ast.Stmt) {
 		}
 		// The race window of x.Store(x.Load() + 1) is inside the statement.
 		if call, ok := n.(*ast.CallExpr); ok && e&releases != 0 && r.hasOneValue(call) {
-			opens = append(opens, n.Pos())
+			opens = append(opens, insertion{n.Pos(), hookName + ".After("})
+			opens = append(opens, r.nameVariable(call)...)
 			r.insert(n.End(), ","+r.arguments(n, "after", r.source(n))+")")
 		} else if e&releases != 0 && last == nil {
 			last = n
 		}
 		return true
 	})
-	for _, at := range opens { // inserted after the site that precedes the statement, which may have the same position
-		r.insert(at, hookName+".After(")
-	}
 	if last != nil && r.fallsThrough(s) {
+		if call, ok := last.(*ast.CallExpr); ok {
+			opens = append(opens, r.nameVariable(call)...)
+		}
 		after(last, r.source(last))
 	}
+	// These are inserted after the site that precedes the statement, which may have the same position.
+	r.insertions = append(r.insertions, opens...)
+}
+
+// nameVariable passes the variable of an atomic operation through the hook, so that a simulation learns its address. It returns the
+// text that opens that call. It does nothing for any other operation, or if the variable has no plain pointer.
+func (r *rewriter) nameVariable(call *ast.CallExpr) []insertion {
+	selector, ok := ast.Unparen(call.Fun).(*ast.SelectorExpr)
+	if !ok {
+		return nil
+	}
+	callee, ok := r.info.Uses[selector.Sel].(*types.Func)
+	if !ok || callee.Pkg() == nil || !strings.HasSuffix(callee.Pkg().Path(), "/atomic") {
+		return nil
+	}
+	variable, open := selector.X, hookName+".Atomic("
+	if callee.Signature().Recv() == nil && len(call.Args) > 0 {
+		variable = call.Args[0]
+	}
+	operand := r.info.Types[variable]
+	if operand.Type == nil || !operand.IsValue() {
+		return nil
+	}
+	if _, isPointer := types.Unalias(operand.Type).(*types.Pointer); !isPointer {
+		if _, isStruct := operand.Type.Underlying().(*types.Struct); !isStruct || !operand.Addressable() || variable != selector.X {
+			return nil
+		}
+		open += "&"
+	}
+	// An operation within the variable's expression has its own parenthesis there, and has to close it first.
+	r.closings = append(r.closings, insertion{variable.End(), ")"})
+	return []insertion{{variable.Pos(), open}}
 }
 
 func (r *rewriter) hasOneValue(call *ast.CallExpr) bool {

@@ -55,6 +55,11 @@ func atomics(b *Box[int]) int64 {
 	return int64(atomic.LoadInt32(nil)) // atomics: before atomic.LoadInt32(nil); atomics: after atomic.LoadInt32(nil)
 }
 
+func variables(plain int32, pointer *atomic.Bool) {
+	atomic.StoreInt32(&plain, 1) // variables: before atomic.StoreInt32(&plain, 1); variables: after atomic.StoreInt32(&plain, 1)
+	pointer.Store(true) // variables: before pointer.Store(true); variables: after pointer.Store(true)
+}
+
 func channels(c chan int, numbers []int) int {
 	go func() { close(c) }() // channels: before close(c); channels: after close(c); channels: after go func
 	for range numbers {}
@@ -110,6 +115,11 @@ func TestSites(t *testing.T) {
 	}
 	if err != nil {
 		t.Fatalf("the result does not compile: %v\n%s", err, texts[0])
+	}
+	for variable, want := range map[string]int{"&b.n": 3, "&plain": 1, "pointer": 1} {
+		if got := strings.Count(string(texts[0]), "hook.Atomic("+variable+")"); got != want {
+			t.Errorf("%d atomic operations tell that they are on %s, want %d", got, variable, want)
+		}
 	}
 	got, want := make(map[string]bool), make(map[string]bool)
 	ast.Inspect(f, func(n ast.Node) bool {

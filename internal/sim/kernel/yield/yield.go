@@ -30,6 +30,12 @@ type Chooser struct {
 	Yielded []vary.Yielded
 	// NoPauses has all yields take no virtual time.
 	NoPauses bool
+	// Taken has all yields so far, if ListsYields is set, up to vary.MaxSingles.
+	Taken       []vary.Single
+	ListsYields bool
+
+	exact   []vary.Single // see TakeOnly
+	isExact bool
 
 	queue     *sched.Queue
 	odds      int
@@ -51,6 +57,10 @@ type site struct {
 	operation string
 	random    *rand.Rand // nil if the plan leaves the site out. Its own, so that leaving others out changes none of its draws.
 	yields    int
+
+	id      uint32        // see siteID
+	offers  int           // so far
+	singles []vary.Single // those of TakeOnly that are yet to come
 }
 
 const (
@@ -73,24 +83,34 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 		return 0, 0
 	}
 	s := c.siteOf(at, o.Operation)
-	if s.random == nil || s.random.IntN(c.odds+s.yields/fatigue) != 0 {
-		return 0, 0
-	}
-	turns = 1 << s.random.IntN(turnScales)
-	length := maxPause >> s.random.IntN(pauseScales)
-	if wantsPause := s.random.IntN(2) == 0; wantsPause && !c.NoPauses {
-		pause = b.grant(c.queue.Now(), length, s.yields < rareYields, s.random)
+	if s.offers++; c.isExact {
+		turns, pause = c.nextSingle(s)
+	} else if s.random != nil && s.random.IntN(c.odds+s.yields/fatigue) == 0 {
+		turns, pause = c.draw(s, b)
 	}
 	switch {
 	case pause > 0:
 		turns = 0
-	case o.IsAlone:
+	case turns == 0, o.IsAlone:
 		return 0, 0
+	}
+	if c.ListsYields && len(c.Taken) < vary.MaxSingles {
+		c.Taken = append(c.Taken, vary.Single{Site: s.id, Offer: s.offers, Turns: turns, Pause: pause})
 	}
 	if s.yields == 0 && !slices.Contains(c.Yielded, s.Yielded) {
 		c.Yielded = append(c.Yielded, s.Yielded)
 	}
 	s.yields++
+	return turns, pause
+}
+
+// draw draws the length of a yield.
+func (c *Chooser) draw(s *site, b *Budget) (turns int, pause time.Duration) {
+	turns = 1 << s.random.IntN(turnScales)
+	length := maxPause >> s.random.IntN(pauseScales)
+	if wantsPause := s.random.IntN(2) == 0; wantsPause && !c.NoPauses {
+		pause = b.grant(c.queue.Now(), length, s.yields < rareYields, s.random)
+	}
 	return turns, pause
 }
 
@@ -108,8 +128,10 @@ func (c *Chooser) siteOf(at *call, operation string) *site {
 		s.Site = instrumented.Name
 	}
 	isSelected := len(c.only) == 0 || slices.Contains(c.only, s.Site) || slices.Contains(c.only, sitename.Function(s.Site))
-	if isSelected {
+	if isSelected || c.isExact {
 		c.namesakes[s.Site]++
+		s.id = siteID(s.Site, c.namesakes[s.Site])
+		s.singles = c.singlesAt(s.id)
 		s.random = c.queue.Stream(fmt.Sprint(s.Site, c.namesakes[s.Site]))
 	}
 	at.sites = append(at.sites, s)

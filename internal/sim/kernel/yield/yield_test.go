@@ -156,3 +156,31 @@ func TestNoPauses(t *testing.T) {
 		}
 	}
 }
+
+func TestListedYieldsCanBeTakenAlone(t *testing.T) {
+	answers := func(c *Chooser, o *Offer) (taken []int) {
+		for i := range 100 {
+			if yields(c, o) {
+				taken = append(taken, i+1)
+			}
+		}
+		return taken
+	}
+	c, o := newOffer("sync.(*Mutex).Lock main.put")
+	c.ListsYields = true
+	all := answers(c, o)
+	if len(c.Taken) != len(all) || len(all) < 10 {
+		t.Fatalf("it has yielded at the offers %v, and listed %v", all, c.Taken)
+	}
+	some := []vary.Single{c.Taken[2], c.Taken[9]}
+	c, o = newOffer("sync.(*Mutex).Lock main.put")
+	c.TakeOnly(some)
+	if got, want := answers(c, o), []int{all[2], all[9]}; !slices.Equal(got, want) {
+		t.Errorf("it has yielded at the offers %v, want %v", got, want)
+	}
+	c, o = newOffer("sync.(*Mutex).Lock main.get")
+	c.TakeOnly(some)
+	if got := answers(c, o); got != nil {
+		t.Errorf("another site has yielded at the offers %v", got)
+	}
+}

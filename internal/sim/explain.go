@@ -1,0 +1,103 @@
+package sim
+
+import (
+	"context"
+	"path/filepath"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/source"
+	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/shrink"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim/cause"
+	"github.com/distkit/dist/internal/sim/job"
+)
+
+// This file shrinks a failed trial to single yields, and runs it once more to record its events.
+
+const (
+	// explainTime is how long the yields of a failure are shrunk.
+	explainTime = 4 * time.Second
+	// The trial that records may take recordingTime, and recordingFactor times the CPU time of one that does not.
+	recordingTime, recordingFactor = time.Minute, 20
+)
+
+// shrunkPlan returns the plan of a shrunk trial. Its job needs the yields too.
+func shrunkPlan(seed uint64, to vary.Shrunk) faultplan.Plan {
+	p := faultplan.Plan{Seed: seed, Schedule: to.Schedule, Vary: to.Odds}
+	if len(to.Yields) > 0 {
+		p.Vary = to.Odds.With(vary.Yield, 1)
+	}
+	return p
+}
+
+// A jobRunner runs a job, and reports whether it has had the failure in question, and which that is.
+type jobRunner func(context.Context, job.Job) (_ job.Report, _ cause.Failure, fails bool)
+
+// explain returns the cause of the failure of a job; nil if that has not repeated. With saves, all events go into a file among the
+// artifacts.
+func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobRunner) *cause.Cause {
+	j.Discard, j.ListsYields = true, true
+	first, _, fails := run(ctx, j)
+	if !fails {
+		return nil
+	}
+	// It may take seconds to be sure of a hang among tickers. But once that is known, a test that stays blocked for a while will do.
+	if o := first.Ordinary; o != nil && o.Hang != nil && o.Hang.After > 2*o.Hang.Since+10*time.Minute && first.CPU > 100*time.Millisecond {
+		j.HangsAt = 2*o.Hang.Since + 10*time.Minute
+	}
+	yields, isMinimal := first.Yields, false
+	if len(yields) < vary.MaxSingles {
+		limited, cancel := context.WithTimeout(ctx, explainTime)
+		defer cancel()
+		yields, isMinimal = shrink.Singles(limited, yields, func(some []vary.Single) bool {
+			j.Singles = &some
+			_, _, fails := run(limited, j)
+			return fails
+		})
+		j.Singles = &yields
+	}
+	j.Records = true
+	ctx, cancel := context.WithTimeout(ctx, recordingTime+recordingFactor*first.CPU)
+	defer cancel()
+	last, failure, fails := run(ctx, j)
+	if !fails || last.Record == nil {
+		return nil
+	}
+	c := &cause.Cause{Record: last.Record, Failure: failure, Yields: yields, Yielded: last.Facts.Yielded, IsMinimal: isMinimal, Source: source.Lines}
+	if saves {
+		const name = "events.txt"
+		if dir := s.store(map[string][]byte{name: c.Dump()}, ""); dir != "" {
+			c.File = filepath.Join(dir, name)
+		}
+	}
+	return c
+}
+
+// Explain implements campaign.Simulator.
+func (s *Simulator) Explain(ctx context.Context, spec trial.Spec, as judge.Judgment, saves bool) *cause.Cause {
+	return s.explain(ctx, s.newJob(spec), saves, func(ctx context.Context, j job.Job) (job.Report, cause.Failure, bool) {
+		r, report, err := s.result(ctx, j)
+		again := judge.Trial(r, spec.Known)
+		return report, cause.Failure{}, err == nil && again.Verdict == judge.Failed && again.Resembles(as)
+	})
+}
+
+// ExplainPlain is like Explain, for a failure in a trial of plain tests.
+func (s *Simulator) ExplainPlain(ctx context.Context, t PlainTrial, f PlainFailure, saves bool) *cause.Cause {
+	isHang := func(how How) bool { return how == Hang || how == Deadlock }
+	return s.explain(ctx, s.plainJob(t), saves, func(ctx context.Context, j job.Job) (job.Report, cause.Failure, bool) {
+		run, report, err := s.runPlain(ctx, j)
+		for _, again := range run.Failures {
+			if isHang(f.How) && isHang(again.How) { // a shorter wait cannot tell them apart
+				again.How = f.How
+			}
+			if err == nil && (again.Test == f.Test || again.Test == "") && again.Origin() == f.Origin() {
+				return report, cause.Failure{Test: again.Test, At: again.At}, true
+			}
+		}
+		return report, cause.Failure{}, false
+	})
+}

@@ -1,0 +1,110 @@
+//go:build linux && (amd64 || arm64)
+
+package machine
+
+import (
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/sim/record"
+)
+
+// This file takes the events of the runtime, for plain tests and for a record.
+
+// An event has the values of the runtime's simEvent.
+type event int
+
+const (
+	eventFailure     event = iota // the test that the text names fails
+	eventVariable                 // the variable that the text names is looked up
+	eventEnvironment              // all variables are read
+	eventTestsEnd                 // the last test has ended; the answer is how long to linger
+	eventWait                     // a sleep, a timer or a deadline is set to n; the answer is added to it
+	eventClock                    // the clock is read; the answer is subtracted from it
+	eventOperation                // the one that the text names, on the object at the address n
+)
+
+// watchEvents is called before the test's process starts.
+func watchEvents() {
+	var wanted uint
+	if Job.Plain != nil {
+		Kernel.DeniesServers = true
+		wanted |= 1<<eventFailure | 1<<eventVariable | 1<<eventEnvironment | 1<<eventTestsEnd
+	}
+	if isTimed() {
+		wanted |= 1<<eventWait | 1<<eventClock
+	}
+	if Job.Records {
+		recording = newRecorder()
+		wanted |= 1<<eventFailure | 1<<eventWait | 1<<eventOperation
+	}
+	setObserver((*body).observe, wanted)
+}
+
+func isTimed() bool { return Job.Plain != nil && Job.Plain.Timing != nil }
+
+// observe runs on the goroutine that has the event. callers has its return addresses, the innermost first.
+func (b *body) observe(e event, text string, n time.Duration, callers []uintptr) (answer time.Duration) {
+	switch e {
+	case eventFailure:
+		if isPassedOn(callers) {
+			break
+		}
+		if Job.Plain != nil {
+			noteFailure(text, callers)
+		}
+		withRecorder(func(r *recorder) {
+			op := record.Fail
+			if isInside(callers, "runtime.gopanic") {
+				op = record.Crash
+			}
+			r.note(b, record.Event{Op: op, Note: text}, callers)
+		})
+	case eventVariable:
+		noteVariable(text)
+	case eventEnvironment:
+		readsEnvironment = true
+	case eventTestsEnd:
+		plain.TestsEndAt = now()
+		return Job.Plain.Linger
+	case eventWait:
+		withRecorder(func(r *recorder) { r.noteWait(b, n, callers) })
+		if isTimed() {
+			return noteWait(n, callers)
+		}
+	case eventClock:
+		return noteReading(callers)
+	case eventOperation:
+		withRecorder(func(r *recorder) { r.noteOperation(b, text, uint64(n), callers) })
+	}
+	return 0
+}
+
+// withRecorder calls f if the trial is being recorded, so that the trial cannot tell.
+func withRecorder(f func(*recorder)) {
+	if recording != nil {
+		aside(func() { f(recording) })
+	}
+}
+
+// isPassedOn reports whether a test fails only because its subtest does.
+func isPassedOn(callers []uintptr) bool {
+	frames := framesOf(callers)
+	isFail := func(f stack.Frame) bool { return f.Function == "testing.(*common).Fail" }
+	return slices.ContainsFunc(frames[slices.IndexFunc(frames, isFail)+1:], isFail)
+}
+
+func framesOf(callers []uintptr) (frames []stack.Frame) {
+	for _, pc := range callers {
+		frames = append(frames, framesAt(pc)...)
+	}
+	return frames
+}
+
+// ownCallers returns the return addresses of the calling goroutine.
+func ownCallers() []uintptr {
+	callers := make([]uintptr, 64)
+	return callers[:runtime.Callers(1, callers)]
+}
