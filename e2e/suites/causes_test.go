@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/e2e"
+	"github.com/distkit/dist/internal/sim/record"
 )
 
 // resultOf returns the lines of a test's failure in the summary, from its headline to its replay.
@@ -99,7 +100,7 @@ func TestRecordIsBounded(t *testing.T) {
 		t.Fatalf("there is no record:\n%s", out)
 	}
 	events := readFile(t, string(file[1]))
-	if wrong := e2e.Wrong(string(events), `the record is cut: it lacks \d{7,8} more`, `\tfails, busy_test.go`); wrong != nil {
+	if wrong := e2e.Wrong(string(events), `the record is cut: it lacks \d{7,8} more`, `\tfails, busy_test.go`); wrong != nil || bytes.Count(events, []byte("\n")) > 2+record.MaxEvents {
 		t.Errorf("%v\n%.1000s", wrong, events)
 	}
 	// That is the largest of the command and its children. The linker needs about as much.

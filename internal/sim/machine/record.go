@@ -106,7 +106,9 @@ func (r *recorder) add(g *recorded, e record.Event) {
 		r.keep(*last.attempt)
 	}
 	r.last = g
-	if e.Op == record.Yield || e.Op == record.Fail || e.Op == record.Crash {
+	// Yields must leave room for the failure, and that for the end.
+	isFailure, room := e.Op == record.Fail || e.Op == record.Crash, record.MaxEvents-len(r.Events)
+	if e.Op == record.Yield && room > 5*record.Margin || isFailure && room > 3*record.Margin {
 		r.owed = record.Margin
 		r.Dropped += max(len(r.recent)-record.Margin, 0)
 		r.Events, r.recent = append(r.Events, r.recent[max(len(r.recent)-record.Margin, 0):]...), r.recent[:0]
@@ -117,9 +119,6 @@ func (r *recorder) add(g *recorded, e record.Event) {
 }
 
 func (r *recorder) keep(e record.Event) {
-	if len(r.Events) > record.MaxEvents && e.Op != record.Fail && e.Op != record.Crash {
-		r.owed = 0
-	}
 	if r.owed > 0 {
 		r.Events, r.owed = append(r.Events, e), r.owed-1
 		return

@@ -11,7 +11,7 @@ import (
 // A record has the events around each yield and each failure, and the last ones. These numbers bound it.
 const (
 	Margin    = 10_000  // how many events are kept on each side of those places
-	MaxEvents = 100_000 // beyond which only the last Margin are
+	MaxEvents = 100_000 // in all; the later yields and failures may lack theirs
 	MaxFrames = 4       // of a stack: the innermost ones, and the outermost
 )
 
