@@ -19,6 +19,16 @@ var unchangedLines = []line{{
 	}),
 	rounds: 3,
 }, {
+	name:  "unchanged_race",
+	doc:   "the same with -race (goal: ratio ≤ 1.5)",
+	floor: "go test -race",
+	measure: inUnchanged(func(u *unchanged) sample {
+		u.run("distkit", "simulate", "-race", "-run=Empty", "./small")
+		u.run("go", "test", "-race", "-run=Empty", "./small")
+		return sample{ours: u.run("distkit", "simulate", "-race", "-seed=1", "./small").cpu, floor: u.run("go", "test", "-race", "-count=1", "./small").cpu}
+	}),
+	rounds: 3,
+}, {
 	name:  "unchanged_seeds",
 	doc:   "wall time of distkit simulate for those tests, with five seeds",
 	floor: "go test",

@@ -11,7 +11,7 @@ import (
 // These are package sim/machine and all that it imports. TestSimulatorIsComplete checks the list.
 //
 //go:embed sim/machine sim/kernel sim/job sim/patience sim/record sim/testcode
-//go:embed search/facts search/vary failure/stack/*.go
+//go:embed search/facts search/vary failure/datarace failure/stack/*.go
 //go:embed disk/diskproto disk/durable/*.go fault/clock/mark fault/point fault/preempt/sitename
 //go:embed text/inert/*.go text/lazy text/plural
 var source embed.FS

@@ -34,7 +34,7 @@ type project struct {
 func newProject(t *testing.T, b *e2e.Binary) project {
 	testenv.NeedExtended(t)
 	if manager.RaceEnabled {
-		t.Skip("-race cannot be simulated")
+		t.Skip("under -race, each fixture would be built again: race_test.go has the tests for that")
 	}
 	t.Parallel()
 	return project{t: t, binary: b, dir: t.TempDir()}

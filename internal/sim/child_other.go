@@ -9,3 +9,5 @@ import (
 
 // RunChild is not reached: package support refuses this system.
 func RunChild(*exec.Cmd) error { return errors.ErrUnsupported }
+
+func runTrial(cmd *exec.Cmd) (stderr string, err error) { return "", RunChild(cmd) }

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/source"
@@ -40,7 +41,7 @@ type jobRunner func(context.Context, job.Job) (_ job.Report, _ cause.Failure, fa
 // artifacts.
 func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobRunner) *cause.Cause {
 	j.Discard, j.ListsYields = true, true
-	first, _, fails := run(ctx, j)
+	first, failure, fails := run(ctx, j)
 	if !fails {
 		return nil
 	}
@@ -59,15 +60,15 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 		})
 		j.Singles = &yields
 	}
-	j.Records = true
+	j.Records = !failure.ShowsBothSides
 	ctx, cancel := context.WithTimeout(ctx, recordingTime+recordingFactor*first.CPU)
 	defer cancel()
 	last, failure, fails := run(ctx, j)
-	if !fails || last.Record == nil {
+	if !fails || j.Records && last.Record == nil {
 		return nil
 	}
 	c := &cause.Cause{Record: last.Record, Failure: failure, Yields: yields, Yielded: last.Facts.Yielded, IsMinimal: isMinimal, Source: source.Lines}
-	if saves {
+	if saves && j.Records {
 		const name = "events.txt"
 		if dir := s.store(map[string][]byte{name: c.Dump()}, ""); dir != "" {
 			c.File = filepath.Join(dir, name)
@@ -81,7 +82,8 @@ func (s *Simulator) Explain(ctx context.Context, spec trial.Spec, as judge.Judgm
 	return s.explain(ctx, s.newJob(spec), saves, func(ctx context.Context, j job.Job) (job.Report, cause.Failure, bool) {
 		r, report, err := s.result(ctx, j)
 		again := judge.Trial(r, spec.Known)
-		return report, cause.Failure{}, err == nil && again.Verdict == judge.Failed && again.Resembles(as)
+		isRace := strings.HasPrefix(as.Failure.Signature, "data race")
+		return report, cause.Failure{ShowsBothSides: isRace}, err == nil && again.Verdict == judge.Failed && again.Resembles(as)
 	})
 }
 
@@ -95,7 +97,7 @@ func (s *Simulator) ExplainPlain(ctx context.Context, t PlainTrial, f PlainFailu
 				again.How = f.How
 			}
 			if err == nil && (again.Test == f.Test || again.Test == "") && again.Origin() == f.Origin() {
-				return report, cause.Failure{Test: again.Test, At: again.At}, true
+				return report, cause.Failure{Test: again.Test, At: again.At, ShowsBothSides: f.How == Race}, true
 			}
 		}
 		return report, cause.Failure{}, false

@@ -105,9 +105,9 @@ func (s *Simulator) runPlain(ctx context.Context, j job.Job) (PlainRun, job.Repo
 // watchdogTime is the time after the tests from which a crash that none of them has started is taken for a watchdog of TestMain.
 const watchdogTime = 5 * time.Second
 
-// isLateCrash reports whether a trial that has lingered has crashed, and the tests are to blame.
+// isLateCrash reports whether a trial that has lingered has had a data race, or has crashed and the tests are to blame.
 func isLateCrash(r job.Report) bool {
-	return r.Ordinary.Exit != "" && (r.Plain.EndedBy != "" || r.Facts.Length-r.Plain.TestsEndAt < watchdogTime)
+	return r.Ordinary.Exit != "" && (r.Ordinary.Races != nil || r.Plain.EndedBy != "" || r.Facts.Length-r.Plain.TestsEndAt < watchdogTime)
 }
 
 // DebugPlain is like [Simulator.Debug].

@@ -26,6 +26,7 @@ type How string
 const (
 	Check    How = "a check failed"
 	Panic    How = "a panic"
+	Race     How = "a data race"
 	Exit     How = "an exit"
 	MainExit How = "TestMain fails"
 	Hang     How = "a hang"
@@ -83,9 +84,23 @@ func (o plainOutput) workedFor(starter string) string {
 	return starter
 }
 
-// checks returns the failures that the tests have reported to package testing.
+// isBlamedForRace reports whether package testing has failed a test for a data race. It blames all tests that are running.
+func (o plainOutput) isBlamedForRace(f job.Failure) bool {
+	return o.Races != nil && slices.ContainsFunc(f.Callers, func(f stack.Frame) bool { return f.Function == "testing.(*common).checkRaces" })
+}
+
+// checks returns the data races, and the failures that the tests have reported to package testing.
 func (o plainOutput) checks() (all []PlainFailure) {
-	for _, f := range o.Failures {
+	for _, r := range o.Races {
+		race := PlainFailure{Test: r.Test, How: Race, Text: r.String(), Callers: r.Sites(), At: o.length}
+		if i := slices.IndexFunc(o.Failures, o.isBlamedForRace); race.Test == "" && i >= 0 { // TestMain has started its goroutine
+			race.Test = o.Failures[i].Test
+		}
+		if !slices.ContainsFunc(all, func(old PlainFailure) bool { return old.Test == race.Test && old.Origin() == race.Origin() }) {
+			all = append(all, race)
+		}
+	}
+	for _, f := range slices.DeleteFunc(slices.Clone(o.Failures), o.isBlamedForRace) {
 		text := transcript.LastMessage(o.text[:min(f.Printed, len(o.text))], o.cutFraming)
 		_, message, _ := strings.Cut(text, ": ")
 		next := PlainFailure{
@@ -113,7 +128,7 @@ func (o plainOutput) checks() (all []PlainFailure) {
 
 // hasFailedJustBefore reports whether a failure without a message only ends a test that has said what is wrong.
 func hasFailedJustBefore(earlier []PlainFailure, f PlainFailure) bool {
-	return slices.ContainsFunc(earlier, func(old PlainFailure) bool { return old.Test == f.Test && old.At == f.At })
+	return slices.ContainsFunc(earlier, func(old PlainFailure) bool { return old.Test == f.Test && old.At == f.At && old.How != Race })
 }
 
 // ginkgoFailures returns those of the specs, if a failure has no message of its own.
@@ -153,7 +168,7 @@ func (o plainOutput) withEnd(checks []PlainFailure) []PlainFailure {
 		}
 	case running != nil:
 		end.Text = fmt.Sprintf("the test binary ended with %s during %s%s", status, cmp.Or(end.Test, running[0].Name), o.lastWords())
-	case o.hasLingered:
+	case o.hasLingered && o.Races == nil:
 		end.Text = "the test binary ended with " + status + o.lastWords()
 	default:
 		return o.withSilentFailures(checks)
@@ -173,7 +188,8 @@ func (o plainOutput) withEnd(checks []PlainFailure) []PlainFailure {
 // withSilentFailures adds the failures of tests that have ended, and of TestMain, which have called no method of testing.T.
 func (o plainOutput) withSilentFailures(checks []PlainFailure) []PlainFailure {
 	for _, t := range o.log.Innermost(func(t *transcript.Test) bool { return t.Verdict == transcript.Fail }) { // as an Example does
-		if !slices.ContainsFunc(checks, func(f PlainFailure) bool { return transcript.Contains(t.Name, f.Test) }) {
+		isBystander := slices.ContainsFunc(o.Failures, func(f job.Failure) bool { return f.Test == t.Name && o.isBlamedForRace(f) })
+		if !isBystander && !slices.ContainsFunc(checks, func(f PlainFailure) bool { return transcript.Contains(t.Name, f.Test) }) {
 			checks = append(checks, PlainFailure{Test: t.Name, How: Check, Text: t.Name + " failed", At: o.length})
 		}
 	}

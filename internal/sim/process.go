@@ -103,13 +103,12 @@ func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err erro
 	if deadline, ok := ctx.Deadline(); ok && j.Ordinary {
 		j.CutOff = deadline.Add(-min(time.Until(deadline)/3, 10*time.Second))
 	}
-	var stdout, stderr bytes.Buffer
+	var stdout bytes.Buffer
 	cmd := exec.CommandContext(ctx, b.path)
 	cmd.Stdin = bytes.NewReader(b.input(j))
 	cmd.Stdout = &stdout
-	cmd.Stderr = &stderr
 	cmd.Env = runtimeEnv()
-	exit := RunChild(cmd)
+	stderr, exit := runTrial(cmd)
 	r, err = decodeReport(stdout.Bytes())
 	if cmd.ProcessState != nil {
 		r.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
@@ -119,7 +118,7 @@ func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err erro
 	case exit != nil && ctx.Err() != nil && cmd.ProcessState != nil:
 		return r, cutOff{ctx.Err(), r.CPU}
 	case exit != nil:
-		return r, explainExit(exit, stderr.String())
+		return r, explainExit(exit, stderr)
 	default:
 		return r, fmt.Errorf("read the result of a simulated trial: %w", err)
 	}
@@ -152,15 +151,16 @@ func explainExit(err error, stderr string) error {
 		status = exit.ExitCode()
 	}
 	stacks := excerpt.Lines(strings.TrimSpace(stderr), "  ")
+	limits := job.LimitsOf(strings.Contains(stderr, "\nrace: true\n"))
 	switch status {
 	case job.ExitSpinning:
 		return limitAt(stderr, fmt.Sprintf("a goroutine is spinning: it has used %v of CPU time without blocking, and meanwhile no other runs: "+
-			"if it waits for another goroutine, add runtime.Gosched to its loop", job.MaxTurn))
+			"if it waits for another goroutine, add runtime.Gosched to its loop", limits.Turn))
 	case job.ExitDeadlock:
 		return fmt.Errorf("all simulated processes are deadlocked: nothing outside the simulation can wake them\n%s", stacks)
 	case job.ExitMemory:
 		return limitAt(stderr, fmt.Sprintf("the trial has outgrown the limit of %d GiB for the memory and the files of all its processes: "+
-			"use smaller caches and less data, or look for a leak", job.MaxMemory>>30))
+			"use smaller caches and less data, or look for a leak", limits.Memory>>30))
 	case job.ExitCPU:
 		return limitAt(stderr, fmt.Sprintf("the trial has used more than the limit of %v of CPU time: give it less work", job.MaxCPU))
 	}

@@ -78,7 +78,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "4af8a5f458d5fc41",
+		Digest: "71b2e667945088c8",
 	})
 	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
@@ -88,6 +88,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/simulation.checkLarge", checkLarge)         // undefined? run: go generate
 	dist.RegisterFunc(checkLoaded)                                                             // undefined? run: go generate
 	dist.RegisterFunc(countDatagrams)                                                          // undefined? run: go generate
+	dist.RegisterFunc(countWithoutLock)                                                        // undefined? run: go generate
 	dist.RegisterFunc(depositTwice)                                                            // undefined? run: go generate
 	dist.RegisterFunc(describeMachine)                                                         // undefined? run: go generate
 	dist.RegisterFunc(dialPeer)                                                                // undefined? run: go generate
@@ -131,6 +132,7 @@ func init() {
 	dist.RegisterFunc(tellHostname)                                                            // undefined? run: go generate
 	dist.RegisterFunc(tick)                                                                    // undefined? run: go generate
 	dist.RegisterFunc(useEachKindOfEvent)                                                      // undefined? run: go generate
+	dist.RegisterFunc(useOwnVariables)                                                         // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

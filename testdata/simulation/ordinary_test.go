@@ -96,6 +96,15 @@ func TestWay(t *testing.T) {
 		if way == "events-fail" {
 			t.Error("so that there is a record")
 		}
+	case "own-variables":
+		c.Do(ctx, useOwnVariables)
+		c.Node(1).Kill()
+		c.Node(1).Restart(ctx)
+		c.Node(1).Do(ctx, useOwnVariables)
+	case "race-on-node":
+		c.Node(0).Do(ctx, countWithoutLock)
+	case "race-in-test":
+		countWithoutLock(ctx)
 	case "date":
 		c.Node(0).Do(ctx, meetLimit)
 	case "gap":

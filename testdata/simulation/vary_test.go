@@ -138,6 +138,7 @@ func runFaulty(ctx context.Context, kind string) error {
 	return map[string]func(context.Context) error{
 		"yield": depositTwice, "empty-pool": keepInPool, "short-read": readOnce, "small-buffer": writeBeforeReading,
 		"directory-order": replaySegments, "coarse-file-time": noticeChange, "interrupt": pollOnce, "map": writeMapTwice,
+		"race": countWithoutLock,
 	}[kind](ctx)
 }
 

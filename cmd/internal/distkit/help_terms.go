@@ -27,7 +27,7 @@ To run one seed, pass -seed=N to go tool distkit simulate, or set DIST_SEED=N fo
 
 	{string(vary.Yield), []string{"yields", "yielded"}, `A yield is a point at which a simulated goroutine lets others overtake it. It either lets them go first, or pauses for up to 4 ms. Go's scheduler could switch goroutines there too, so a failure that needs a yield is also possible without the simulation. If a sleep or a timeout in test code has to span the pause, go tool distkit simulate only gives a warning. Its flag -without=pause switches pauses off.
 
-Goroutines yield at locks, channels, contexts, timers, map writes and system calls. In instrumented code, which by default is your module, they also yield at atomic operations. They never yield between two plain reads or writes of a variable, so use go test -race to find data races.
+Goroutines yield at locks, channels, contexts, timers, map writes and system calls. In instrumented code, which by default is your module, they also yield at atomic operations. They never yield between two plain reads or writes of a variable, so add -race to find data races.
 
 The table below a line that begins with "a goroutine yielded at" shows what other goroutines did meanwhile to its locks, channels and atomics. It leaves out unlocks and plain variables. With -v, the line "events:" names a file with all operations.`},
 

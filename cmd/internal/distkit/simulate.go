@@ -46,6 +46,7 @@ slow machine is only a warning. Passes are cached.
   -for DURATION   try new seeds for that long, for all tests together
   -seed N         run only this seed, and nothing on real Go
   -shrunk TEXT    with -seed: run only the yields that a replay command lists
+  -race           also find data races, with Go's detector
   -strict         let warnings fail
   -known FILE     do not fail for the failures that FILE lists
   -accept         add this run's failures to that file
@@ -58,8 +59,7 @@ slow machine is only a warning. Passes are cached.
 Build flags, -run, -skip, -short, -shuffle, -vet, -v, -json, -cover and the flags of the
 test binaries work as with go test. -count multiplies the number of seeds, and uses no
 cached result. -p is the number of trials at once, and -timeout limits the real time of
-each trial, and of each package on real Go. -race, benchmarks, fuzzing and profiles need
-go test.
+each trial, and of each package on real Go. Benchmarks, fuzzing and profiles need go test.
 
 Examples:
 

@@ -28,7 +28,7 @@ jobs:
       - run: go tool distkit test -timeout=15m ./...
       - run: go tool distkit test -race -timeout=15m ./...
         env:
-          DIST_SIMULATE: "off" # the race detector needs real processes
+          DIST_SIMULATE: "off" # so that the tests also run on real processes
           DIST_STRICT: "0" # they skip long outages, which the step above has covered
       - uses: actions/upload-artifact@v6
         if: failure()

@@ -29,6 +29,8 @@ const (
 	// Afterwards is a crash after the test has returned or, if the user asks for that, a goroutine that it has left stuck. A run of
 	// the test on real Go would show neither.
 	Afterwards
+	// Race is a data race. One run on real Go may well miss it, and no limit of the model can cause one.
+	Race
 	// TooLong is a pass that takes more virtual time than go test allows.
 	TooLong
 	// OnReal is any failure on real Go that the test's predecessors do not explain.
@@ -160,7 +162,7 @@ func (e Evidence) judge(f Failure) (_ Outcome, asksReal bool) {
 	switch {
 	case f.IsKnown:
 		return Passes, false
-	case e.HasDirective, f.Kind == OnReal:
+	case e.HasDirective, f.Kind == OnReal, f.Kind == Race:
 		return Fails, false
 	case f.Kind == TooLong, f.Kind == Check && f.Needs != NoNeed:
 		return Warns, false

@@ -49,6 +49,8 @@ func TestDecide(t *testing.T) {
 		"every seed, without a sibling":  {Evidence{LacksPredecessor: true, Real: Passed, Failures: of(constant)}, NotSimulated, "earlier test"},
 		"every seed, and TestMain's way": {Evidence{Real: Forgiven, Failures: of(constant)}, Passes, IsForgiven},
 
+		"a data race, whatever else holds": {Evidence{Denial: "netlink", Real: Passed, Failures: of(Failure{Kind: Race, IsConstant: true, PassesWithOthers: true})}, Fails, ""},
+
 		"a constant crash":               {Evidence{Failures: of(crash)}, Fails, ""},
 		"a crash after a denial":         {Evidence{Denial: "netlink", Failures: of(crash)}, NotSimulated, awaitsReal},
 		"the same, and on real Go":       {Evidence{Denial: "netlink", Real: Failed, Failures: of(crash)}, Fails, ""},

@@ -44,6 +44,8 @@ func (e *evidence) caseOf(f sim.PlainFailure) *failureCase {
 
 func kindOf(f sim.PlainFailure) policy.Kind {
 	switch {
+	case f.How == sim.Race:
+		return policy.Race
 	case f.IsAfterEnd:
 		return policy.Afterwards
 	case f.How == sim.Panic, f.How == sim.Deadlock:
@@ -93,7 +95,7 @@ func (s *search) noteFailures(ctx context.Context, a attempt) error {
 // awaitsPass reports whether it would matter if a failure were constant. In a shared trial it is not, since its test has passed alone.
 func (s *search) awaitsPass(c *failureCase) bool {
 	isOnlyReplay := s.isReplay() && len(s.pkg.searches) == 1
-	return c.Kind != policy.Afterwards && !s.isTogether() && !isOnlyReplay
+	return c.Kind != policy.Afterwards && c.Kind != policy.Race && !s.isTogether() && !isOnlyReplay
 }
 
 // reconsider takes another occurrence of a warning. The same line may fail for a reason that has no excuse.

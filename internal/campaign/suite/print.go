@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/campaign/policy"
+	"github.com/distkit/dist/internal/failure/datarace"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -122,7 +123,7 @@ func failedLog(t *transcript.Test, abridge bool, indent string) []string {
 		}
 	}
 	if abridge {
-		own = stack.Fold(own)
+		own = stack.Fold(datarace.Omit(own))
 	}
 	if n := len(own) - maxLogLines; abridge && n > 1 {
 		own = slices.Replace(own, 0, n, fmt.Sprintf("%s    … %d earlier lines, which the replay shows", indent, n))

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,7 +68,10 @@ func BuildSimulation(ctx context.Context, s Simulation, o Options) (*Executable,
 }
 
 func checkSimulable(f Flags) error {
-	for _, flag := range []string{"-race", "-msan", "-asan", "-linkshared"} {
+	if f.Has("-race") && runtime.GOARCH != "amd64" {
+		return NotSimulable("-race can be simulated only on amd64: run the test without it, and run go test -race too")
+	}
+	for _, flag := range []string{"-msan", "-asan", "-linkshared"} {
 		if f.Has(flag) {
 			return NotSimulable(flag + " cannot be simulated: run the test without it")
 		}
@@ -215,8 +219,12 @@ type linking struct {
 // as if the system were broken, as mattn/go-sqlite3 does.
 var optionalCgo = lazy.Regexp(`^github\.com/(cockroachdb/pebble|DataDog/zstd|antithesishq/antithesis-sdk-go)(/|$)`)
 
-func (p *listed) checkCgo() error {
-	if len(p.CgoFiles) > 0 && !optionalCgo().MatchString(p.path()) {
+func (p *listed) checkCgo(f Flags) error {
+	switch {
+	case len(p.CgoFiles) == 0:
+	case f.Has("-race"): // which needs cgo itself
+		return NotSimulable("package " + p.path() + " uses cgo under -race, which cannot be simulated")
+	case !optionalCgo().MatchString(p.path()):
 		return NotSimulable("package " + p.path() + " uses cgo, which cannot be simulated: if it also works without, set CGO_ENABLED=0")
 	}
 	return nil
@@ -244,7 +252,7 @@ func (l *linking) survey(ctx context.Context, p config.Program) (own *listed, in
 		return nil, false, b.compileError(lines([]byte(s.broken.Error())), s.broken)
 	}
 	for i, pkg := range s.packages {
-		if err := pkg.checkCgo(); err != nil {
+		if err := pkg.checkCgo(l.user.Flags); err != nil {
 			return nil, false, err
 		}
 		if own == nil && !pkg.DepOnly && (!b.isTestBinary() || pkg.ImportPath == p.Package) {
@@ -417,6 +425,10 @@ func (b *build) editToolchain(ctx context.Context, env *goEnv, module map[string
 func (b *build) selectSimulatedFiles() {
 	flags := &b.o.Flags
 	tags := append(strings.Fields(strings.ReplaceAll(goflags.Value(flags.Args, "tags"), ",", " ")), simulated.Tag)
+	if flags.Has("-race") { // the detector needs cgo, but the standard library must not call C
+		tags = append(tags, "netgo", "osusergo")
+	} else {
+		flags.Env = append(slices.Clip(flags.Env), "CGO_ENABLED=0")
+	}
 	flags.Args = append(goflags.Without(flags.Args, "tags"), "-tags="+strings.Join(tags, ","))
-	flags.Env = append(slices.Clip(flags.Env), "CGO_ENABLED=0")
 }

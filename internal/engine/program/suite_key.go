@@ -186,7 +186,7 @@ func (r *sourceReader) file(name string) sourceFile {
 }
 
 // changedTag matches a build constraint with a tag that differs between a real build and a simulated one.
-var changedTag = lazy.Regexp(`//(go:|\s*\+)build\s.*\b(cgo|` + simulated.Tag + `)\b`)
+var changedTag = lazy.Regexp(`//(go:|\s*\+)build\s.*\b(cgo|netgo|osusergo|` + simulated.Tag + `)\b`)
 
 // dependsOnChangedTags reports whether a source file has such a constraint.
 func dependsOnChangedTags(text []byte) bool {

@@ -40,7 +40,7 @@ func (s *suiteBuild) list(ctx context.Context) ([]*SuitePackage, error) {
 			if path == "command-line-arguments" {
 				return nil, NotSimulable("files cannot be simulated by themselves: name their package, and select tests with -run")
 			}
-			packages = append(packages, graph.suitePackage(root, s.env.version))
+			packages = append(packages, graph.suitePackage(root, s.env.version, s.user.o.Flags))
 		}
 	}
 	if err := s.addImports(packages); err != nil {
@@ -67,7 +67,7 @@ func (b *build) listGraph(ctx context.Context, patterns []string) (packageGraph,
 }
 
 // suitePackage describes a package by all that its tests import.
-func (g packageGraph) suitePackage(root *listed, goVersion string) *SuitePackage {
+func (g packageGraph) suitePackage(root *listed, goVersion string, f Flags) *SuitePackage {
 	p := &SuitePackage{Path: root.ImportPath, Dir: root.Dir, GoVersion: goVersion, root: root, real: g.closure(root.ImportPath)}
 	if root.Error != nil {
 		p.HasTests, p.Err = true, NotSimulable(root.Error.Err) // go test explains that better
@@ -79,7 +79,7 @@ func (g packageGraph) suitePackage(root *listed, goVersion string) *SuitePackage
 	p.HasTests, p.Tests = true, testsOf(main)
 	for _, pkg := range p.real {
 		p.UsesDist = p.UsesDist || pkg.isDist()
-		if err := pkg.checkCgo(); err != nil {
+		if err := pkg.checkCgo(f); err != nil {
 			p.Err = err
 		}
 	}

@@ -8,12 +8,12 @@ import (
 	"os"
 	"strings"
 
+	"github.com/distkit/dist/internal/failure/datarace"
 	"github.com/distkit/dist/internal/failure/stack"
-	"github.com/distkit/dist/internal/text/lazy"
 )
 
 const (
-	raceBanner = "WARNING: DATA RACE"
+	raceBanner = datarace.Banner
 	raceEnd    = "=================="
 	// maxRaceReport is the length of a report whose end is missing, in bytes.
 	maxRaceReport = 256 << 10
@@ -49,17 +49,11 @@ func splitRaces(data []byte, atEOF bool) (advance int, token []byte, err error) 
 	return start + len(report), report, nil
 }
 
-var raceAccess = lazy.Regexp(`^(?:Previous )?(?i:(?:atomic )?(?:read|write)) at 0x`)
-
 // RaceSites returns the sites of the two accesses in the first report of Go's race detector.
 func RaceSites(lines []string) (sites []stack.Frame) {
-	for i, accesses := 0, 0; i < len(lines) && accesses < 2; i++ {
-		if !raceAccess().MatchString(lines[i]) {
-			continue
-		}
-		accesses++
-		if frames := stack.ReadRace(lines[i+1:]); frames != nil { // nil if the detector has lost that stack
-			sites = append(sites, calls(goFrames(frames))[0])
+	for _, a := range datarace.Accesses(lines) {
+		if a.Frames != nil {
+			sites = append(sites, calls(goFrames(a.Frames))[0])
 		}
 	}
 	return sites

@@ -84,6 +84,11 @@ func identifyDiagnosis(d *diagnostics.Diagnosis, k Kind) (id Identity) {
 	return id
 }
 
+// DataRace returns the finding for a data race in the process of an ordinary test.
+func DataRace(accesses []stack.Frame) Finding {
+	return Finding{Kind: Assertion, Identity: dataRace(accesses)}
+}
+
 // dataRace returns the identity of a race between two accesses, whichever came first.
 func dataRace(accesses []stack.Frame) (id Identity) {
 	var names []string

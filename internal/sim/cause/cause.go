@@ -17,7 +17,7 @@ import (
 
 // A Cause is a failed trial that has been shrunk to single yields, and recorded.
 type Cause struct {
-	Record *record.Record
+	Record *record.Record // nil if the failure needs none
 	Failure
 
 	Yields    []vary.Single  // all that the trial has
@@ -33,6 +33,8 @@ type Cause struct {
 type Failure struct {
 	Test string        // that has failed; "" if that is not known
 	At   time.Duration // of virtual time; 0 for the test's first failure, or else for the end of the record
+	// ShowsBothSides says that its own text does, as that of a data race. A table could only distract from that.
+	ShowsBothSides bool
 }
 
 const (
@@ -47,7 +49,7 @@ const (
 // Lines returns what is to be added to a result: a table of the operations that matter, and the goroutines that are blocked for good.
 // Either may be missing. A nil Cause has no lines.
 func (c *Cause) Lines(rest result.Text) (lines []string) {
-	if c == nil {
+	if c == nil || c.Record == nil {
 		return nil
 	}
 	l, w := newLog(c.Record, c.Failure), newWording(c.Record, c.Source)

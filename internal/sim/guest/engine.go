@@ -62,14 +62,21 @@ func (s *simulator) WriteFile(ctx context.Context, d engine.Directory, name stri
 
 func (s *simulator) Nodes(names []string) (nodes []placement.Simulator) {
 	endIfPlain()
-	for _, host := range machine.Kernel.NewCluster(names...) {
+	var hosts []*kernel.Host
+	machine.InKernel(func() { hosts = machine.Kernel.NewCluster(names...) })
+	for _, host := range hosts {
 		nodes = append(nodes, &simulator{s.files, s.dir, host})
 	}
 	return nodes
 }
 
 func (s *simulator) Disk(dir string) *volume.Volume {
-	return volume.Served(dir, s.host.NewDisk(dir).Answer)
+	var answer func(volume.Request) volume.Reply
+	machine.InKernel(func() { answer = s.host.NewDisk(dir).Answer })
+	return volume.Served(dir, func(request volume.Request) (reply volume.Reply) {
+		machine.InKernel(func() { reply = answer(request) })
+		return reply
+	})
 }
 
 // Executable returns a file that stands for a linked program. It has only the descriptions of the program's sites.
@@ -83,7 +90,7 @@ func (s *simulator) Executable(p *config.Program) *program.Executable {
 		machine.Finish(job.Report{Needs: p.Name})
 	}
 	file := path.Join(job.BinDir, name, p.Name)
-	machine.Kernel.FS.Install(file, syscall.S_IFREG|0o755, machine.Job.Sites[name])
+	machine.InKernel(func() { machine.Kernel.FS.Install(file, syscall.S_IFREG|0o755, machine.Job.Sites[name]) })
 	return &program.Executable{Path: file, Key: name}
 }
 
@@ -100,7 +107,9 @@ func (s *simulator) Run(ctx context.Context, c engine.Command) (engine.Node, err
 }
 
 func (s *simulator) spawn(ctx context.Context, name string, c engine.Command) (_ *simulatedNode, err error) {
-	time.Sleep(machine.Kernel.ExecTime())
+	var delay time.Duration
+	machine.InKernel(func() { delay = machine.Kernel.ExecTime() })
+	time.Sleep(delay)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -126,7 +135,8 @@ func (s *simulator) Start(ctx context.Context, spec engine.Spec) (engine.Node, e
 	if err != nil {
 		return nil, err
 	}
-	fd, _ := kernel.Connect(machine.Test, n.process)
+	var fd int
+	machine.InKernel(func() { fd, _ = kernel.Connect(machine.Test, n.process) })
 	if n.conn, err = controlChannel(fd, spec.Handler); err != nil {
 		return nil, errors.Join(err, n.Kill())
 	}

@@ -32,7 +32,10 @@ func init() {
 	simulation.BeforeRelease = machine.BeforeRelease
 	simulation.BeginOperation = machine.BeginOperation
 	events.IsSimulated = true
-	events.LoggedAt = machine.Kernel.LoggedAt
+	events.LoggedAt = func(path string, offset int64) (at time.Time, ok bool) {
+		machine.InKernel(func() { at, ok = machine.Kernel.LoggedAt(path, offset) })
+		return at, ok
+	}
 	session.NewEngine = func(dir string) engine.Engine { return &simulator{files: process.NewIn(dir), dir: dir} }
 }
 
@@ -66,7 +69,7 @@ func (g Guest) Run(test harness.Test) {
 	test.Instrumented = test.Instrumented && !machine.Job.DefaultSites
 	body := test.Body
 	test.Body = func(t *harness.Trial) {
-		defer machine.Kernel.RestorePower() // or a node's cleanup could wait for a silent peer, and seem to hang
+		defer machine.InKernel(machine.Kernel.RestorePower) // or a node's cleanup could wait for a silent peer, and seem to hang
 		body(t)
 	}
 	machine.Vary(spec.Plan.Vary, spec.Plan.Yields)

@@ -44,7 +44,7 @@ func tagOf(c *netstack.Conn) *tag {
 }
 
 func (s *simulator) Declare(addr, listen string) {
-	s.host.Net.Declare(netip.MustParseAddrPort(addr), netip.MustParseAddrPort(listen))
+	machine.InKernel(func() { s.host.Net.Declare(netip.MustParseAddrPort(addr), netip.MustParseAddrPort(listen)) })
 }
 
 func (s *simulator) Network(engines []placement.Simulator) network.Faults {
@@ -53,13 +53,15 @@ func (s *simulator) Network(engines []placement.Simulator) network.Faults {
 	for _, e := range engines {
 		n.hosts = append(n.hosts, e.(*simulator).host.Net)
 	}
-	for i, from := range n.hosts {
-		for j, to := range n.hosts {
-			l := &link{from.To(to), fault.Target{From: fault.Client + i, To: fault.Client + j}, &n.meter}
-			l.Observer = l
-			n.links = append(n.links, l)
+	machine.InKernel(func() {
+		for i, from := range n.hosts {
+			for j, to := range n.hosts {
+				l := &link{from.To(to), fault.Target{From: fault.Client + i, To: fault.Client + j}, &n.meter}
+				l.Observer = l
+				n.links = append(n.links, l)
+			}
 		}
-	}
+	})
 	return n
 }
 
@@ -87,6 +89,11 @@ func (n *simulatedNetwork) Set(conditions map[network.Pair]network.Condition) er
 	if err := links.CheckLoss(conditions, n.net.CarriesDatagrams); err != nil {
 		return err
 	}
+	machine.InKernel(func() { n.set(conditions) })
+	return nil
+}
+
+func (n *simulatedNetwork) set(conditions map[network.Pair]network.Condition) {
 	var healed []*netstack.Host
 	for _, l := range n.links {
 		c := conditions[network.Pair(l.target)]
@@ -99,11 +106,16 @@ func (n *simulatedNetwork) Set(conditions map[network.Pair]network.Condition) er
 	for _, h := range healed {
 		h.PowerOn()
 	}
-	return nil
 }
 
 func (n *simulatedNetwork) Reset(pairs []network.Pair) (int, error) {
 	return n.reset(func(_ *netstack.Conn, t fault.Target) bool { return slices.Contains(pairs, network.Pair(t)) }), nil
+}
+
+// conns returns the open connections of all clusters.
+func (n *simulatedNetwork) conns() (all []*netstack.Conn) {
+	machine.InKernel(func() { all = n.net.Conns() }) // which drops the others
+	return all
 }
 
 // has reports whether a link belongs to this cluster's network.
@@ -114,7 +126,7 @@ func (n *simulatedNetwork) has(l *netstack.Link) bool {
 
 // reset resets the connections of which either direction is selected, and returns their number.
 func (n *simulatedNetwork) reset(selects func(*netstack.Conn, fault.Target) bool) (count int) {
-	for _, c := range n.net.Conns() {
+	for _, c := range n.conns() {
 		there, back := c.Links()
 		if !n.has(there) { // a probe's, or another cluster's
 			continue
@@ -122,7 +134,7 @@ func (n *simulatedNetwork) reset(selects func(*netstack.Conn, fault.Target) bool
 		up, down := there.Observer.(*link).target, back.Observer.(*link).target
 		spared := up.From == fault.Client && n.meter.SparesIdle(down) && !c.HoldsReply()
 		if !spared && (selects(c, up) || selects(c, down)) {
-			c.Reset()
+			machine.InKernel(c.Reset)
 			count++
 		}
 	}
@@ -131,9 +143,9 @@ func (n *simulatedNetwork) reset(selects func(*netstack.Conn, fault.Target) bool
 
 // eachHalfOpen calls f for each half-open connection of the cluster's nodes.
 func (n *simulatedNetwork) eachHalfOpen(f func(*netstack.Conn)) (count int) {
-	for _, c := range n.net.Conns() {
+	for _, c := range n.conns() {
 		if c.IsHalfOpen() && slices.ContainsFunc(n.hosts[1:], c.EndsAt) {
-			f(c)
+			machine.InKernel(func() { f(c) })
 			count++
 		}
 	}
@@ -150,10 +162,12 @@ func (n *simulatedNetwork) Proxy() fault.Proxy {
 			return nil, &network.Unsupported{Fault: "a tap", Backend: n.Backend(), Why: "Exchanges needs real processes"}
 		},
 		SetSevered: func(severed map[fault.Target]bool) {
-			for _, l := range n.links {
-				l.Severed = severed[l.target]
-			}
-			n.net.Update()
+			machine.InKernel(func() {
+				for _, l := range n.links {
+					l.Severed = severed[l.target]
+				}
+				n.net.Update()
+			})
 		},
 		ResetSevered: func(healing []fault.Target) error {
 			n.reset(func(c *netstack.Conn, t fault.Target) bool { return !c.IsHalfOpen() && slices.Contains(healing, t) })
@@ -167,7 +181,7 @@ func (n *simulatedNetwork) Proxy() fault.Proxy {
 }
 
 func (n *simulatedNetwork) identify() {
-	for _, c := range n.net.Conns() {
+	for _, c := range n.conns() {
 		if up, _ := c.Links(); n.has(up) {
 			up.Observer.Dialed()
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/sim/kernel"
+	"github.com/distkit/dist/internal/sim/machine"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -39,7 +40,7 @@ func (n *simulatedNode) Exit() diagnostics.Exit {
 }
 
 func (n *simulatedNode) Kill() error {
-	n.process.Signal(unix.SIGKILL)
+	machine.InKernel(func() { n.process.Signal(unix.SIGKILL) })
 	if n.conn != nil {
 		n.conn.Close()
 	}
@@ -58,7 +59,7 @@ func (n *simulatedNode) signal(s syscall.Signal) error {
 	if n.process.Exited() {
 		return os.ErrProcessDone
 	}
-	n.process.Signal(s)
+	machine.InKernel(func() { n.process.Signal(s) })
 	return nil
 }
 
@@ -72,5 +73,8 @@ func (n *simulatedNode) UseClock(c *clock.Clock) error {
 }
 
 // SetClock and Exited implement clock.Follower.
-func (n *simulatedNode) SetClock(s clock.Setting) { n.process.Host.SetClock(s.Offset, s.Rate) }
-func (n *simulatedNode) Exited() bool             { return n.process.Exited() }
+func (n *simulatedNode) SetClock(s clock.Setting) {
+	machine.InKernel(func() { n.process.Host.SetClock(s.Offset, s.Rate) })
+}
+
+func (n *simulatedNode) Exited() bool { return n.process.Exited() }

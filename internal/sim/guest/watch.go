@@ -35,25 +35,29 @@ func (n *simulatedNetwork) install(f fault.Watch) (remove func(), err error) {
 		return nil, errors.New("the cluster's messages are being watched already")
 	}
 	w := &watch{Watch: f, pasts: n.pasts()}
-	for _, l := range n.links {
-		if slices.Contains(f.Nodes, l.target.From) {
-			l.Gate = w.enqueue
+	machine.InKernel(func() {
+		for _, l := range n.links {
+			if slices.Contains(f.Nodes, l.target.From) {
+				l.Gate = w.enqueue
+			}
 		}
-	}
+	})
 	go w.run()
 	return func() {
-		for _, l := range n.links {
-			l.Gate = nil
-		}
-		w.isRemoved = true
-		w.changed.Wake()
+		machine.InKernel(func() {
+			for _, l := range n.links {
+				l.Gate = nil
+			}
+			w.isRemoved = true
+			w.changed.Wake()
+		})
 	}, nil
 }
 
 // pasts returns what the open connections have carried, unless the trace has had no room for it.
 func (n *simulatedNetwork) pasts() map[uint32][]fault.Burst {
 	pasts := make(map[uint32][]fault.Burst)
-	for _, c := range n.net.Conns() {
+	for _, c := range n.conns() {
 		pasts[c.ID] = nil
 	}
 	for _, e := range machine.Kernel.Queue.Trace.Effects() {
@@ -83,20 +87,22 @@ func (w *watch) enqueue(s *netstack.Socket) {
 func (w *watch) run() {
 	for !w.isRemoved || len(w.written) > 0 {
 		if len(w.written) == 0 {
-			machine.Kernel.Queue.Await(&w.changed, sched.Never)
+			machine.InKernel(func() { machine.Kernel.Queue.Await(&w.changed, sched.Never) })
 			continue
 		}
 		s := w.written[0]
-		w.written = w.written[1:]
+		machine.InKernel(func() { w.written = w.written[1:] })
 		w.open(s.Conn()).inspect(s)
 	}
 }
 
 func (w *watch) open(c *netstack.Conn) *watched {
-	state := &tagOf(c).watched
+	var state *watched
+	machine.InKernel(func() { state = &tagOf(c).watched })
 	if state.watch != w {
 		up, _ := c.Links()
-		*state = watched{watch: w, gate: w.Open(up.Observer.(*link).target, w.pasts[c.ID])}
+		gate := w.Open(up.Observer.(*link).target, w.pasts[c.ID])
+		machine.InKernel(func() { *state = watched{watch: w, gate: gate} })
 	}
 	return state
 }
@@ -107,23 +113,27 @@ func (c *watched) inspect(s *netstack.Socket) {
 	if c.isHeld[d] {
 		return
 	}
-	c.isHeld[d] = true // the gate may block for a lock
+	c.setHeld(d, true) // the gate may block for a lock
 	for b := s.Gated(); b != nil; b = s.Gated() {
 		if hold := c.gate(d, b); hold != nil {
 			go hold(func(arrives bool) { c.release(s, arrives) })
 			return
 		}
-		s.Admit()
+		machine.InKernel(s.Admit)
 	}
-	c.isHeld[d] = false
+	c.setHeld(d, false)
+}
+
+func (c *watched) setHeld(d fault.Direction, isHeld bool) {
+	machine.InKernel(func() { c.isHeld[d] = isHeld })
 }
 
 func (c *watched) release(s *netstack.Socket, arrives bool) {
 	if !arrives {
-		s.Conn().Reset()
+		machine.InKernel(s.Conn().Reset)
 		return
 	}
-	s.Admit()
-	c.isHeld[directionOf(s.IsServer())] = false
+	machine.InKernel(s.Admit)
+	c.setHeld(directionOf(s.IsServer()), false)
 	c.inspect(s)
 }

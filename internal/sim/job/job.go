@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/datarace"
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
@@ -92,8 +93,8 @@ type Operation struct {
 // An Epilogue is what has happened while a trial that has passed was running on.
 type Epilogue struct {
 	Stuck []facts.Stuck // replaces those of the report
-	// CrashedAfter is the virtual time from the end of the tests until their process has panicked, or exited with an error; 0 if it
-	// has not.
+	// CrashedAfter is the virtual time from the end of the tests until their process has panicked, had a data race, or exited with an
+	// error; 0 if it has not.
 	CrashedAfter time.Duration
 	Inputs       *Inputs // replaces those of the report; may be nil
 	Record       *record.Record
@@ -105,11 +106,12 @@ type OrdinaryRun struct {
 	IsCutOff  bool // see Job.CutOff
 	HasFaults bool
 
-	Output    []byte // see package transcript
-	Summary   []byte // a summary.Report, as JSON
-	Exit      string // "exit status 2"; "" for the status 0
-	Hang      *Hang  // where it is, if it has not exited
-	Artifacts string // the directory of Report.Files
+	Output    []byte            // see package transcript
+	Races     []datarace.Report // of all processes; a test may also print such a text itself, so Output cannot tell
+	Summary   []byte            // a summary.Report, as JSON
+	Exit      string            // "exit status 2"; "" for the status 0
+	Hang      *Hang             // where it is, if it has not exited
+	Artifacts string            // the directory of Report.Files
 }
 
 // A Hang is the state of an ordinary test that has not finished.
@@ -146,6 +148,20 @@ const (
 	MaxMemory = 2 << 30          // resident bytes
 	MaxOutput = 64 << 20         // bytes that an ordinary test prints
 )
+
+// Limits are those that depend on the build.
+type Limits struct {
+	Turn   time.Duration
+	Memory int64
+}
+
+// LimitsOf returns MaxTurn and MaxMemory, with room for the race detector if the binary has that.
+func LimitsOf(hasDetector bool) Limits {
+	if hasDetector {
+		return Limits{10 * MaxTurn, 4 * MaxMemory}
+	}
+	return Limits{MaxTurn, MaxMemory}
+}
 
 // The exit statuses with which the edited runtime gives up. It prints stack traces, and no Report.
 const (

@@ -81,7 +81,10 @@ func describeHang(isCutOff bool) *job.Hang {
 		return h
 	}
 	obstacles := make(chan []string, 1)
-	startGoroutine(bodyOf(Test).handle, func() { obstacles <- OnHang(isCutOff) })
+	startGoroutine(bodyOf(Test).handle, func() {
+		hide() // nothing orders this goroutine after those of the test
+		obstacles <- OnHang(isCutOff)
+	})
 	select {
 	case h.Obstacles = <-obstacles:
 	case <-time.After(patience.Interval): // it may need a lock that the test holds

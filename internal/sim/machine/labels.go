@@ -35,6 +35,7 @@ func followOperations() {
 
 // BeginOperation labels the calling goroutine until it calls end. It does nothing unless the job has Follow.
 func BeginOperation(client int, call time.Time) (end func()) {
+	defer enter()()
 	if !Job.Follow {
 		return func() {}
 	}
@@ -42,6 +43,7 @@ func BeginOperation(client int, call time.Time) (end func()) {
 	label := uint32(len(operations))
 	labelsOfCaller().own = label
 	return func() {
+		defer enter()()
 		operations[label-1].HasEnded = true
 		labelsOfCaller().own = 0
 	}

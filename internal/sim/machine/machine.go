@@ -91,7 +91,8 @@ func run() (r job.Report) {
 	setKernel((*body).call)
 	setAnswer((*body).answer, Job.Ordinary)
 	setBeforeExit((*body).beforeExit)
-	setLimits(job.MaxTurn, job.MaxCPU, job.MaxMemory, checkers)
+	limits := job.LimitsOf(hasDetector())
+	setLimits(limits.Turn, job.MaxCPU, limits.Memory, checkers)
 	watchEvents()
 	if Job.Follow {
 		followOperations()
@@ -210,6 +211,7 @@ func IsLinked(program string) bool { return findProgram(program) >= 0 }
 
 // Start starts a program that is linked in. It first runs when the caller blocks.
 func Start(h *kernel.Host, program string, c kernel.Command, args, env []string) (*kernel.Process, error) {
+	defer enter()()
 	c.Args, c.Env = args, env
 	return h.Start(c, func(p *kernel.Process, seed uint64) kernel.Body {
 		b := &body{process: p, budget: yield.Budget{Quantum: h.Quantum}}
@@ -224,6 +226,7 @@ func HasForked() bool { return Job.Fork != nil && now() >= Job.Fork.At }
 
 // NodeStacks returns the goroutine dumps of the nodes, by their names. No node may call it.
 func NodeStacks() map[string]string {
+	defer enter()()
 	dumps := make(map[string]string)
 	for _, p := range Kernel.Processes() {
 		if p != Test {
@@ -241,15 +244,20 @@ func CPU() time.Duration {
 
 // Finish ends the simulation. It does not return.
 func Finish(r job.Report) {
+	defer enter()()
 	reports <- withTrace(r)
 	select {}
 }
 
 // FinishWithTest sets the report for the case that the test binary goes on to pass.
-func FinishWithTest(r job.Report) { provisional = new(withTrace(r)) }
+func FinishWithTest(r job.Report) {
+	defer enter()()
+	provisional = new(withTrace(r))
+}
 
 // Refuse ends the simulation without a verdict, for a problem that the calling goroutine has met. It does not return.
 func Refuse(problem string) {
+	defer enter()()
 	noteEnd()
 	stack := make([]byte, 16<<10)
 	Finish(job.Report{Problem: problem, Stack: string(stack[:runtime.Stack(stack, false)])})

@@ -113,7 +113,7 @@ func runOn(first budget, processes ...*kernel.Process) []facts.Stuck {
 		return stuck
 	}
 	isRunningOn = true
-	setLimits(time.Second, job.MaxCPU, job.MaxMemory, nil)
+	setLimits(time.Second, job.MaxCPU, job.LimitsOf(hasDetector()).Memory, nil)
 	if first.spend(func() bool { return true }) {
 		began := now()
 		isUnconfirmed := func(g userGoroutine) bool { return g.waitsForLock() && g.waited >= now()-began && !g.isStuck() }

@@ -118,6 +118,15 @@ func currentTest() string
 //go:linkname currentGoroutine runtime.simCurrentGoroutine
 func currentGoroutine() uint64
 
+//go:linkname hasDetector runtime.simHasDetector
+func hasDetector() bool
+
+//go:linkname hide runtime.simHide
+func hide()
+
+//go:linkname show runtime.simShow
+func show()
+
 // driver implements sched.Driver.
 type driver struct{}
 
@@ -169,5 +178,6 @@ func (b *body) stacks() string {
 func (b *body) flush() {
 	if output := takeOutput(b.handle); len(output) > 0 {
 		b.process.Print(output)
+		b.noteRaces(output)
 	}
 }

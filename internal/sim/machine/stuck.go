@@ -41,6 +41,7 @@ type release struct {
 
 // BeforeRelease is called by the test's process before it stops or resets the nodes of a cluster.
 func BeforeRelease() {
+	defer enter()()
 	if !Job.FindStuck {
 		return
 	}

@@ -18,6 +18,7 @@ var chooser *yield.Chooser
 
 // Vary ends the calm in which a simulation starts. sites restricts the yields, unless it is empty.
 func Vary(odds vary.Odds, sites []string) {
+	defer enter()()
 	Kernel.Queue.Vary(odds)
 	chooser = yield.New(Kernel.Queue, odds[vary.Yield], sites, framesAt)
 	chooser.NoPauses = slices.Contains(Job.Without, vary.Pause)

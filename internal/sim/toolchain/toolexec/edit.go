@@ -26,6 +26,13 @@ type edit struct {
 	anchor, replacement string
 	repeated            bool   // the anchor may occur any number of times; otherwise exactly once in its package
 	arch                string // the only GOARCH that has the anchor, or ""
+	needsRace           bool   // it applies only under -race
+}
+
+// A target says what a package is compiled for.
+type target struct {
+	goarch string
+	isRace bool
 }
 
 func replace(anchor, with string) edit { return edit{anchor: anchor, replacement: with} }
@@ -81,6 +88,9 @@ func editedPackages() []string { return slices.Sorted(maps.Keys(edits)) }
 // keyOf returns a hash of all changes to a package.
 func keyOf(pkg string) string {
 	state := fmt.Append(nil, edits[pkg])
+	if pkg == "runtime" {
+		state = fmt.Append(state, raceAssembly)
+	}
 	for _, f := range addedTo(pkg, "") {
 		state = append(state, f.text...)
 	}
@@ -97,13 +107,21 @@ func addedTo(pkg, dir string) (files []*file) {
 	return files
 }
 
-// editPackage applies the edits of a package to its files, and returns them with the added ones. It fails if an anchor is missing
-// or ambiguous.
-func editPackage(pkg, goarch string, files []*file) ([]*file, error) {
-	for _, e := range edits[pkg] {
-		if e.arch != "" && e.arch != goarch {
-			continue
-		}
+// editPackage applies the edits of a package to its files, and returns them with the added ones. Of those, sim_race.go and
+// sim_norace.go depend on -race.
+func editPackage(pkg string, t target, files []*file) ([]*file, error) {
+	own := slices.DeleteFunc(slices.Clone(edits[pkg]), func(e edit) bool { return e.arch != "" && e.arch != t.goarch || e.needsRace && !t.isRace })
+	unwanted := "sim_race.go"
+	if t.isRace {
+		unwanted = "sim_norace.go"
+	}
+	more := slices.DeleteFunc(addedTo(pkg, filepath.Dir(files[0].path)), func(f *file) bool { return filepath.Base(f.path) == unwanted })
+	return append(files, more...), apply(own, pkg, files)
+}
+
+// apply fails if an anchor is missing or ambiguous.
+func apply(list []edit, pkg string, files []*file) error {
+	for _, e := range list {
 		found := 0
 		for _, f := range files {
 			if n := strings.Count(f.text, e.anchor); n > 0 {
@@ -113,10 +131,10 @@ func editPackage(pkg, goarch string, files []*file) ([]*file, error) {
 		}
 		isAmbiguous := found > 1 && !e.repeated
 		if found == 0 || isAmbiguous {
-			return nil, fmt.Errorf("edit package %s: its source has %q %d times: use an unmodified release of Go, or upgrade github.com/distkit/dist", pkg, e.anchor, found)
+			return fmt.Errorf("edit package %s: its source has %q %d times: use an unmodified release of Go, or upgrade github.com/distkit/dist", pkg, e.anchor, found)
 		}
 	}
-	return append(files, addedTo(pkg, filepath.Dir(files[0].path))...), nil
+	return nil
 }
 
 // restoreMain undoes the renaming of a program's package, so that its types print as they do in a real process.

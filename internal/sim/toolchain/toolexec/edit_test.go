@@ -3,10 +3,13 @@
 package main
 
 import (
+	"go/build"
 	"go/parser"
 	"go/token"
 	"os/exec"
+	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,14 +21,26 @@ func TestEditsApply(t *testing.T) {
 	if err := support.Platform(runtime.GOOS, runtime.GOARCH, runtime.Version()); err != nil {
 		t.Skip(err)
 	}
-	for _, goarch := range []string{"amd64", "arm64"} {
-		t.Run(goarch, func(t *testing.T) { applyEdits(t, goarch) })
-	}
+	t.Run("amd64", func(t *testing.T) { applyEdits(t, target{goarch: "amd64"}) })
+	t.Run("arm64", func(t *testing.T) { applyEdits(t, target{goarch: "arm64"}) })
+	t.Run("race", func(t *testing.T) {
+		applyEdits(t, target{goarch: "amd64", isRace: true})
+		f, err := readFile(filepath.Join(build.Default.GOROOT, "src/runtime", raceFile))
+		if err == nil {
+			err = apply(raceAssembly, "runtime", []*file{f})
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	})
 }
 
-func applyEdits(t *testing.T, goarch string) {
+func applyEdits(t *testing.T, to target) {
 	list := exec.Command("go", append([]string{"list", `-f={{.ImportPath}}{{range .GoFiles}}{{"\t"}}{{$.Dir}}/{{.}}{{end}}`}, editedPackages()...)...)
-	list.Env = append(list.Environ(), "CGO_ENABLED=0", "GOARCH="+goarch)
+	list.Env = append(list.Environ(), "CGO_ENABLED=0", "GOARCH="+to.goarch)
+	if to.isRace {
+		list.Args = slices.Insert(list.Args, 2, "-tags=race") // -race would need a C compiler
+	}
 	out, err := list.Output()
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +55,7 @@ func applyEdits(t *testing.T, goarch string) {
 			}
 			files = append(files, f)
 		}
-		if files, err = editPackage(fields[0], goarch, files); err != nil {
+		if files, err = editPackage(fields[0], to, files); err != nil {
 			t.Error(err)
 		}
 		for _, f := range files {
@@ -64,7 +79,7 @@ func TestEditsKeepLines(t *testing.T) {
 func TestAnchorMustBeUnique(t *testing.T) {
 	anchor := edits["math/rand"][0].anchor
 	for _, text := range []string{"", anchor + anchor} {
-		if _, err := editPackage("math/rand", "amd64", []*file{{text: text}}); err == nil || !strings.Contains(err.Error(), anchor) {
+		if _, err := editPackage("math/rand", target{goarch: "amd64"}, []*file{{text: text}}); err == nil || !strings.Contains(err.Error(), anchor) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

@@ -66,7 +66,7 @@ var contextYields = []edit{yieldBefore("(c *cancelCtx) Err() error", "Err")}
 // At its system call, a read or a write already holds the descriptor's lock, so no other could overtake it there.
 var pollYields = []edit{
 	onEntry("(fd *FD) readLock() error", `simOfferIO("before Read")`),
-	onEntry("(fd *FD) writeLock() error", `if fd.Sysfd > 2 { simOfferIO("before Write") }`), // a new log line must change no run
+	onEntry("(fd *FD) writeLock() error", `if !fd.simIsLog() { simOfferIO("before Write") }`), // a new log line must change no run
 }
 
 // A yield while this flag is set lets the runtime notice concurrent map writes, as it does on real processors.

@@ -71,6 +71,8 @@ func prepare(args []string) ([]string, error) {
 		err = addSimulator(command[slices.Index(command, "-importcfg")+1])
 	} else if filepath.Base(command[0]) == "cover" && slices.Contains(command, "-pkgcfg") {
 		err = coverOriginals(command)
+	} else if filepath.Base(command[0]) == "asm" {
+		err = assemble(command)
 	}
 	return slices.Concat(wrapper, command), err
 }
@@ -119,9 +121,10 @@ func compile(command []string, isProgram bool) ([]string, error) {
 	}
 	slices.Reverse(files)
 	var err error
+	t := target{goarch: os.Getenv("GOARCH"), isRace: slices.Contains(command, "-race")} // the go command always sets the variable
 	if isProgram {
 		restoreMain(files)
-	} else if files, err = editPackage(value("-p"), os.Getenv("GOARCH"), files); err != nil { // the go command always sets it
+	} else if files, err = editPackage(value("-p"), t, files); err != nil {
 		return nil, err
 	}
 	for _, f := range files {
