@@ -29,10 +29,11 @@ func (p project) putPlan(test string, file faultplan.File) {
 func TestEachVariationHasItsBug(t *testing.T) {
 	t.Parallel()
 	all := vary.Odds{}
-	for _, row := range vary.Table {
+	rows := slices.DeleteFunc(slices.Clone(vary.Table), vary.Row.IsRare) // no search has those
+	for _, row := range rows {
 		all[row.Kind] = 2
 	}
-	for _, row := range vary.Table {
+	for _, row := range rows {
 		t.Run(string(row.Kind), func(t *testing.T) {
 			p := newProject(t, searches)
 			way := "WAY=" + string(row.Kind)

@@ -27,11 +27,7 @@ const (
 
 // shrunkPlan returns the plan of a shrunk trial. Its job needs the yields too.
 func shrunkPlan(seed uint64, to vary.Shrunk) faultplan.Plan {
-	p := faultplan.Plan{Seed: seed, Schedule: to.Schedule, Vary: to.Odds}
-	if len(to.Yields) > 0 {
-		p.Vary = to.Odds.With(vary.Yield, 1)
-	}
-	return p
+	return faultplan.Plan{Seed: seed, Schedule: to.Schedule, Vary: to.Odds.ForYields(to.Yields)}
 }
 
 // A jobRunner runs a job, and reports whether it has had the failure in question, and which that is.

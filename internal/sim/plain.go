@@ -27,17 +27,17 @@ type PlainTrial struct {
 	Without []vary.Kind    // see job.Job
 	Timing  *job.Timing    // may be nil
 	Singles *[]vary.Single // see job.Job
+
+	StallLimit time.Duration // see job.Job
 }
 
-// NewPlainTrial returns the trial of a seed, without some variations or parts of them.
-func NewPlainTrial(seed uint64, without []vary.Kind) PlainTrial {
+// NewPlainTrial returns the trial of a seed, with some rare variations, and without some variations or parts of them.
+func NewPlainTrial(seed uint64, with, without []vary.Kind) PlainTrial {
 	t := PlainTrial{Plan: faultplan.Plan{Seed: seed}, Without: without}
 	if !faultplan.IsLean(seed) {
 		t.Plan.Vary = vary.Draw(seed)
 	}
-	for _, kind := range without {
-		t.Plan.Vary = t.Plan.Vary.With(kind, 0)
-	}
+	t.Plan.Vary = t.Plan.Vary.WithRare(with).Without(without)
 	return t
 }
 
@@ -118,6 +118,7 @@ func (s *Simulator) DebugPlain(ctx context.Context, t PlainTrial, fingerprint st
 func (s *Simulator) plainJob(t PlainTrial) job.Job {
 	j := s.newJob(trial.Spec{Plan: t.Plan, Without: t.Without, Discard: true})
 	j.Plain, j.Singles = &job.Plain{Timing: t.Timing}, t.Singles
+	j.StallLimit = t.StallLimit
 	return j
 }
 

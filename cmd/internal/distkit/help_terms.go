@@ -65,8 +65,12 @@ func termHelp(name string) string {
 	}
 	for _, row := range vary.Table {
 		if string(row.Kind) == name {
+			trials := "Some simulated trials"
+			if row.IsRare() {
+				trials = "Under go tool distkit simulate with -for or -with, some trials"
+			}
 			return "The variation " + name + "\n\n" + plain(row.Effect) + "\n" +
-				wrap("", "Some simulated trials have this behavior, which Go or Linux allows. "+row.Source+`: "`+row.Quote+`"`)
+				wrap("", trials+" have this behavior, which Go or Linux allows. "+row.Source+`: "`+row.Quote+`"`)
 		}
 	}
 	return ""

@@ -50,6 +50,7 @@ slow machine is only a warning. Passes are cached.
   -strict         let warnings fail
   -known FILE     do not fail for the failures that FILE lists
   -accept         add this run's failures to that file
+  -with LIST      add rare variations, such as stall, to -seed or to every other seed
   -without LIST   switch variations off, such as pause,short-read
   -date DATE      when the simulated clock starts; by default, at noon tomorrow in UTC
   -leaks          fail a test that leaves a goroutine stuck for good
@@ -105,7 +106,8 @@ func setupSimulate(own *flag.FlagSet) action {
 		r.Shrunk = &shrunk
 		return err
 	})
-	own.Func("without", "", r.readWithout)
+	own.Func("with", "", readKinds(&r.With, "rare variation", vary.Rare()))
+	own.Func("without", "", readKinds(&r.Without, "variation", vary.Switches()))
 	own.StringVar(&r.knownFile, "known", "", "")
 	own.BoolVar(&r.Accept, "accept", false, "")
 	own.BoolVar(&r.Strict, "strict", false, "")

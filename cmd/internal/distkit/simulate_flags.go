@@ -120,15 +120,18 @@ func readShuffle(text string) (string, error) {
 	return strings.TrimPrefix(text, "off"), nil
 }
 
-func (r *simulateRun) readWithout(list string) error {
-	for name := range strings.SplitSeq(list, ",") {
-		kind := vary.Kind(strings.TrimSpace(name))
-		if !slices.Contains(vary.Switches(), kind) {
-			return fmt.Errorf("there is no variation %q: use some of %s", name, vary.Join(vary.Switches()))
+// readKinds returns the function for a flag that lists some of the allowed kinds.
+func readKinds(to *[]vary.Kind, noun string, allowed []vary.Kind) func(string) error {
+	return func(list string) error {
+		for name := range strings.SplitSeq(list, ",") {
+			kind := vary.Kind(strings.TrimSpace(name))
+			if !slices.Contains(allowed, kind) {
+				return fmt.Errorf("there is no %s %q: use some of %s", noun, name, vary.Join(allowed))
+			}
+			*to = append(*to, kind)
 		}
-		r.Without = append(r.Without, kind)
+		return nil
 	}
-	return nil
 }
 
 // readKnown reads the file of -known. Only -accept may create it, so that a mistyped name is noticed.

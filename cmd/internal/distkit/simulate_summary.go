@@ -39,7 +39,7 @@ func (r *simulateRun) tell(s *suite.Summary) (err error) {
 func (r *simulateRun) moreCommand() string {
 	words := []string{r.Command.Simulate, "-for=" + output.Longer(r.For).String()}
 	args := slices.DeleteFunc(slices.Clone(r.Command.Flags), func(flag string) bool { return strings.HasPrefix(flag, "-date=") && !r.HasDate })
-	for _, own := range [][2]string{{"-known=", r.knownFile}, {"-without=", vary.Join(r.Without)}, {"-shuffle=", r.Shuffle}} {
+	for _, own := range [][2]string{{"-known=", r.knownFile}, {"-with=", vary.Join(r.With)}, {"-without=", vary.Join(r.Without)}, {"-shuffle=", r.Shuffle}} {
 		if own[1] != "" {
 			args = append(args, own[0]+own[1])
 		}

@@ -32,6 +32,7 @@ type Failure struct {
 	Run     string      `toml:"run,omitempty"`
 	Skip    string      `toml:"skip,omitempty"`
 	Shuffle string      `toml:"shuffle,omitempty"`
+	With    []vary.Kind `toml:"with,omitempty"`
 	Without []vary.Kind `toml:"without,omitempty"`
 }
 

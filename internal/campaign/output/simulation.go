@@ -60,11 +60,13 @@ func Needs(odds vary.Odds, proven []vary.Kind) (lines []string) {
 	return lines
 }
 
-// Yields says where the goroutines of a failed trial have yielded, if those places are few.
+// Yields says where the goroutines of a failed trial have yielded, if those places are few, and where one has stalled.
 func Yields(odds vary.Odds, yielded []vary.Yielded) (lines []string) {
-	if len(yielded) <= maxYields && odds[vary.Yield] > 0 {
-		for _, y := range yielded {
-			site := strings.ReplaceAll(sitename.Brief(y.Site), "%2e", ".") // the linker escapes the dot of a path such as nats.go
+	for _, y := range yielded {
+		site := strings.ReplaceAll(sitename.Brief(y.Site), "%2e", ".") // the linker escapes the dot of a path such as nats.go
+		if y.Stall > 0 {
+			lines = append(lines, fmt.Sprintf("a goroutine stalled for %v at %s, in %s", y.Stall, y.Place, site))
+		} else if len(yielded) <= maxYields && odds[vary.Yield] > 0 {
 			lines = append(lines, fmt.Sprintf("a goroutine yielded at %s, in %s", y.Place, site))
 		}
 	}

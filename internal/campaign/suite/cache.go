@@ -116,7 +116,7 @@ func (r *run) cacheFile(p *program.SuitePackage) string {
 	}
 	key, _ := json.Marshal([]any{ // plain data
 		r.Version, p.Key, p.Path, p.Dir, r.Dir, os.Getuid(), os.Getgid(), r.Command, r.knownOf(p.Path),
-		r.Selection, r.TestFlags, r.Args, r.Seeds, r.Date, r.Timeout, r.Without, r.Shuffle, r.Leaks, r.Cover, r.KeepLogs,
+		r.Selection, r.TestFlags, r.Args, r.Seeds, r.Date, r.Timeout, r.With, r.Without, r.Shuffle, r.Leaks, r.Cover, r.KeepLogs,
 	})
 	return filepath.Join(r.CacheDir, fmt.Sprintf("%x", sha256.Sum256(key)))
 }

@@ -34,6 +34,11 @@ type occurrence struct {
 // is reports whether a failure is the same one, in any trial.
 func (o occurrence) is(f sim.PlainFailure) bool { return f.Test == o.Test && f.Origin() == o.Origin() }
 
+// isCostlyHang reports whether the failure takes too long to repeat it many times.
+func (o occurrence) isCostlyHang() bool {
+	return (o.How == sim.Hang || o.How == sim.Deadlock) && o.run.CPU > usualCost
+}
+
 // in returns the same failure in another trial.
 func (o occurrence) in(a attempt) (_ occurrence, occurs bool) {
 	if i := slices.IndexFunc(a.run.Failures, o.is); i >= 0 {
@@ -96,6 +101,9 @@ func (e *evidence) add(a attempt) {
 	if a.isCalm() {
 		e.calmTrials++
 	}
+	// A check that a timeout has expired during a computation fails with every seed, and passes on real Go. A stall can let it pass
+	// here too, which would make it a flake.
+	isRare := len(a.recipe.with) > 0
 	origins := make(map[string][]string)
 	for _, f := range a.run.Failures {
 		origins[f.Test] = append(origins[f.Test], f.Origin())
@@ -107,6 +115,7 @@ func (e *evidence) add(a attempt) {
 		case t.Verdict == transcript.Skip && origins[t.Name] == nil:
 			r.skips = true
 			e.noteDenial(a, t.Name)
+		case isRare:
 		case t.Verdict != "", isStopped, origins[t.Name] != nil:
 			r.addEnding(a, origins[t.Name])
 			isWhole := !slices.ContainsFunc(a.omitted, func(name string) bool { return transcript.Contains(t.Name, name) })
@@ -115,7 +124,7 @@ func (e *evidence) add(a attempt) {
 			}
 		}
 	}
-	if a.run.Stop == nil {
+	if a.run.Stop == nil && !isRare {
 		e.record("").addEnding(a, origins[""])
 	}
 	for _, l := range a.run.Limits {

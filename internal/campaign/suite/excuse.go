@@ -35,6 +35,11 @@ func (e *excuse) or(other *excuse) *excuse {
 	return &both
 }
 
+// timingFor returns the timing for a trial. A stall may go on for long after the wait that it has spoiled.
+func (e *excuse) timingFor(run sim.PlainRun) *job.Timing {
+	return &job.Timing{Places: e.timing.Places, Slack: e.timing.Slack + vary.StallIn(run.Facts.Yielded)}
+}
+
 const (
 	// otherSchedules is how many schedules have to pass without the part of the variation.
 	otherSchedules = 10
@@ -107,7 +112,7 @@ func (s *search) findExcuse(ctx context.Context, o occurrence, least shrunk) (fo
 			t.Plan.Yields = append(t.Plan.Yields, y.Site)
 		}
 	}
-	if t.Plan.Vary[vary.Yield] > 0 && !slices.Contains(t.Without, vary.Pause) {
+	if t.Plan.Vary[vary.Yield]+t.Plan.Vary[vary.Stall] > 0 && !slices.Contains(t.Without, vary.Pause) {
 		found = e.slowMachine(t)
 	}
 	if found == nil && t.Plan.Vary[vary.ShortRead] > 0 && !slices.Contains(t.Without, vary.SplitWrite) {
@@ -141,7 +146,7 @@ func (e *experiment) slowMachine(t sim.PlainTrial) *excuse {
 		return nil
 	}
 	for _, suspect := range suspects(watched.Spans, at) {
-		t.Timing = &suspect.timing
+		t.Timing = suspect.timingFor(watched)
 		if !e.getsPast(t, at) || !e.failsWithPlacebo(t) {
 			continue
 		}
@@ -205,7 +210,7 @@ func (s *search) isExcused(ctx context.Context, old *excuse, o occurrence) (bool
 		return false, nil
 	}
 	if old.need == policy.SlowMachine {
-		t.Timing = &old.timing
+		t.Timing = old.timingFor(o.run)
 	} else {
 		t.Without = append(slices.Clip(t.Without), old.part)
 	}

@@ -86,7 +86,7 @@ func (s *search) investigate(ctx context.Context, c *failureCase) (err error) {
 	}
 
 	least, needs := s.fewestVariations(ctx, o), ""
-	if c.Kind == policy.Check {
+	if least, err = s.shortestStall(ctx, o, least); err == nil && c.Kind == policy.Check {
 		if c.excuse, err = s.findExcuse(ctx, o, least); c.excuse != nil {
 			c.Needs, needs = c.excuse.need, c.excuse.text
 		}
@@ -101,10 +101,8 @@ func (s *search) showCause(ctx context.Context, c *failureCase, o occurrence, le
 	why := s.simulatorOf(s.pkg, o.whole(), "").ExplainPlain(ctx, least.PlainTrial, o.PlainFailure, s.Verbose)
 	if why != nil {
 		least.yielded = why.Yielded
-		if why.IsMinimal && len(why.Yields) == 0 {
-			least.Plan = least.Plan.Without(vary.Yield)
-		} else if why.IsMinimal {
-			least.proven = append(least.proven, vary.Yield)
+		if why.IsMinimal {
+			least.Plan.Vary, least.proven = least.Plan.Vary.ForYields(why.Yields), append(least.proven, vary.Yield, vary.Stall)
 		}
 	}
 	if needs != "" {
@@ -157,7 +155,7 @@ func (s *search) findingOf(o occurrence, seeds int) *Finding {
 	}
 	f.Entry = known.Failure{
 		Package: s.pkg.Path, Test: o.Test, Signature: id.Signature, Code: id.Code,
-		Seed: c.seed, Shuffle: c.shuffle, Without: c.without,
+		Seed: c.seed, Shuffle: c.shuffle, With: c.with, Without: c.without,
 	}
 	f.Entry.Run, f.Entry.Skip = c.patterns()
 	f.Text = result.Text{
@@ -234,11 +232,10 @@ func (s *search) fewestVariations(ctx context.Context, o occurrence) shrunk {
 	for _, kind := range o.run.Facts.Unused {
 		least.Plan = least.Plan.Without(kind)
 	}
-	isCostlyHang := (o.How == sim.Hang || o.How == sim.Deadlock) && o.run.CPU > usualCost
 	if o.recipe.shrunk != nil {
 		least.proven = slices.Collect(maps.Keys(least.Plan.Vary))
 	}
-	if o.recipe.shrunk != nil || least.Plan.Vary == nil || isCostlyHang {
+	if o.recipe.shrunk != nil || least.Plan.Vary == nil || o.isCostlyHang() {
 		return least
 	}
 	// The shrinker sees only this failure, whatever else a trial has.

@@ -68,7 +68,7 @@ func (r *run) replayKnown(ctx context.Context, p *Package) error {
 		}
 		t := p.testOf(entry.Test)
 		s := &search{run: r, pkg: p, test: t, seeds: 1}
-		c := recipe{Selection: sim.Selection{Run: entry.Run, Skip: entry.Skip}, seed: entry.Seed, without: entry.Without, shuffle: entry.Shuffle}
+		c := recipe{Selection: sim.Selection{Run: entry.Run, Skip: entry.Skip}, seed: entry.Seed, with: entry.With, without: entry.Without, shuffle: entry.Shuffle}
 		if tests := slices.DeleteFunc(slices.Clone(p.built.Tests), func(name string) bool { return !c.Selects(name) }); len(tests) == 1 {
 			c.top = tests[0]
 		}

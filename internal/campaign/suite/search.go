@@ -145,6 +145,7 @@ func (s *search) trySeeds(ctx context.Context, n int) error {
 	var wg sync.WaitGroup
 	for i := range n {
 		c := s.base.withSeed(s.nextSeed())
+		c.with = s.rareKinds(s.seeds+i, c.seed)
 		if isReplayed := s.seeds == 0 && (s.isTogether() || len(s.pkg.searches) == 1); isReplayed {
 			c.shrunk = s.Shrunk
 		}
@@ -173,6 +174,7 @@ func (s *search) attempt(ctx context.Context, c recipe, omitted []string) (attem
 	a := attempt{recipe: c, omitted: slices.Clone(omitted)}
 	var err error
 	a.run, err = s.rerun(ctx, a, c.trial())
+	a.recipe.with = a.usedRare()
 	return a, err
 }
 

@@ -23,13 +23,14 @@ type recipe struct {
 	sim.Selection
 	top     string // the only test that the Selection has; "" if it has several
 	seed    uint64
+	with    []vary.Kind // the rare variations
 	without []vary.Kind
 	shrunk  *vary.Shrunk // nil for all that the seed draws
 	shuffle string       // the number for -shuffle; "" for the order of the source
 }
 
 func (c recipe) trial() sim.PlainTrial {
-	t := sim.NewPlainTrial(c.seed, c.without)
+	t := sim.NewPlainTrial(c.seed, c.with, c.without)
 	if c.shrunk != nil {
 		return t.Shrunk(*c.shrunk)
 	}
@@ -147,6 +148,9 @@ func (r *run) command(p *Package, c recipe) string {
 	command := r.Command
 	run, skip := c.patterns()
 	command.Pattern, command.Flags = run, slices.Concat([]string{fmt.Sprint("-seed=", c.seed)}, command.Flags)
+	if len(c.with) > 0 {
+		command.Flags = append(command.Flags, "-with="+vary.Join(c.with))
+	}
 	if len(c.without) > 0 {
 		command.Flags = append(command.Flags, "-without="+vary.Join(c.without))
 	}

@@ -42,6 +42,7 @@ type Options struct {
 	For      time.Duration // how long to try new seeds, for all tests together
 	Date     time.Time     // when the simulated clock starts
 	HasDate  bool          // the user has named it
+	With     []vary.Kind   // the rare variations of Seed, and of every other seed; if nil, For draws some
 	Without  []vary.Kind   // what no trial varies
 	Timeout  time.Duration // in real time, for each trial and each run of go test; 0 for none
 	Parallel int           // how many trials run at once

@@ -24,7 +24,7 @@ const MaxSingles = 100_000
 // Shrunk says how the trial of a seed has been shrunk. Its text is a part of replay commands, so that form can never change.
 type Shrunk struct {
 	Schedule uint64   // see faultplan.Plan
-	Odds     Odds     // without Yield
+	Odds     Odds     // without Yield and Stall
 	Yields   []Single // in their order
 }
 
@@ -34,7 +34,7 @@ func NewShrunk(schedule uint64, odds Odds, yields []Single) *Shrunk {
 	if len(yields) > most {
 		return nil
 	}
-	return &Shrunk{Schedule: schedule, Odds: odds.With(Yield, 0), Yields: yields}
+	return &Shrunk{Schedule: schedule, Odds: odds.ForYields(nil), Yields: yields}
 }
 
 // String returns the schedule, and the variations and the yields that are left: "0,short-read:2,1kx3ab:4:8,9fq01z:1:500us".

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 )
 
 // A Kind names a choice. Saved plans have these names, so they can never change.
@@ -25,6 +26,11 @@ const (
 	CoarseTime     Kind = "coarse-file-time"
 	Interrupt      Kind = "interrupt"
 	SlowStart      Kind = "slow-start"
+)
+
+// The rare kinds; see Row.IsRare.
+const (
+	Stall Kind = "stall"
 )
 
 // These are the parts of two kinds that only a slow machine, or another network, would have. They are not drawn, but can be
@@ -63,7 +69,9 @@ type Row struct {
 
 	Source, Quote string // what allows it
 
-	odds []int // a trial that is not calm draws one of these; see Odds
+	odds     []int  // a trial that is not calm draws one of these; see Odds
+	rareOdds int    // instead, for a rare kind
+	caseOf   []Kind // switching one of these off does that for this kind too
 }
 
 // Table has all kinds. The table in docs/reference/simulation.md is generated from it. Add rows at the end, so that seeds keep
@@ -119,6 +127,12 @@ var Table = []Row{
 		Source: "sched(7)",
 		Quote:  "The thread to run is chosen … based on a dynamic priority",
 	},
+	{
+		Kind: Stall, Need: "a goroutine that stalls", rareOdds: 1, caseOf: []Kind{Yield, Pause},
+		Effect: "One goroutine pauses once, for 8 to 512 ms. If that outlasts a timeout of the code under test, the failure is not a [warning](#warnings).",
+		Source: "sched(7)",
+		Quote:  "All scheduling is preemptive",
+	},
 }
 
 // Odds say what a trial varies, and how much: n stands for one occasion in n. A trial without any is calm.
@@ -138,7 +152,9 @@ func Draw(seed uint64) Odds {
 	}
 	var odds Odds
 	for _, row := range Table {
-		odds = odds.With(row.Kind, row.odds[r.IntN(len(row.odds))])
+		if !row.IsRare() {
+			odds = odds.With(row.Kind, row.odds[r.IntN(len(row.odds))])
+		}
 	}
 	return odds
 }
@@ -186,4 +202,6 @@ func (o Odds) Validate() error {
 type Yielded struct {
 	Site  string // the function and the operation, which survive edits: "main.(*Store).Put: after Unlock"
 	Place string // "store.go:42"
+
+	Stall time.Duration `json:",omitzero"` // its length, if this is the trial's stall
 }

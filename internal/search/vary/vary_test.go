@@ -16,7 +16,11 @@ var update = flag.Bool("update", false, "rewrite the table in docs/reference/sim
 func TestManual(t *testing.T) {
 	table := "| Name | What happens | What allows it |\n|---|---|---|\n"
 	for _, row := range vary.Table {
-		table += fmt.Sprintf("| `%s` | %s | %s: \"%s\" |\n", row.Kind, row.Effect, row.Source, row.Quote)
+		name := "`" + string(row.Kind) + "`"
+		if row.IsRare() {
+			name += " (rare)"
+		}
+		table += fmt.Sprintf("| %s | %s | %s: \"%s\" |\n", name, row.Effect, row.Source, row.Quote)
 	}
 	testenv.CheckGenerated(t, "../../../docs/reference/simulation.md", "vary", table, *update)
 }
@@ -32,7 +36,7 @@ func TestPlainRunVariesEveryKind(t *testing.T) {
 		spec, _ := trials.Next()
 		maps.Copy(varied, vary.Draw(spec.Plan.Seed))
 	}
-	if len(varied) != len(vary.Table) {
+	if len(varied) != len(vary.Table)-len(vary.Rare()) {
 		t.Errorf("the other four vary only %v", varied)
 	}
 }

@@ -3,6 +3,7 @@
 package machine
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -28,7 +29,10 @@ func Vary(odds vary.Odds, sites []string) {
 	if chooser.ListsYields = Job.ListsYields; Job.Singles != nil {
 		chooser.TakeOnly(*Job.Singles)
 	}
-	if odds[vary.Yield] > 0 || Job.Singles != nil && len(*Job.Singles) > 0 {
+	if odds[vary.Stall] > 0 {
+		chooser.StallOnce(cmp.Or(Job.StallLimit, vary.LongestStall))
+	}
+	if odds[vary.Yield] > 0 || odds[vary.Stall] > 0 || Job.Singles != nil && len(*Job.Singles) > 0 {
 		setYields(func(b *body, o *yield.Offer) (int, time.Duration) {
 			turns, pause := chooser.Choose(o, &b.budget)
 			if notePause(pause); turns > 0 || pause > 0 {
@@ -53,7 +57,9 @@ func yielded() []vary.Yielded {
 // unused returns the variations of an ordinary test that have had no effect so far.
 func unused() (kinds []vary.Kind) {
 	for _, row := range Job.Vary.Rows() {
-		hasYielded := row.Kind == vary.Yield && len(yielded()) > 0
+		hasYielded := slices.ContainsFunc(yielded(), func(y vary.Yielded) bool {
+			return row.Kind == vary.Yield && y.Stall == 0 || row.Kind == vary.Stall && y.Stall > 0
+		})
 		if !hasYielded && !Kernel.Queue.HasVaried(row.Kind) {
 			kinds = append(kinds, row.Kind)
 		}

@@ -37,6 +37,9 @@ type Chooser struct {
 	exact   []vary.Single // see TakeOnly
 	isExact bool
 
+	stallAt *sched.Lottery // nil without StallOnce
+	stall   time.Duration
+
 	queue     *sched.Queue
 	odds      int
 	only      []string
@@ -72,7 +75,7 @@ const (
 
 	// The number of turns, and the length of a pause, are drawn from so many powers of two.
 	turnScales, pauseScales = 7, 8
-	maxPause                = 4 * time.Millisecond
+	maxPause                = vary.LongestPause
 )
 
 // Choose answers an offer in a process with a budget. The goroutine is to give up its turn so many times, which takes no virtual
@@ -85,6 +88,8 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 	s := c.siteOf(at, o.Operation)
 	if s.offers++; c.isExact {
 		turns, pause = c.nextSingle(s)
+	} else if c.stalls(s) {
+		pause = c.stall
 	} else if s.random != nil && s.random.IntN(c.odds+s.yields/fatigue) == 0 {
 		turns, pause = c.draw(s, b)
 	}
@@ -96,6 +101,10 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 	}
 	if c.ListsYields && len(c.Taken) < vary.MaxSingles {
 		c.Taken = append(c.Taken, vary.Single{Site: s.id, Offer: s.offers, Turns: turns, Pause: pause})
+	}
+	if pause > maxPause {
+		c.Yielded = append(c.Yielded, vary.Yielded{Site: s.Site, Place: s.Place, Stall: pause})
+		return turns, pause
 	}
 	if s.yields == 0 && !slices.Contains(c.Yielded, s.Yielded) {
 		c.Yielded = append(c.Yielded, s.Yielded)
@@ -128,10 +137,10 @@ func (c *Chooser) siteOf(at *call, operation string) *site {
 		s.Site = instrumented.Name
 	}
 	isSelected := len(c.only) == 0 || slices.Contains(c.only, s.Site) || slices.Contains(c.only, sitename.Function(s.Site))
-	if isSelected || c.isExact {
-		c.namesakes[s.Site]++
-		s.id = siteID(s.Site, c.namesakes[s.Site])
-		s.singles = c.singlesAt(s.id)
+	c.namesakes[s.Site]++
+	s.id = siteID(s.Site, c.namesakes[s.Site])
+	s.singles = c.singlesAt(s.id)
+	if isSelected && c.odds > 0 {
 		s.random = c.queue.Stream(fmt.Sprint(s.Site, c.namesakes[s.Site]))
 	}
 	at.sites = append(at.sites, s)

@@ -1,0 +1,60 @@
+//go:build linux && (amd64 || arm64)
+
+package suites
+
+// This file tests what only -for does.
+
+import (
+	"path/filepath"
+	"regexp"
+	"testing"
+)
+
+// rareSeeds gives each faulty fixture a wide margin.
+const rareSeeds = "-count=60 "
+
+// expectReplays checks that the replay of a failure repeats it, with -shrunk and without, and that switching a kind off ends that.
+func (r jsonRun) expectReplays(test, kind string, says ...string) {
+	r.t.Helper()
+	replay := r.replayOf(test)
+	whole := regexp.MustCompile(` '?-shrunk=\S+`).ReplaceAllString(replay, "")
+	if whole == replay {
+		r.t.Errorf("the replay is not shrunk: %s", replay)
+	}
+	r.run(replay, 1, says...)
+	r.run(whole, 1, says...)
+	r.run(whole+" -without="+kind, 0)
+}
+
+func TestStall(t *testing.T) {
+	s := newModule(t, "rare")
+	r := s.runJSON("", rareSeeds+"-with=stall -run=Stall", 1)
+	spans := func(test string) string {
+		return `it needs a slow machine: the wait at ` + s.placeOf("stall_test.go", test) + ` has to span a pause of \d`
+	}
+	r.expect("TestStallSleep", fateWarning, spans("TestStallSleep"), `a goroutine stalled for 32ms at store.go:`)
+	r.expect("TestStallTwoSleeps", fateWarning, spans("TestStallTwoSleeps"), `stalled for 256ms`)
+	r.expect("TestStallTimeoutOfTheCode", fateRed, `it needs a goroutine that stalls`, `stalled for 32ms`, needsNothing)
+	r.expect("TestStallFixed", fatePass)
+	r.expectReplays("TestStallSleep", "stall", spans("TestStallSleep"), `stalled for 32ms`)
+	r.expectReplays("TestStallTimeoutOfTheCode", "pause", `timed out`, `it needs a goroutine that stalls`)
+}
+
+// Each search ends at its failure, so the hour is never used.
+func TestOnlyForDrawsRareVariations(t *testing.T) {
+	s := newModule(t, "rare")
+	faulty := []string{"TestStallTimeoutOfTheCode"}
+	for _, test := range faulty {
+		run := "-run=^" + test + "$ "
+		s.runJSON("", rareSeeds+run, 0).expect(test, fatePass)
+		s.runJSON("", run+"-for=1h", 1).expect(test, fateRed, `replay: .* -with=`)
+	}
+}
+
+func TestKnownFailureKeepsItsRareVariation(t *testing.T) {
+	s := newModule(t, "rare")
+	const test = "TestStallTimeoutOfTheCode"
+	flags := "-run=" + test + " -known='" + filepath.Join(t.TempDir(), "known.toml") + "' "
+	s.runJSON("", flags+rareSeeds+"-with=stall -accept", 0).expect(test, fateKnown)
+	s.runJSON("", flags, 0).expect(test, fateKnown)
+}

@@ -1,0 +1,78 @@
+package vary
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// This file has the rare kinds. No seed draws them, so that each seed keeps its trial: they are added to what it draws.
+
+// The lengths of a pause. One that is longer than LongestPause is a stall.
+const (
+	LongestPause                = 4 * time.Millisecond
+	ShortestStall, LongestStall = 2 * LongestPause, 128 * LongestPause
+)
+
+// IsRare reports whether a trial has the row's kind only if that is added to what its seed draws.
+func (r Row) IsRare() bool { return r.rareOdds > 0 }
+
+// Rare returns the rare kinds.
+func Rare() (kinds []Kind) {
+	for _, row := range Table {
+		if row.IsRare() {
+			kinds = append(kinds, row.Kind)
+		}
+	}
+	return kinds
+}
+
+// DrawRare returns some rare kinds to add to the trial of a seed.
+func DrawRare(seed uint64) (kinds []Kind) {
+	r := rand.New(rand.NewPCG(seed, salt+1))
+	if r.IntN(4) > 0 { // most often, since a stall has the most places to try
+		kinds = append(kinds, Stall)
+	}
+	return kinds
+}
+
+// WithRare returns a copy in which some rare kinds vary too.
+func (o Odds) WithRare(kinds []Kind) Odds {
+	for _, row := range Table {
+		if slices.Contains(kinds, row.Kind) && row.IsRare() {
+			o = o.With(row.Kind, row.rareOdds)
+		}
+	}
+	return o
+}
+
+// Without returns a copy without some kinds, and without those that are extreme cases of them.
+func (o Odds) Without(kinds []Kind) Odds {
+	for _, row := range Table {
+		if slices.Contains(kinds, row.Kind) || slices.ContainsFunc(row.caseOf, func(k Kind) bool { return slices.Contains(kinds, k) }) {
+			o = o.With(row.Kind, 0)
+		}
+	}
+	return o
+}
+
+// ForYields returns a copy that has Yield and Stall only if a trial with exactly some yields has those.
+func (o Odds) ForYields(yields []Single) Odds {
+	o = o.With(Yield, 0).With(Stall, 0)
+	for _, y := range yields {
+		if y.Pause > LongestPause {
+			o = o.With(Stall, 1)
+		} else {
+			o = o.With(Yield, 1)
+		}
+	}
+	return o
+}
+
+// StallIn returns the length of the stall among the yields of a trial; 0 if there is none.
+func StallIn(yielded []Yielded) (length time.Duration) {
+	for _, y := range yielded {
+		length = max(length, y.Stall)
+	}
+	return length
+}
