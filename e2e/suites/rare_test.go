@@ -40,10 +40,19 @@ func TestStall(t *testing.T) {
 	r.expectReplays("TestStallTimeoutOfTheCode", "pause", `timed out`, `it needs a goroutine that stalls`)
 }
 
+func TestNewSecondAndNewDay(t *testing.T) {
+	r := newModule(t, "rare").runJSON("", rareSeeds+"-with=new-second,new-day -run=Clock", 1)
+	r.expect("TestClockSecond", fateRed, `it needs a second that ends`, `!a day that ends`)
+	r.expect("TestClockDay", fateRed, `it needs a day that ends`, `!a second that ends`)
+	r.expect("TestClockFixed", fatePass)
+	r.expectReplays("TestClockSecond", "new-second", `another stamp`)
+	r.expectReplays("TestClockDay", "new-day", `another file`)
+}
+
 // Each search ends at its failure, so the hour is never used.
 func TestOnlyForDrawsRareVariations(t *testing.T) {
 	s := newModule(t, "rare")
-	faulty := []string{"TestStallTimeoutOfTheCode"}
+	faulty := []string{"TestStallTimeoutOfTheCode", "TestClockDay"}
 	for _, test := range faulty {
 		run := "-run=^" + test + "$ "
 		s.runJSON("", rareSeeds+run, 0).expect(test, fatePass)

@@ -78,11 +78,12 @@ func (s *Simulator) RunPlain(ctx context.Context, t PlainTrial) (PlainRun, error
 func (s *Simulator) runPlain(ctx context.Context, j job.Job) (PlainRun, job.Report, error) {
 	records := j.Records // a trial that records does not tell of a crash after its tests
 	j.Records = false
-	report, err := s.execute(ctx, j)
+	j, report, err := s.executePlain(ctx, j)
 	if err == nil && report.Plain.CrashedAfter > 0 {
 		// A real process would be gone by then, unless another test kept it alive. TestMain would not have cleaned up in that case.
 		longer := j
-		longer.Plain = &job.Plain{Timing: j.Plain.Timing, Linger: report.Plain.CrashedAfter + time.Second}
+		longer.Plain = new(*j.Plain)
+		longer.Plain.Linger = report.Plain.CrashedAfter + time.Second
 		if lingering, lingerErr := s.execute(ctx, longer); lingerErr == nil && isLateCrash(lingering) {
 			lingering.CPU += report.CPU
 			j, report = longer, lingering
@@ -112,7 +113,11 @@ func isLateCrash(r job.Report) bool {
 
 // DebugPlain is like [Simulator.Debug].
 func (s *Simulator) DebugPlain(ctx context.Context, t PlainTrial, fingerprint string, tell func(string)) error {
-	return s.debug(ctx, s.plainJob(t), fingerprint, tell)
+	j, _, err := s.executePlain(ctx, s.plainJob(t))
+	if err != nil {
+		return err
+	}
+	return s.debug(ctx, j, fingerprint, tell)
 }
 
 func (s *Simulator) plainJob(t PlainTrial) job.Job {

@@ -33,6 +33,9 @@ func DrawRare(seed uint64) (kinds []Kind) {
 	if r.IntN(4) > 0 { // most often, since a stall has the most places to try
 		kinds = append(kinds, Stall)
 	}
+	if r.IntN(3) == 0 { // both, so that shrinking shows whether any second will do
+		kinds = append(kinds, NewSecond, NewDay)
+	}
 	return kinds
 }
 

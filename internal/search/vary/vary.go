@@ -30,7 +30,9 @@ const (
 
 // The rare kinds; see Row.IsRare.
 const (
-	Stall Kind = "stall"
+	Stall     Kind = "stall"
+	NewSecond Kind = "new-second"
+	NewDay    Kind = "new-day"
 )
 
 // These are the parts of two kinds that only a slow machine, or another network, would have. They are not drawn, but can be
@@ -132,6 +134,18 @@ var Table = []Row{
 		Effect: "One goroutine pauses once, for 8 to 512 ms. If that outlasts a timeout of the code under test, the failure is not a [warning](#warnings).",
 		Source: "sched(7)",
 		Quote:  "All scheduling is preemptive",
+	},
+	{
+		Kind: NewSecond, Need: "a second that ends between two readings of the clock", rareOdds: 1,
+		Effect: "A second ends just after the program has read the clock.",
+		Source: "package time",
+		Quote:  "Now returns the current local time.",
+	},
+	{
+		Kind: NewDay, Need: "a day that ends between two readings of the clock", rareOdds: 1, caseOf: []Kind{NewSecond},
+		Effect: "A day ends, in UTC, just after the program has read the clock. The trial starts up to a minute before the day of `-date`.",
+		Source: "package time",
+		Quote:  "Now returns the current local time.",
 	},
 }
 

@@ -82,6 +82,10 @@ type Report struct {
 	// RunOnAt, unless it is 0, says that a node was stopped too early to tell whether it is deadlocked. A job with this RunOnAt
 	// lets the nodes run on instead, and its report has only Facts.Stuck.
 	RunOnAt int
+
+	// TurnoverAt, unless it is 0, says that the trial has stopped to ask for a second or a day to begin so long after Job.Epoch.
+	// Nothing else in the report counts. See Plain.HasTurnover.
+	TurnoverAt time.Duration
 }
 
 // An Operation is one of a client in a history.

@@ -15,6 +15,8 @@ type Plain struct {
 	Linger time.Duration
 	// Timing is nil unless the trial is to show how the tests depend on the speed of the machine.
 	Timing *Timing
+	// HasTurnover says that Job.Epoch fits the Report.TurnoverAt of an earlier run.
+	HasTurnover bool
 }
 
 // Timing has a trial report its [Span]s, and makes the tests more patient.

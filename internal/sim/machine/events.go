@@ -36,6 +36,9 @@ func watchEvents() {
 	if isTimed() {
 		wanted |= 1<<eventWait | 1<<eventClock
 	}
+	if wantsTurnover() {
+		wanted |= 1 << eventClock
+	}
 	if Job.Records {
 		recording = newRecorder()
 		wanted |= 1<<eventFailure | 1<<eventWait | 1<<eventOperation
@@ -75,7 +78,12 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 			return noteWait(n, callers)
 		}
 	case eventClock:
-		return noteReading(callers)
+		if wantsTurnover() {
+			offerTurnover(callers)
+		}
+		if isTimed() {
+			return noteReading(callers)
+		}
 	case eventOperation:
 		withRecorder(func(r *recorder) { r.noteOperation(b, text, uint64(n), callers) })
 	}

@@ -60,7 +60,7 @@ func unused() (kinds []vary.Kind) {
 		hasYielded := slices.ContainsFunc(yielded(), func(y vary.Yielded) bool {
 			return row.Kind == vary.Yield && y.Stall == 0 || row.Kind == vary.Stall && y.Stall > 0
 		})
-		if !hasYielded && !Kernel.Queue.HasVaried(row.Kind) {
+		if !hasYielded && !hasTurnedOver(row.Kind) && !Kernel.Queue.HasVaried(row.Kind) {
 			kinds = append(kinds, row.Kind)
 		}
 	}
