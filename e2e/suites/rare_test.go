@@ -49,10 +49,17 @@ func TestNewSecondAndNewDay(t *testing.T) {
 	r.expectReplays("TestClockDay", "new-day", `another file`)
 }
 
+func TestReusedPort(t *testing.T) {
+	r := newModule(t, "rare").runJSON("", rareSeeds+"-with=reused-port -run=Port", 1)
+	r.expect("TestPortTwice", fateRed, `address already in use`, `it needs a port that is handed out again`)
+	r.expect("TestPortFixed", fatePass)
+	r.expectReplays("TestPortTwice", "reused-port", `address already in use`)
+}
+
 // Each search ends at its failure, so the hour is never used.
 func TestOnlyForDrawsRareVariations(t *testing.T) {
 	s := newModule(t, "rare")
-	faulty := []string{"TestStallTimeoutOfTheCode", "TestClockDay"}
+	faulty := []string{"TestStallTimeoutOfTheCode", "TestClockDay", "TestPortTwice"}
 	for _, test := range faulty {
 		run := "-run=^" + test + "$ "
 		s.runJSON("", rareSeeds+run, 0).expect(test, fatePass)

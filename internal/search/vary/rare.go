@@ -36,6 +36,9 @@ func DrawRare(seed uint64) (kinds []Kind) {
 	if r.IntN(3) == 0 { // both, so that shrinking shows whether any second will do
 		kinds = append(kinds, NewSecond, NewDay)
 	}
+	if r.IntN(2) == 0 {
+		kinds = append(kinds, ReusedPort)
+	}
 	return kinds
 }
 

@@ -30,9 +30,10 @@ const (
 
 // The rare kinds; see Row.IsRare.
 const (
-	Stall     Kind = "stall"
-	NewSecond Kind = "new-second"
-	NewDay    Kind = "new-day"
+	Stall      Kind = "stall"
+	NewSecond  Kind = "new-second"
+	NewDay     Kind = "new-day"
+	ReusedPort Kind = "reused-port"
 )
 
 // These are the parts of two kinds that only a slow machine, or another network, would have. They are not drawn, but can be
@@ -146,6 +147,12 @@ var Table = []Row{
 		Effect: "A day ends, in UTC, just after the program has read the clock. The trial starts up to a minute before the day of `-date`.",
 		Source: "package time",
 		Quote:  "Now returns the current local time.",
+	},
+	{
+		Kind: ReusedPort, Need: "a port that is handed out again", rareOdds: 2,
+		Effect: "A socket that binds port 0 gets the port that was closed last, if that has had no connection.",
+		Source: "ip(7)",
+		Quote:  "An ephemeral port is allocated to a socket … [if] the port number in a socket address is specified as 0 when calling bind(2)",
 	},
 }
 

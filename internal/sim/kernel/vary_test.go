@@ -152,3 +152,32 @@ func TestDialsToTheRealMachineAreDenied(t *testing.T) {
 	p.dial(p.a)
 	expect(t, "denials after a listener has closed", len(denied), 1)
 }
+
+func TestOnlyAnIdlePortIsReused(t *testing.T) {
+	for name, test := range map[string]struct {
+		hasPeer, isImplicit bool
+		want                bool
+	}{
+		"a listener that nobody has dialed": {want: true},
+		"one that may be in TIME_WAIT":      {hasPeer: true},
+		"for a dial":                        {isImplicit: true},
+	} {
+		p := newPair()
+		p.Queue.Vary(vary.Odds{vary.ReusedPort: 1})
+		listener, _ := p.b.bound(unix.AF_INET, unix.SOCK_STREAM, "")
+		p.b.must(unix.SYS_CLOSE, listener) // so the port has been idle once
+		listener, p.addr = p.b.bound(unix.AF_INET, unix.SOCK_STREAM, "")
+		p.b.must(unix.SYS_LISTEN, listener)
+		if test.hasPeer {
+			p.dial(p.a)
+		}
+		p.b.must(unix.SYS_CLOSE, listener)
+		addr := make([]byte, len(p.addr))
+		if test.isImplicit {
+			p.b.must(unix.SYS_GETSOCKNAME, p.dial(p.b), &addr[0], new(uint32(len(addr))))
+		} else {
+			_, addr = p.b.bound(unix.AF_INET, unix.SOCK_STREAM, "")
+		}
+		expect(t, name, string(addr[2:4]) == string(p.addr[2:4]), test.want)
+	}
+}

@@ -58,7 +58,10 @@ const (
 func EphemeralPorts() (first, last int) { return firstPort, firstPort + ports - 1 }
 
 // Bind is bind(2).
-func (s *Socket) Bind(a Addr) syscall.Errno {
+func (s *Socket) Bind(a Addr) syscall.Errno { return s.bind(a, true) }
+
+// bind gives the socket an address. Only with mayReuse can it get a port that was just released, or a dial could connect to itself.
+func (s *Socket) bind(a Addr, mayReuse bool) syscall.Errno {
 	ip := a.IP.Addr()
 	switch {
 	case s.IsInternet() && !s.host.canBind(ip):
@@ -70,7 +73,7 @@ func (s *Socket) Bind(a Addr) syscall.Errno {
 	var isFree bool
 	switch {
 	case s.IsInternet() && !isFixed:
-		a, isFree = s.freePort(ip)
+		a, isFree = s.freePort(ip, mayReuse)
 	case !s.IsInternet() && a.Name == "":
 		a, isFree = s.freeName(), true
 	default:
@@ -108,16 +111,25 @@ func (h *Host) canBind(ip netip.Addr) bool {
 }
 
 // freePort returns an ephemeral port that no host uses, so that all can reach it at localhost.
-func (s *Socket) freePort(ip netip.Addr) (Addr, bool) {
+func (s *Socket) freePort(ip netip.Addr, mayReuse bool) (Addr, bool) {
+	if mayReuse {
+		if a, ok := s.reusedPort(ip); ok {
+			return a, true
+		}
+	}
 	h := s.host
 	for range ports {
 		h.port = firstPort + (h.port+1-firstPort)%ports
 		a := Addr{IP: netip.AddrPortFrom(ip, h.port)}
-		if h.net.bound[s.bindingOf(a)] == nil && s.fixedOn(h.port) == nil && !s.overlapsRoute(a.IP) {
+		if s.isUnused(a) {
 			return a, true
 		}
 	}
 	return Addr{}, false
+}
+
+func (s *Socket) isUnused(a Addr) bool {
+	return s.host.net.bound[s.bindingOf(a)] == nil && s.fixedOn(a.IP.Port()) == nil && !s.overlapsRoute(a.IP)
 }
 
 // freeName is the "Autobind feature" of unix(7).
@@ -152,7 +164,7 @@ func (s *Socket) autobind() syscall.Errno {
 	if s.isBound || !s.IsInternet() {
 		return 0
 	}
-	return s.Bind(s.Local)
+	return s.bind(s.Local, false)
 }
 
 // covers reports whether the socket, if it is bound to one address, thereby has another.

@@ -25,6 +25,7 @@ type Host struct {
 	public    netip.Addr                // at which others reach its declared ports, unless that is localhost
 	declared  map[uint16]netip.AddrPort // the addresses that it listens on, by the port that others dial
 	port      uint16                    // the last ephemeral one
+	released  releasedPort
 	links     map[*Host]*Link
 	own       *Link // to other hosts, for traffic that no fault affects
 	loopback  *Link // to itself

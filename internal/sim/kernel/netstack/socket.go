@@ -36,6 +36,8 @@ type Socket struct {
 	isFixed  bool // its port is not ephemeral
 	isLeased bool // it is bound to an address from Host.Declare
 
+	hasHadPeer bool // of a listener: some dial has reached it
+
 	readShut, writeShut bool
 	backlog             []*Socket
 	maxBacklog          int
@@ -299,6 +301,7 @@ func (s *Socket) Close() {
 		if len(n.bound[key]) == 0 {
 			delete(n.bound, key)
 		}
+		s.noteRelease()
 	}
 	s.closed = true
 	s.resetBacklog()

@@ -164,6 +164,7 @@ func (s *Socket) enqueue() bool {
 	if s.IsInternet() {
 		s.options = maps.Clone(listener.options)
 	}
+	listener.hasHadPeer = true
 	listener.backlog = append(listener.backlog, s)
 	listener.Readable.Broadcast()
 	return true
