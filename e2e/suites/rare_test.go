@@ -7,6 +7,7 @@ package suites
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 )
 
@@ -73,4 +74,24 @@ func TestKnownFailureKeepsItsRareVariation(t *testing.T) {
 	flags := "-run=" + test + " -known='" + filepath.Join(t.TempDir(), "known.toml") + "' "
 	s.runJSON("", flags+rareSeeds+"-with=stall -accept", 0).expect(test, fateKnown)
 	s.runJSON("", flags, 0).expect(test, fateKnown)
+}
+
+func TestForRepeatsOnRealGo(t *testing.T) {
+	s := newModule(t, "rare")
+	env, _ := newMarks(t)
+	r := s.runJSON(env, "-for=1h -run='Fails|Panics' ./real", 1)
+	r.expect("TestFailsLate", fateRealRed, `the seventh run`, `failed once in 7 runs`)
+	r.expect("TestFailsAtOnce", fateRealRed, `the second run`, `failed once in 3 runs`)
+	r.expect("TestPanics/real", fateRealRed, `failed once in 4 runs`)
+	if want := 6 + 2 + 3; r.summary.Repetitions != want {
+		t.Errorf("got %d repetitions, want %d", r.summary.Repetitions, want)
+	}
+
+	env, marks := newMarks(t)
+	r = s.runJSON(env, "-for=1h -failfast -run='Correct|Last' ./real", 1)
+	r.expect("TestCorrectSetUp", fateReal)
+	r.expect("TestCorrectAfterSetUp", fateReal)
+	if got := marks(); !slices.Contains(got, "TestCorrectSetUp-2") || !slices.Contains(got, "TestCorrectAfterSetUp-3") {
+		t.Errorf("the correct tests have not been repeated: %q", got)
+	}
 }

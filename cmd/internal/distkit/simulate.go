@@ -43,7 +43,8 @@ Each test runs alone, with five seeds, and then the tests of a package run toget
 What cannot be simulated runs on real Go, and that verdict counts. A failure that needs a
 slow machine is only a warning. Passes are cached.
 
-  -for DURATION   try new seeds for that long, for all tests together
+  -for DURATION   for that long in all, try new seeds and rare variations, and repeat
+                  what runs on real Go
   -seed N         run only this seed, and nothing on real Go
   -shrunk TEXT    with -seed: run only the yields that a replay command lists
   -race           also find data races, with Go's detector

@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -105,6 +106,7 @@ func (r *run) finish(ctx context.Context, p *Package) (err error) {
 	if !p.IsNotBuilt {
 		err = unlessCanceled(r.runReal(ctx, p))
 	}
+	err = cmp.Or(err, r.awaitRepetitions(ctx))
 	if r.goesOn(ctx) {
 		r.settleKnown(p)
 	}

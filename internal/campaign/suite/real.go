@@ -247,7 +247,8 @@ func (r *run) runUnits(ctx context.Context, p *Package, units []*Unit, flags ...
 	}
 	failures, lacking, flaky := first.failures, []string(nil), []realFailure(nil)
 	var withOthers realResult
-	if others := r.othersFor(p, names, first.failures); err == nil && others != nil {
+	others := r.othersFor(p, names, first.failures)
+	if err == nil && others != nil {
 		withOthers, err = r.runTests(ctx, p, others, flags...)
 		var again realResult
 		if err == nil && slices.ContainsFunc(failures, func(f realFailure) bool { return withOthers.passes(f.log.Name) }) {
@@ -268,8 +269,8 @@ func (r *run) runUnits(ctx context.Context, p *Package, units []*Unit, flags ...
 	}
 	for _, u := range units {
 		u.takeReal(first.log(u.Name), slices.Concat(failures, flaky), lacking)
-		if u.Evidence.Real == policy.NeedsOthers {
-			u.realLog = cmp.Or(withOthers.log(u.Name), u.realLog)
+		if u.passedWith = names; u.Evidence.Real == policy.NeedsOthers {
+			u.realLog, u.passedWith = cmp.Or(withOthers.log(u.Name), u.realLog), others
 		}
 		if u.realLog != nil {
 			p.testOf(u.Name).Elapsed += u.realLog.Elapsed
@@ -431,7 +432,7 @@ func (r *run) runWhole(ctx context.Context, p *Package) error {
 		u.Evidence.Limit, u.NeedsNodes = p.Limit, p.built.UsesDist
 		if log != nil && (log.Verdict != "" || ran.Verdict == transcript.Pass) {
 			u.takeReal(log, failures, nil)
-			t.Elapsed = log.Elapsed
+			t.Elapsed, u.passedWith = log.Elapsed, []string{""}
 		}
 		p.Tests = append(p.Tests, t)
 	}

@@ -57,6 +57,8 @@ type Test struct {
 	Elapsed time.Duration      // in real time, of all its runs
 	Seeds   int                // that were simulated
 
+	Repetitions int // the runs on real Go, of it or of its subtests, that -for has added
+
 	Length         time.Duration // in virtual time, of a trial that has passed
 	IsSearched     bool          // it has had all the seeds that it was to get
 	HasPassedSeeds bool          // several of them, even if something was faked
@@ -81,8 +83,9 @@ type Unit struct {
 	Reason   string // more about its limit; may be ""
 	Shows    string // a command that shows the limit in a simulation; may be ""
 
-	Decision policy.Decision `json:"-"`
-	realLog  *transcript.Test
+	Decision   policy.Decision `json:"-"`
+	realLog    *transcript.Test
+	passedWith []string // the tests of a run on real Go in which it has passed, if it has; "" stands for all
 }
 
 // A Finding is a failure of a unit, in a trial or on real Go.

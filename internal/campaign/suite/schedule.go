@@ -38,6 +38,8 @@ func (r *run) schedule(ctx context.Context, packages []*Package, check func(erro
 		}
 	}
 	q.open = len(q.waiting)
+	kept := time.Duration(float64(time.Until(deadline)) * r.realShare(packages, q.open))
+	deadline = deadline.Add(-max(kept, 0))
 	var wg sync.WaitGroup
 	for range r.Parallel {
 		wg.Go(func() {
@@ -53,6 +55,8 @@ func (r *run) schedule(ctx context.Context, packages []*Package, check func(erro
 		})
 	}
 	wg.Wait()
+	r.repetitions.time, r.repetitions.packages = kept+max(time.Until(deadline), 0), packages
+	r.repetitions.firstRuns.Add(len(packages))
 	each(r.Parallel, packages, done)
 }
 

@@ -288,6 +288,9 @@ func (s *search) noteStop(a attempt, stop *sim.Stop) *attempt {
 	if again == nil {
 		// Seeds can still show a flake in what comes before the limit, if reaching that is quick.
 		mayShowMore := name == s.base.top && !s.isTogether() && !stop.NeedsNodes && !a.run.Facts.Unvaried && a.run.CPU < usualCost/seeds.PlainTrials
+		if mayShowMore && s.For > 0 && s.seeds >= constantSeeds && s.shown.run.Stop != nil { // no trial gets further, so the time is better spent on real Go
+			mayShowMore = false
+		}
 		name, s.isOver = s.base.top, s.isOver || !mayShowMore
 	} else if !slices.Contains(s.omitted, name) {
 		s.omitted = append(s.omitted, name)

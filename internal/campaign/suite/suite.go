@@ -80,6 +80,7 @@ type run struct {
 	realShuffle string        // Shuffle, but the same for all runs on real Go
 	builtAt     time.Time     // no trial has begun before
 	trimOnce    sync.Once
+	repetitions repetitions
 
 	// simulatorOf returns the simulator for the tests of a recipe. Unit tests replace it.
 	simulatorOf func(_ *Package, _ recipe, coverDir string) simulator

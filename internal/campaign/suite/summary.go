@@ -31,6 +31,7 @@ type Summary struct {
 	Real         int `json:"real"`          // the tests that have passed or failed on real Go
 	Both         int `json:"both"`          // those of Real that have also passed their seeds, with something faked
 	RealSubtests int `json:"real_subtests"` // of simulated tests
+	Repetitions  int `json:"repetitions"`   // the runs on real Go that -for has added
 	Skipped      int `json:"skipped"`
 	Failed       int `json:"failed"`     // tests and subtests, and packages that have failed outside their tests
 	Warned       int `json:"warned"`     // tests and subtests; under -strict they are Failed instead
@@ -118,6 +119,7 @@ func (s *Summary) Add(p *Package) {
 
 func (s *Summary) count(p *Package, t *Test) {
 	isReal := false
+	s.Repetitions += t.Repetitions
 	for _, u := range t.Units {
 		if u.Decision.Cause == "" || u.IsTogether {
 			continue
@@ -227,7 +229,7 @@ func (s *Summary) Text(more string) string {
 	if slices.ContainsFunc(slices.Concat(s.Warnings, s.Failures), func(g *Group) bool { return g.Command != "" }) {
 		add("to accept a failure for now, add -known=FILE -accept to a command that shows it; to switch a variation off, use -without")
 	}
-	if s.Simulated+s.Both == 0 {
+	if s.Simulated+s.Real == 0 {
 		more = ""
 	}
 	if s.IsPass() {
@@ -321,6 +323,9 @@ func (s *Summary) Work() string {
 	}
 	if s.RealSubtests > 0 {
 		text += ", " + plural.Of(s.RealSubtests, "subtest") + " on real Go"
+	}
+	if s.Repetitions > 0 {
+		text += ", " + plural.Of(s.Repetitions, "repetition") + " on real Go"
 	}
 	add(s.Skipped, "skipped")
 	add(s.Warned, "with a warning")
