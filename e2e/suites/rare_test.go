@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -83,6 +84,9 @@ func TestForRepeatsOnRealGo(t *testing.T) {
 	r.expect("TestFailsLate", fateRealRed, `the seventh run`, `failed once in 7 runs`)
 	r.expect("TestFailsAtOnce", fateRealRed, `the second run`, `failed once in 3 runs`)
 	r.expect("TestPanics/real", fateRealRed, `failed once in 4 runs`)
+	if !strings.Contains(r.logs[""], "panic: the fourth run") {
+		t.Errorf("the panic is not shown:\n%s", r.logs[""])
+	}
 	if want := 6 + 2 + 3; r.summary.Repetitions != want {
 		t.Errorf("got %d repetitions, want %d", r.summary.Repetitions, want)
 	}

@@ -78,9 +78,22 @@ func failuresIn(ran *transcript.Package) (all []realFailure) {
 	}
 	for _, log := range failed {
 		top := ran.Root().Find(transcript.Top(log.Name))
-		all = append(all, realFailure{log, ran.Output, top != nil && top.IsParallel})
+		all = append(all, realFailure{log, ran.Output + panicAfter(log, top), top != nil && top.IsParallel})
 	}
 	return all
+}
+
+// panicAfter returns the panic of a subtest, or "". go test prints that in the log of its top-level test, which may be nil.
+func panicAfter(log, top *transcript.Test) (text string) {
+	if top == nil || top.Name == log.Name {
+		return ""
+	}
+	for _, a := range top.Acts {
+		if a.Subtest == nil && (text != "" || strings.HasPrefix(a.Line, "panic: ")) {
+			text += a.Line + "\n"
+		}
+	}
+	return text
 }
 
 // runTests runs some tests or subtests on real Go until each has a verdict, or nothing helps.
