@@ -29,6 +29,10 @@ func (r *run) schedule(ctx context.Context, packages []*Package, check func(erro
 	if r.For == 0 {
 		return
 	}
+	// Each test needs one seed for a verdict, whatever that costs. A heavy one must not leave the others without a search.
+	if half := r.For / 2; time.Until(deadline) < half {
+		deadline = time.Now().Add(half)
+	}
 	q := new(queue)
 	for _, p := range packages {
 		for _, s := range append(slices.Clip(p.searches), p.together) {
@@ -39,7 +43,7 @@ func (r *run) schedule(ctx context.Context, packages []*Package, check func(erro
 	}
 	q.open = len(q.waiting)
 	kept := time.Duration(float64(time.Until(deadline)) * r.realShare(packages, q.open))
-	deadline = deadline.Add(-max(kept, 0))
+	deadline = deadline.Add(-kept)
 	var wg sync.WaitGroup
 	for range r.Parallel {
 		wg.Go(func() {
