@@ -344,7 +344,7 @@ func TestOnlyTheSubtestFallsBack(t *testing.T) {
 	r := newModule(t, "subtests").runJSON("", "-count=1 -run=FallsBack", 1)
 	r.expect("TestFallsBack", fatePass, `simulated: true`, `!simulated: false`, `!fatal error`)
 	for test, want := range map[string]fate{
-		"first": fatePass, "a_program_(true)": fateReal, "bubble": fateReal, "skips": fateSkip, "last": fatePass,
+		"first": fatePass, "a_program_(true)": fateReal, "profile": fateReal, "skips": fateSkip, "last": fatePass,
 		"parallel": fatePass, "parallel/a": fateReal, "parallel/b": fateReal, "parallel/c": fateReal, "parallel/plain": fatePass,
 	} {
 		r.expect("TestFallsBack/"+test, want)

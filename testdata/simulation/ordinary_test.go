@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/distkit/dist"
@@ -68,7 +67,6 @@ func tick(ctx context.Context) error {
 var hidden = map[string]func(*testing.T){}
 
 func init() {
-	hidden["synctest"] = func(t *testing.T) { synctest.Test(t, func(*testing.T) {}) }
 	hidden["sweep"] = func(t *testing.T) { explore.Crashes(t, nil, nil, nil) }
 	hidden["search"] = func(t *testing.T) {
 		t.Parallel()

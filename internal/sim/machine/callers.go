@@ -69,8 +69,8 @@ var (
 	}
 	// unshared hold only locks of their own process.
 	unshared = []string{
-		"bufio.", "context.", "database/", "expvar.", "internal/poll.", "internal/syscall/", "io.", "io/", "log.", "log/",
-		"net.", "net/http.", "os.", "path/filepath.", "runtime.", "sync.", "syscall.", "testing.", "time.",
+		"bufio.", "context.", "database/", "expvar.", "internal/poll.", "internal/synctest.", "internal/syscall/", "io.", "io/", "log.", "log/",
+		"net.", "net/http.", "os.", "path/filepath.", "runtime.", "sync.", "syscall.", "testing.", "testing/synctest.", "time.",
 	}
 	// dependencies count as dist's own. If the user has called them, a frame further up shows that.
 	dependencies = []string{"github.com/fxamacker/cbor/", "github.com/pelletier/go-toml/"}

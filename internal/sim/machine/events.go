@@ -74,7 +74,7 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 		return Job.Plain.Linger
 	case eventWait:
 		withRecorder(func(r *recorder) { r.noteWait(b, n, callers) })
-		if isTimed() {
+		if isTimed() && !isInBubble() { // no pause moves the clock of a bubble
 			return noteWait(n, callers)
 		}
 	case eventClock:

@@ -127,6 +127,9 @@ func hide()
 //go:linkname show runtime.simShow
 func show()
 
+//go:linkname isInBubble runtime.simIsInBubble
+func isInBubble() bool
+
 // driver implements sched.Driver.
 type driver struct{}
 

@@ -47,25 +47,6 @@ var threadEdits = []edit{
 	onEntry("StartTrace() error", `if simEnabled { simRefuse("an execution trace of a simulated process") }`),
 }
 
-// bubbleEdits switch most of testing/synctest off. A process is a bubble only so that goroutines and timers inherit it.
-var bubbleEdits = []edit{
-	// synctest's count of blocked goroutines would wake a root goroutine, which these bubbles lack.
-	onEntry("(bubble *synctestBubble) changegstatus(gp *g, oldval, newval uint32)", "if simEnabled { return }"),
-	// Bubbles do not nest. Go's panic would look like a failure of the program.
-	onEntry("synctestRun(f func())", `if simEnabled { simRefuse("testing/synctest inside a simulated process") }`),
-	// A WaitGroup or a channel would be tied to one bubble, but the kernel wakes goroutines of all.
-	onEntry("synctest_isInBubble() bool", "if simEnabled { return false }"),
-	after("if b := getg().bubble; b != nil", " && !simEnabled"),
-	// The channel of a timer does need its bubble, whose clock says whether the timer is due.
-	after("c.timer = &t.timer", "; c.bubble = getg().bubble"),
-	// Stack dumps have to read as those of a real process, because dist and libraries parse them.
-	before(`print(" [", status)`, "status = simStatus(gp, status)"),
-	before("\tgcAssistBytes int64", "simState string"),
-	replace(`print(" (durable)")`, ""),
-	onEntry("showfuncinfo(sf srcFunc, firstFrame bool, calleeID abi.FuncID) bool", `if stringslite.HasPrefix(sf.name(), "distkit/preempt/hook.") { return false }`),
-	replace(`print(", synctest bubble ", bubble.id)`, ""),
-}
-
 // processEdits keep the simulated processes apart.
 var processEdits = []edit{
 	// Each process has its own environment and arguments.
@@ -140,9 +121,9 @@ var signalEdits = []edit{
 
 // clockEdits close the ways to the machine's clock.
 var clockEdits = []edit{
-	// A bubble has no monotonic clock, no offset, and gives equal readings. Without the turn, the caller is a timer that sends the time.
+	// Go's bubbles have no monotonic clock, no offset, and give equal readings. Without the turn, the caller is a timer that sends the time.
 	onEntry("time_runtimeNow() (sec int64, nsec int32, mono int64)",
-		"if simSelf() != nil { return simTimeNow() }; if p := simProcessOf(getg()); p != nil { return p.peekClock() }"),
+		"if simIsInBubble() { simPoll() } else if simSelf() != nil { return simTimeNow() } else if p := simProcessOf(getg()); p != nil { return p.peekClock() }"),
 	// A stack dump would say for how many real minutes a goroutine has waited.
 	replace("waitfor = (nanotime() - gp.waitsince) / 60e9", ""),
 	// Profiles state the measured frequency of the processor.
@@ -162,7 +143,7 @@ var randomEdits = []edit{
 	// The choice among the ready cases of a select is part of the schedule.
 	replace("j := cheaprandn(uint32(norder", "j := simSelectOrder(uint32(norder"),
 	// Timers that are due together would fire in an order that depends on the thread.
-	replace("t.rand = cheaprand()", "sim.timers++; t.rand = sim.timers"),
+	replace("t.rand = cheaprand()", "t.rand = t.simRank()"),
 	// Addresses must not decide the order of a map: see sim_identity.go.
 	replace("func typehash(t *_type, p unsafe.Pointer, h uintptr) uintptr {\n\tif ",
 		"func typehash(t *_type, p unsafe.Pointer, h uintptr) uintptr { if simIsPointer(t) { return simHashPointer(p, h) }\n\tif !t.Pointers() && "),
