@@ -21,6 +21,37 @@ func TestBubblesKeepTheirPromises(t *testing.T) {
 	}
 }
 
+func TestFailuresInBubbles(t *testing.T) {
+	s := newModule(t, "bubbles")
+	at := func(name string) string { return s.placeOf("bad/bad_test.go", name) }
+	r := s.runJSON("", "-count=10 -skip=Forever -timeout=20s ./bad", 1)
+	r.expect("TestRace", fateRed, at("sold")+`: sold twice`)
+	r.expect("TestSleepsTooShort", fateRed, `not done`, needsNothing)
+	r.expect("TestHurriedSocket", fateWarning, `too slow`)
+	r.expect("TestDeadlock", fateRed, `panic: deadlock: main bubble goroutine has exited`, `chan send \(durable\), synctest bubble`)
+	r.expect("TestChannelEscapes", fateRed, `send on synctest channel from outside bubble`)
+	r.expect("TestTimerEscapes", fateRed, `stop of synctest timer from outside bubble`)
+	r.expect("TestSleepsWithLock", fateRed, `the test hangs`)
+
+	text := r.summary.Text("")
+	if wrong := e2e.Wrong(text,
+		`(?s)is delayed, bad_test.go.* fails, `+at("sold"), `!is delayed for`,
+		`the wait at `+at("deadline")+` has to span a pause`,
+		`blocked forever:\n.* waits to send on reachable at `+at("left behind"),
+		`virtual time\n +it is at `+at("lock")+`.*\n +the test's process`, `time stands still .* waits for a lock at `+at("lock"),
+		`!TestHurriedSocket failed`, // synctest.Test only passes the failure on
+	); wrong != nil {
+		t.Errorf("%v\n%s", wrong, text)
+	}
+	s.run(r.replayOf("TestRace"), 1, `sold twice`, `after 1 seed`)
+}
+
+func TestBubbleThatTicksForeverHangs(t *testing.T) {
+	s := newModule(t, "bubbles")
+	s.run(`"$DISTKIT" simulate -seed=1 -run=Forever ./bad`, 1,
+		`the test hangs.*\n +it is at `+s.placeOf("bad/bad_test.go", "never"), `!time stands still`)
+}
+
 // Go's tests are copied into a module, because no goroutine yields in the standard library.
 func TestGosOwnTestsOfSynctest(t *testing.T) {
 	s := newModule(t, "bubbles")

@@ -242,7 +242,7 @@ func (o plainOutput) hang(running []*transcript.Test) PlainFailure {
 	}
 	for _, g := range stack.Parse(o.Hang.Test) {
 		if waitsForOther := g.Calls("testing.(*T).Run") || g.Calls("testing.(*T).Parallel"); g.Calls("testing.tRunner") && !waitsForOther {
-			if f.Callers = userFrames(g.Frames); len(f.Callers) > 0 {
+			if f.Callers = userFrames(g.Frames); len(f.Callers) > 0 && !g.Calls("testing/synctest.Test") { // which goes on in another
 				break
 			}
 		}

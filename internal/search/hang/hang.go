@@ -63,6 +63,9 @@ func waitOf(g stack.Goroutine) (wait, bool) {
 	return wait{fmt.Sprintf("%s %s at %s", stack.ShortName(f.Function), verb, f.Place()), rank}, true
 }
 
+// bubbleRoot is the function that waits for a bubble. The test goes on in another goroutine.
+const bubbleRoot = "testing/synctest.Test"
+
 const (
 	nodeMain    stack.Symbol = "dist.Main"
 	nodeBarrier stack.Symbol = "node.(*Lease).meet"
@@ -89,12 +92,20 @@ func WaitsOfTest(all []stack.Goroutine) (lines string) {
 	isBystander := func(g stack.Goroutine) bool {
 		isSystemCall := g.HasState("syscall", "IO wait") // the simulated kernel is dist's code
 		inner := g.Frames[:max(slices.IndexFunc(g.Frames, stack.Frame.IsUser), 0)]
-		return slices.ContainsFunc(inner, func(f stack.Frame) bool { return f.Package() == "testing" || (f.IsOwn() && !isSystemCall) })
+		return g.Calls(bubbleRoot) || slices.ContainsFunc(inner, func(f stack.Frame) bool { return f.Package() == "testing" || (f.IsOwn() && !isSystemCall) })
 	}
 	for _, w := range firstWaits(slices.DeleteFunc(slices.Clone(all), isBystander), maxWaitsOfTest) {
 		lines += "\nthe test's process: " + w.text
 	}
+	if waits := firstWaits(slices.DeleteFunc(slices.Clone(all), letsBubbleAdvance), 1); len(waits) > 0 {
+		lines += "\nin a synctest bubble, time stands still and Wait blocks while " + waits[0].text
+	}
 	return lines
+}
+
+// letsBubbleAdvance reports whether a goroutine is in no bubble of testing/synctest, is durably blocked, or is about to go on.
+func letsBubbleAdvance(g stack.Goroutine) bool {
+	return !strings.Contains(g.Status, "synctest bubble") || strings.Contains(g.Status, "(durable)") || g.HasState("runn")
 }
 
 // Waits returns a line for each place at which goroutines wait, with the nodes that are there. It takes the nodes' dumps, by their names.
@@ -132,7 +143,7 @@ func UserLines(goroutines []stack.Goroutine) (lines string) {
 // Tests says where the running tests of a process are, as UserLines does.
 func Tests(all []stack.Goroutine) string {
 	isBystander := func(g stack.Goroutine) bool {
-		return !g.Calls("testing.tRunner") || g.Calls("testing.(*T).Run") || g.Calls("testing.(*T).Parallel")
+		return !g.Calls("testing.tRunner") || g.Calls("testing.(*T).Run") || g.Calls("testing.(*T).Parallel") || g.Calls(bubbleRoot)
 	}
 	if lines := UserLines(slices.DeleteFunc(slices.Clone(all), isBystander)); lines != "" {
 		return lines

@@ -101,7 +101,11 @@ func (c *Cause) Dump() []byte {
 		text = fmt.Appendf(text, "the record is cut: it lacks %d more, which are not within %d of a yield, a failure or the end\n", r.Dropped, record.Margin)
 	}
 	for _, e := range r.Events {
-		text = fmt.Appendf(text, "%v\t%s\t%s\n", e.At, names[e.Goroutine], w.event(e))
+		at := e.At.String()
+		if e.InBubble {
+			at += fmt.Sprintf(" (%v in its bubble)", e.BubbleAt)
+		}
+		text = fmt.Appendf(text, "%s\t%s\t%s\n", at, names[e.Goroutine], w.event(e))
 	}
 	return text
 }

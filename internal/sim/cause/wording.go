@@ -136,6 +136,8 @@ func (w wording) action(e record.Event) string {
 		return "finds nothing in " + w.object(e)
 	case e.Op == record.Close && e.Note == record.OfContext:
 		return "cancels a context"
+	case e.Op == record.Yield && e.InBubble: // whose clock stands still meanwhile
+		return text
 	case e.Length > 0:
 		return fmt.Sprint(text, " for ", e.Length.Round(time.Microsecond))
 	case e.Note != "" && e.Op != record.Fail && e.Op != record.Crash && e.Op != record.Default:

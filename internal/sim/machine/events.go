@@ -97,11 +97,12 @@ func withRecorder(f func(*recorder)) {
 	}
 }
 
-// isPassedOn reports whether a test fails only because its subtest does.
+// isPassedOn reports whether a test fails only because its subtest does, or its bubble.
 func isPassedOn(callers []uintptr) bool {
 	frames := framesOf(callers)
 	isFail := func(f stack.Frame) bool { return f.Function == "testing.(*common).Fail" }
-	return slices.ContainsFunc(frames[slices.IndexFunc(frames, isFail)+1:], isFail)
+	passesOn := func(f stack.Frame) bool { return isFail(f) || f.Function == "testing/synctest.Test" }
+	return slices.ContainsFunc(frames[slices.IndexFunc(frames, isFail)+1:], passesOn)
 }
 
 func framesOf(callers []uintptr) (frames []stack.Frame) {

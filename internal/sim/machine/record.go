@@ -83,7 +83,9 @@ func (r *recorder) newEvent(b *body, op record.Op, callers []uintptr) (*record.E
 			g.Test = currentTest()
 		}
 	}
-	return &record.Event{Op: op, Goroutine: int(id), Stack: number, At: now()}, g
+	e := &record.Event{Op: op, Goroutine: int(id), Stack: number, At: now()}
+	e.BubbleAt, e.InBubble = bubbleTime()
+	return e, g
 }
 
 // forgetIdle forgets the goroutines that have no event left in the record, hold no lock and wait for nothing. Most have ended.
@@ -214,7 +216,7 @@ func (r *recorder) endAtomic(description string) (op string, object uint64) {
 // finish adds an operation that has been completed.
 func (r *recorder) finish(g *recorded, e *record.Event) {
 	if tried := g.attempt; tried != nil {
-		if !tried.Waits && tried.At < e.At { // a timer has woken it, and nothing else has happened
+		if !tried.Waits && (tried.At < e.At || tried.BubbleAt < e.BubbleAt) { // a timer has woken it, and nothing else has happened
 			tried.Waits = true
 			r.add(g, *tried)
 		}

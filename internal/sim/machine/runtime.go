@@ -130,6 +130,9 @@ func show()
 //go:linkname isInBubble runtime.simIsInBubble
 func isInBubble() bool
 
+//go:linkname bubbleTime runtime.simBubbleTime
+func bubbleTime() (elapsed time.Duration, ok bool)
+
 // driver implements sched.Driver.
 type driver struct{}
 

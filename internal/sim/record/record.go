@@ -73,6 +73,10 @@ type Event struct {
 	Stack     int           // an index into Stacks, which has the user's frames, the innermost first
 	At        time.Duration // of virtual time
 
+	// In a bubble of testing/synctest, BubbleAt is the time that has passed on its clock.
+	InBubble bool          `json:",omitempty"`
+	BubbleAt time.Duration `json:",omitempty"`
+
 	// Objects are equal for the same lock, channel, variable or connection. Only a select has several.
 	Objects []uint64      `json:",omitempty"`
 	Length  time.Duration `json:",omitempty"` // of a sleep, a timer, or the pause of a yield
