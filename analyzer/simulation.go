@@ -64,8 +64,6 @@ func (p *planPass) obstacleToSimulation(fn *function, r requirement.Requirement)
 	switch {
 	case p.reaches(fn, isSweep):
 		return "a sweep needs real processes: give the sweep a test of its own"
-	case p.reaches(fn, func(callee *types.Func) bool { return callee.FullName() == "testing/synctest.Test" }):
-		return "it calls synctest.Test, and a simulation has a fake clock already: call the function directly"
 	case fn.kind == 'B':
 		return "a benchmark measures real time: make it a test"
 	case fn.kind == 'F':

@@ -41,6 +41,7 @@ func TestOrdinaryTestsThatPass(t *testing.T) {
 	p.run("TestSubtests/mistyped", "", 0, `--- SKIP`, `\ntesting: warning: no tests to run\n`)
 	p.run("TestSubtests/mistyped|TestAnHour", "", 0, `!\ntesting: warning`)
 	p.run("TestWay", "WAY=search", 0, `--- PASS: TestWay/search`, `5 trials`)
+	p.run("TestBesideBubble", "DIST_SIMULATE=twice DIST_STRICT=1", 0, `5 trials`)
 	p.run("TestWay", "WAY=gap", 0, `not covered: TestWay: .*\[idle\]`)
 	p.run("TestWay", "WAY=advisory-gap DIST_STRICT=1", 0, `not covered: TestWay: .*\[option:Lasting\]`)
 	p.run("TestWay", "WAY=advisory-gap DIST_STRICT=all", 1, `\[option:Lasting\]`, `allows no gaps`, `replay: DIST_SEED=1 DIST_STRICT=all `)
@@ -74,13 +75,14 @@ func TestUnusedVariationsAreNotSuspected(t *testing.T) {
 func TestOrdinaryTestsThatFail(t *testing.T) {
 	t.Parallel()
 	for way, want := range map[string][]string{
-		"yield": {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all .*DIST_SEED=\d+ DIST_SEED_SHRUNK=`, `report: `, `!/simulation/artifacts`},
-		"date":  {`failed 0 of 3 times\s+the two modes differ`, `the simulated date is`},
-		"gap":   {`allows no gaps`, `replay: DIST_SEED=1 DIST_STRICT=1 `, `!real processes`},
-		"panic": {`panic: in the test`, `on real processes it failed 3 of 3 times`},
-		"exit":  {`ended with exit status 0 during TestWay`},
-		"hang":  {`the test hangs.* within \dh.*\s+it is at ordinary_test.go:\d+`, `simulation.tick sleeps at`, `report: `},
-		"sweep": {`cannot be simulated`, `a sweep needs real processes`},
+		"yield":    {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all .*DIST_SEED=\d+ DIST_SEED_SHRUNK=`, `report: `, `!/simulation/artifacts`},
+		"date":     {`failed 0 of 3 times\s+the two modes differ`, `the simulated date is`},
+		"gap":      {`allows no gaps`, `replay: DIST_SEED=1 DIST_STRICT=1 `, `!real processes`},
+		"panic":    {`panic: in the test`, `on real processes it failed 3 of 3 times`},
+		"exit":     {`ended with exit status 0 during TestWay`},
+		"hang":     {`the test hangs.* within \dh.*\s+it is at ordinary_test.go:\d+`, `simulation.tick sleeps at`, `report: `},
+		"sweep":    {`cannot be simulated`, `a sweep needs real processes`},
+		"synctest": {`DIST-USE-SYNCTEST`, `simulated, with fingerprint`, `on real processes it failed 3 of 3 times`},
 	} {
 		t.Run(way, func(t *testing.T) {
 			p := newProject(t, searches)

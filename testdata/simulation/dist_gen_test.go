@@ -54,6 +54,7 @@ func init() {
 			{Name: "TestNemesis", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Simulated: true},
 			{Name: "TestAnHour", Requirement: requirement.Requirement{Nodes: 1, SimulateOnly: true}, Simulated: true},
 			{Name: "TestWay", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"idle"}, Simulate: true}, Faults: true, Simulated: true},
+			{Name: "TestBesideBubble", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"idle"}, Simulate: true}, Simulated: true},
 			{Name: "TestEitherMode", Requirement: requirement.Requirement{Nodes: 1, Program: "server", Simulate: true}, Simulated: true},
 			{Name: "TestNeverReal", Requirement: requirement.Requirement{Nodes: 1, Program: "server", SimulateOnly: true}, Simulated: true},
 			{Name: "TestFormerSearch", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
@@ -78,7 +79,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "71b2e667945088c8",
+		Digest: "9791f5ddd3e63ab9",
 	})
 	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
@@ -92,6 +93,7 @@ func init() {
 	dist.RegisterFunc(depositTwice)                                                            // undefined? run: go generate
 	dist.RegisterFunc(describeMachine)                                                         // undefined? run: go generate
 	dist.RegisterFunc(dialPeer)                                                                // undefined? run: go generate
+	dist.RegisterFunc(doNothing)                                                               // undefined? run: go generate
 	dist.RegisterFunc(escape)                                                                  // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.fillLarge", fillLarge)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.gamble", gamble)                 // undefined? run: go generate

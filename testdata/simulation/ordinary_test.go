@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/distkit/dist"
@@ -121,6 +122,9 @@ func TestWay(t *testing.T) {
 		panic("in the test")
 	case "exit":
 		os.Exit(0)
+	case "synctest":
+		call := func() { c.Node(0).Do(ctx, doNothing) } // out of distvet's sight
+		synctest.Test(t, func(*testing.T) { call() })
 	case "week":
 		c.Serve(ctx, tick)
 		time.Sleep(7 * 24 * time.Hour)
@@ -129,6 +133,31 @@ func TestWay(t *testing.T) {
 		select {}
 	}
 }
+
+//dist:nodes=2 ports=idle simulate
+func TestBesideBubble(t *testing.T) {
+	c, ctx, start := dist.Require(t), t.Context(), time.Now()
+	c.Serve(ctx, tick)
+	called := make(chan error)
+	go func() {
+		time.Sleep(time.Minute)
+		called <- c.Node(0).Do(ctx, doNothing)
+	}()
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		go func() {
+			if err := <-called; err != nil || time.Since(start) != 0 {
+				t.Errorf("the call has returned %v after %v in the bubble", err, time.Since(start))
+			}
+		}()
+		time.Sleep(time.Hour)
+	})
+	if took := time.Since(start); took < time.Minute || took >= time.Hour {
+		t.Errorf("the bubble has taken %v", took)
+	}
+}
+
+func doNothing(context.Context) error { return nil }
 
 // The next two tests fall back if their program is given init commands.
 
