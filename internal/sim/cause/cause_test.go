@@ -72,11 +72,12 @@ func TestRows(t *testing.T) {
 }
 
 func TestTimersThatAreDueDuringAPause(t *testing.T) {
-	c := newCause("a timer, a timer, b timer, t sleep, a yield, t fail")
-	for i, length := range []time.Duration{1, 5, 1, 2, 2} {
+	c := newCause("a timer, a timer, b timer, t sleep, a timer, a yield, t fail")
+	c.Record.Events[4].InBubble = true
+	for i, length := range []time.Duration{1, 5, 1, 2, 1, 2} {
 		c.Record.Events[i].Length = length * time.Millisecond
 	}
-	if got, want := c.shown(), []string{"1", "4", "5", "6"}; !slices.Equal(got, want) || strings.Contains(c.text(), "plain variable") {
+	if got, want := c.shown(), []string{"1", "4", "6", "7"}; !slices.Equal(got, want) || strings.Contains(c.text(), "plain variable") {
 		t.Errorf("want the rows %v, and no doubt:\n%s", want, c.text())
 	}
 }

@@ -272,7 +272,8 @@ func (l *log) dueDuring(y int) (due []int) {
 	pause := l.Events[y]
 	for i, e := range l.Events[:min(l.next(y), l.end)] {
 		isConcerned := e.Goroutine == pause.Goroutine || l.end < len(l.Events) && e.Goroutine == l.Events[l.end].Goroutine
-		if end := e.At + e.Length; (e.Op == record.Timer || e.Op == record.Sleep) && isConcerned && pause.At < end && end <= pause.At+pause.Length {
+		isWait := (e.Op == record.Timer || e.Op == record.Sleep) && !e.InBubble // whose clock stands still during a pause
+		if end := e.At + e.Length; isWait && isConcerned && pause.At < end && end <= pause.At+pause.Length {
 			due = append(due, i)
 		}
 	}

@@ -58,13 +58,7 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 		if Job.Plain != nil {
 			noteFailure(text, callers)
 		}
-		withRecorder(func(r *recorder) {
-			op := record.Fail
-			if isInside(callers, "runtime.gopanic") {
-				op = record.Crash
-			}
-			r.note(b, record.Event{Op: op, Note: text}, callers)
-		})
+		withRecorder(func(r *recorder) { r.note(b, record.Event{Op: record.Fail, Note: text}, callers) })
 	case eventVariable:
 		noteVariable(text)
 	case eventEnvironment:

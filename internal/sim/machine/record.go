@@ -25,14 +25,14 @@ type recorder struct {
 	recent []record.Event // that are dropped unless a yield or a failure follows soon
 	owed   int            // how many more events are kept in any case
 
-	owners     *yield.Chooser // only tells whose an operation is
-	byCallers  map[uint64]int // indexes into Stacks, by a hash of the return addresses
-	byFrames   map[[record.MaxFrames]stack.Frame]int
-	goroutines map[uint64]*recorded       // by ID
-	crowd      int                        // the number of those at which forgetIdle is due
-	last       *recorded                  // that has had the last event
-	holders    map[uint64][]*recorded     // by lock
-	processes  map[*kernel.Process]uint64 // numbers, since their variables have the same addresses
+	owners     *yield.Chooser                        // only tells whose an operation is
+	origins    map[uint64]origin                     // by a hash of the return addresses
+	stacks     map[[record.MaxFrames]stack.Frame]int // indexes into Stacks
+	goroutines map[uint64]*recorded                  // by ID
+	crowd      int                                   // the number of those at which forgetIdle is due
+	last       *recorded                             // that has had the last event
+	holders    map[uint64][]*recorded                // by lock
+	processes  map[*kernel.Process]uint64            // numbers, since their variables have the same addresses
 }
 
 // recorded is the state of a goroutine.
@@ -48,8 +48,8 @@ var recording *recorder
 
 func newRecorder() *recorder {
 	return &recorder{
-		owners:    yield.New(Kernel.Queue, 0, nil, framesAt),
-		byCallers: make(map[uint64]int), byFrames: make(map[[record.MaxFrames]stack.Frame]int),
+		owners:  yield.New(Kernel.Queue, 0, nil, framesAt),
+		origins: make(map[uint64]origin), stacks: make(map[[record.MaxFrames]stack.Frame]int),
 		goroutines: make(map[uint64]*recorded), holders: make(map[uint64][]*recorded), processes: make(map[*kernel.Process]uint64),
 	}
 }
@@ -68,22 +68,22 @@ func (r *recorder) goroutine(id uint64) *recorded {
 
 // newEvent returns an event of the calling goroutine; nil if it has no frame of the user's code. Until the record ends, events name
 // their goroutines by ID.
-func (r *recorder) newEvent(b *body, op record.Op, callers []uintptr) (*record.Event, *recorded) {
-	number, id := r.stackOf(callers), currentGoroutine()
-	frames, g := r.Stacks[number], r.goroutine(id)
+func (r *recorder) newEvent(b *body, op record.Op, from origin) (*record.Event, *recorded) {
+	id := currentGoroutine()
+	frames, g := r.Stacks[from.stack], r.goroutine(id)
 	if len(frames) == 0 {
 		return nil, g
 	}
 	if !g.hasEvent {
 		g.hasEvent, g.Root = true, frames[len(frames)-1]
-		g.IsMain = isInside(callers, "runtime.simMain")
+		g.IsMain = from.inMain
 		if !b.isTest() {
 			g.Node = b.process.Host.Net.Name
-		} else if isInside(callers, "testing.tRunner") {
+		} else if from.inTest {
 			g.Test = currentTest()
 		}
 	}
-	e := &record.Event{Op: op, Goroutine: int(id), Stack: number, At: now()}
+	e := &record.Event{Op: op, Goroutine: int(id), Stack: from.stack, At: now()}
 	e.BubbleAt, e.InBubble = bubbleTime()
 	return e, g
 }
@@ -150,24 +150,23 @@ func (r *recorder) noteOperation(b *body, name string, address uint64, callers [
 	}
 	op, isAttempt := strings.CutSuffix(name, "?")
 	if op == "go" {
-		r.noteGo(b, address, callers)
+		r.noteGo(b, address, r.originOf(callers))
 		return
 	}
 	// The user does not know of the locks and channels in a context or a pipe.
-	nearest := callers[:min(len(callers), 5)]
-	isInContext := isInside(nearest, "context.")
-	isInternal := isInContext && op != "close" || strings.HasSuffix(op, "lock") && isInside(nearest, "io.(*")
-	if isInternal || !r.owners.IsOfUser(&yield.Offer{Callers: callers}) {
+	from := r.originOf(callers)
+	isInternal := from.inContext && op != "close" || from.inPipe && strings.HasSuffix(op, "lock")
+	if isInternal || !from.isOfUser {
 		return
 	}
-	e, g := r.newEvent(b, record.Op(op), callers)
+	e, g := r.newEvent(b, record.Op(op), from)
 	if e == nil {
 		return
 	}
 	if object != process { // a nil channel is no object
 		e.Objects = []uint64{object}
 	}
-	if isInContext {
+	if from.inContext {
 		e.Note = record.OfContext
 	}
 	switch {
@@ -188,8 +187,8 @@ func (r *recorder) noteOperation(b *body, name string, address uint64, callers [
 }
 
 // noteGo adds the start of a goroutine.
-func (r *recorder) noteGo(b *body, id uint64, callers []uintptr) {
-	if e, g := r.newEvent(b, record.Go, callers); e != nil && isCalledByUser(callers) {
+func (r *recorder) noteGo(b *body, id uint64, from origin) {
+	if e, g := r.newEvent(b, record.Go, from); e != nil && from.isDirect {
 		r.add(g, *e)
 		r.goroutine(id).Started = r.Stacks[e.Stack][0]
 	}
@@ -264,7 +263,11 @@ func (r *recorder) dropLast() {
 
 // note adds an event that has no object, if the user's code is on the stack.
 func (r *recorder) note(b *body, e record.Event, callers []uintptr) {
-	own, g := r.newEvent(b, e.Op, callers)
+	from := r.originOf(callers)
+	if e.Op == record.Fail && from.inPanic { // package testing fails a test before it lets its panic go on
+		e.Op = record.Crash
+	}
+	own, g := r.newEvent(b, e.Op, from)
 	if own == nil {
 		return
 	}
@@ -283,11 +286,12 @@ func (r *recorder) note(b *body, e record.Event, callers []uintptr) {
 
 // noteWait adds a sleep or a timer.
 func (r *recorder) noteWait(b *body, length time.Duration, callers []uintptr) {
-	if !isCalledByUser(callers) {
+	from := r.originOf(callers)
+	if !from.isDirect {
 		return
 	}
 	e := record.Event{Op: record.Sleep, Length: length} // the callers lack time.Sleep itself, unless nothing is inlined
-	if isInside(callers[:min(len(callers), 2)], "time.New", "time.After", "time.(", "context.") {
+	if from.inTimer {
 		e.Op = record.Timer
 	}
 	r.note(b, e, callers)

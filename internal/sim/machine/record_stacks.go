@@ -7,69 +7,89 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/sim/kernel/yield"
 	"github.com/distkit/dist/internal/sim/record"
 )
 
 // This file finds the user's code in the callers of an event.
 
-// stackOf returns the index in Stacks for some return addresses.
-func (r *recorder) stackOf(callers []uintptr) int {
+// An origin is what follows from the callers of an event. Their names cost far more than the event, so it is found only once.
+type origin struct {
+	stack int // an index into Stacks
+
+	isOfUser bool // it is an operation at which the user's code could yield
+	isDirect bool // the user's code has called the runtime, or package sync, time or context, and no library on its behalf
+
+	inContext, inPipe, inTimer bool // the innermost callers belong to such an object
+	inMain, inTest, inPanic    bool
+}
+
+// originOf takes return addresses, the innermost first.
+func (r *recorder) originOf(callers []uintptr) origin {
 	hash := uint64(0)
 	for _, pc := range callers {
 		hash = hash*0x9e3779b97f4a7c15 + uint64(pc)
 	}
-	if number, isKnown := r.byCallers[hash]; isKnown {
-		return number
+	if o, isKnown := r.origins[hash]; isKnown {
+		return o
 	}
-	frames := framesOfUser(framesOf(callers))
-	if len(frames) > record.MaxFrames { // a recursion can have any number of stacks
+	all, nearest := framesOf(callers), framesOf(callers[:min(len(callers), 5)])
+	o := origin{
+		isOfUser: r.owners.IsOfUser(&yield.Offer{Callers: callers}), isDirect: isDirect(all),
+		inContext: calls(nearest, "context."), inPipe: calls(nearest, "io.(*"),
+		inTimer: calls(framesOf(callers[:min(len(callers), 2)]), "time.New", "time.After", "time.(", "context."),
+		inMain:  calls(all, "runtime.simMain"), inTest: calls(all, "testing.tRunner"), inPanic: calls(all, "runtime.gopanic"),
+	}
+	o.stack = r.stackOf(framesOfUser(all))
+	if len(r.origins) > record.MaxEvents { // a recursion can have any number
+		clear(r.origins)
+	}
+	r.origins[hash] = o
+	return o
+}
+
+// stackOf returns the index in Stacks for some frames.
+func (r *recorder) stackOf(frames []stack.Frame) int {
+	if len(frames) > record.MaxFrames {
 		frames = slices.Delete(frames, record.MaxFrames-1, len(frames)-1)
 	}
 	var key [record.MaxFrames]stack.Frame
 	copy(key[:], frames)
-	number, isKnown := r.byFrames[key]
+	number, isKnown := r.stacks[key]
 	if !isKnown {
-		number, r.byFrames[key] = len(r.Stacks), len(r.Stacks)
+		number, r.stacks[key] = len(r.Stacks), len(r.Stacks)
 		r.Stacks = append(r.Stacks, slices.Clone(frames))
 	}
-	if len(r.byCallers) > record.MaxEvents {
-		clear(r.byCallers)
-	}
-	r.byCallers[hash] = number
 	return number
 }
 
-// framesOfUser returns the user's frames of a stack; nil if dist is encoding a call of a node, with a library that has caches.
+// framesOfUser deletes the other frames of a stack. It returns nil if dist is encoding a call of a node, with a library that has caches.
 func framesOfUser(all []stack.Frame) []stack.Frame {
 	for i, f := range all[min(1, len(all)):] {
 		if f.IsOwn() && strings.HasPrefix(all[i].Function, "github.com/fxamacker/cbor/") {
 			return nil
 		}
 	}
-	return slices.DeleteFunc(all, func(f stack.Frame) bool {
-		isGenerated := strings.HasPrefix(f.Function, "distkit/preempt/") || strings.HasSuffix(f.File, "_testmain.go")
-		return !isTestFile(&f) && (!f.IsUser() || f.IsStandard() || isGenerated)
-	})
+	return slices.DeleteFunc(all, func(f stack.Frame) bool { return !isFrameOfUser(f) })
 }
 
-// isCalledByUser reports whether the user's code has started a goroutine or a timer, and not a library on its behalf.
-func isCalledByUser(callers []uintptr) bool {
-	for _, pc := range callers {
-		for _, f := range framesAt(pc) {
-			if !slices.Contains([]string{"runtime", "sync", "time", "context"}, f.Package()) || isTestFile(&f) {
-				return len(framesOfUser([]stack.Frame{f})) == 1
-			}
+func isFrameOfUser(f stack.Frame) bool {
+	isGenerated := strings.HasPrefix(f.Function, "distkit/preempt/") || strings.HasSuffix(f.File, "_testmain.go")
+	return isTestFile(&f) || f.IsUser() && !f.IsStandard() && !isGenerated
+}
+
+func isDirect(frames []stack.Frame) bool {
+	for _, f := range frames {
+		if !slices.Contains([]string{"runtime", "sync", "time", "context"}, f.Package()) || isTestFile(&f) {
+			return isFrameOfUser(f)
 		}
 	}
 	return false
 }
 
-// isInside reports whether a function at some return addresses has one of some prefixes.
-func isInside(callers []uintptr, prefixes ...string) bool {
-	return slices.ContainsFunc(callers, func(pc uintptr) (is bool) {
-		visitFrames(pc, func(function, _ string, _ int) {
-			is = is || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(function, prefix) })
-		})
-		return is
+// calls reports whether the function of some frame has one of some prefixes.
+func calls(frames []stack.Frame, prefixes ...string) bool {
+	return slices.ContainsFunc(frames, func(f stack.Frame) bool {
+		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(f.Function, prefix) })
 	})
 }
