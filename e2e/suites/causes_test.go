@@ -79,11 +79,12 @@ func TestWhoHoldsTheLock(t *testing.T) {
 	at := func(name string) string { return s.placeOf("holders_test.go", name) }
 	waits := `blocked forever:\n.* waits to lock mu at ` + at("waiter") + `.*\n.* has locked mu at ` + at("holder") + `,\n +and `
 	for test, want := range map[string]string{
-		"TestHolderSleeps":        `!forever|deadlock`,
-		"TestHolderWaitsForTimer": `!forever|deadlock`,
-		"TestHolderHasEnded":      waits + `has ended`,
-		"TestHolderIsStuck":       waits + `waits to send on never at ` + at("never"),
-		"TestHolderLocksAgain":    `deadlock: a goroutine waits for its own lock:\n.*` + at("holder") + `,\n.*` + at("again"),
+		"TestHolderSleeps":         `!forever|deadlock`,
+		"TestHolderWaitsForTimer":  `!forever|deadlock`,
+		"TestHolderWaitsForPoller": `dist cannot prove that it is forever:\n.* waits to lock mu`,
+		"TestHolderHasEnded":       waits + `has ended`,
+		"TestHolderIsStuck":        waits + `waits to send on never at ` + at("never"),
+		"TestHolderLocksAgain":     `deadlock: a goroutine waits for its own lock:\n.*` + at("holder") + `,\n.*` + at("again"),
 	} {
 		s.run(`"$DISTKIT" simulate -seed=1 -run=`+test, 1, `timed out`, want)
 	}

@@ -21,7 +21,7 @@ const (
 func (w wording) blocked(since time.Duration) (lines []string) {
 	var stuck []int
 	for i, g := range w.Goroutines {
-		if g.Blocked != nil && g.Blocked.At <= since && w.isBlockedForGood(i) {
+		if g.Blocked != nil && g.Blocked.At <= since && w.blockage(i) != passing {
 			stuck = append(stuck, i)
 		}
 	}
@@ -32,34 +32,46 @@ func (w wording) blocked(since time.Duration) (lines []string) {
 	}
 	slices.SortStableFunc(stuck, func(a, b int) int { return len(w.awaited(b)) - len(w.awaited(a)) })
 	var shown [][]string
+	heading := "blocked forever:"
 	for _, i := range stuck {
 		wait := w.describeWait(i)
 		if len(shown) < maxBlocked && !slices.ContainsFunc(shown, func(other []string) bool { return slices.Equal(other, wait) }) {
 			shown = append(shown, wait)
+			if w.blockage(i) != forever {
+				heading = "still blocked long after the failure, though dist cannot prove that it is forever:"
+			}
 		}
 	}
 	if shown == nil {
 		return nil
 	}
-	return slices.Insert(slices.Concat(shown...), 0, "blocked forever:")
+	return slices.Insert(slices.Concat(shown...), 0, heading)
 }
 
-// isBlockedForGood reports whether nothing can wake a goroutine, or it waits for a lock whose holder has ended or is blocked too. A
-// holder that runs, or merely sleeps, may yet unlock it.
-func (w wording) isBlockedForGood(goroutine int) bool {
-	for range maxCycle + 1 {
+// A blockage says how sure it is that a goroutine never goes on.
+type blockage int
+
+const (
+	passing blockage = iota // nothing says so; the holder of its lock may run, or merely sleep
+	lasting                 // the holder of its lock has waited all the while that the trial has run on, but something could wake that
+	forever                 // nothing can wake it, or the holder of its lock has ended or is blocked forever
+)
+
+func (w wording) blockage(goroutine int) blockage {
+	for step := range maxCycle + 1 {
 		g, others := w.Goroutines[goroutine], w.awaited(goroutine)
-		if g.IsLeaked || g.HasEnded {
-			return true
-		} else if others == nil {
-			return false
-		}
-		goroutine = others[0]
-		if holder := w.Goroutines[goroutine]; holder.State != "" && !strings.HasPrefix(holder.State, "sleep") && w.awaited(goroutine) == nil {
-			return true // it has waited all the while that the trial has run on
+		switch {
+		case g.IsLeaked, g.HasEnded:
+			return forever
+		case others != nil:
+			goroutine = others[0]
+		case step > 0 && g.State != "" && !strings.HasPrefix(g.State, "sleep"):
+			return lasting
+		default:
+			return passing
 		}
 	}
-	return true // a cycle
+	return forever // a cycle
 }
 
 // awaited returns the goroutines that keep one from getting its lock. A reader also waits for a writer that has only asked for it.

@@ -79,7 +79,7 @@ func (w wording) table(l *log, rows []int) columns.Table {
 			goroutines = append(goroutines, e.Goroutine)
 		}
 		text := w.event(e)
-		if e.Waits && l.isLast(i) && w.isBlockedForGood(e.Goroutine) {
+		if e.Waits && l.isLast(i) && w.blockage(e.Goroutine) == forever {
 			text = strings.Replace(text, "waits", "waits forever", 1)
 		}
 		t.Add(fmt.Sprint(n+1), slices.Index(goroutines, e.Goroutine), text)
