@@ -21,7 +21,8 @@ func TestDetectorFindsRaces(t *testing.T) {
 	const accesses = `detector_test.go:\d+: data race with detector_test.go:\d+.*\n.* at detector_test.go:\d+, in simulation.countWithoutLock`
 	p.run("TestWay", "DIST_SIMULATE=on WAY=race-on-node", 1, accesses, `, on node-1\n`, `replay: DIST_SEED=1 .*-race`, `!simulator`)
 	p.run("TestWay", "DIST_SIMULATE=on WAY=race-in-test", 1, accesses, `!simulator`)
-	p.run("TestVary", search+"DIST_SIMULATE=on WAY=race", 1, `found a failure`, `data race`, `countWithoutLock`, `!simulator`)
+	p.run("TestVary", search+"DIST_SIMULATE=on WAY=race", 1, `found a failure`, accesses, `, on node-1\n`, `!simulator`)
+	p.run("TestVary", search+"DIST_SIMULATE=on WAY=race-in-trial", 1, `found a failure`, accesses, `!simulator`)
 }
 
 // These use nodes, programs, disks, and each kind of fault.
@@ -32,6 +33,6 @@ func TestDetectorBlamesNothingCorrect(t *testing.T) {
 		"TestSubtests", "TestNemesis", "TestParcelsDuringFaults", "TestOvertakenParcel", "TestRelayedParcels", "TestHosts", "TestLongLease", "TestRare",
 	} {
 		out, _ := p.command("^"+test+"$", "DIST_SIMULATE=on DIST_EXPLORE_SHRINK=0").CombinedOutput() // some fail on purpose
-		wantText(t, out, `trials?\b.*, simulated`, `!(?i)data race|race detector`)
+		wantText(t, out, `, simulated|simulated, with fingerprint`, `!(?i)data race|race detector`)
 	}
 }

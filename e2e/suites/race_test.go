@@ -27,6 +27,9 @@ func TestDataRaces(t *testing.T) {
 		r.expect("TestRacy"+test, fateRed, `data race with racy_test.go`, `!it needs a goroutine`, `!simulator`)
 	}
 	r.expect("TestRacyIfOvertaken", fateRed, `data race`, `it needs a goroutine that yields`)
+	r.expect("TestRacyBetweenLogs", fateRed, `data race`, `it needs a goroutine that yields`)
+	r.expect("TestRacyWithAtomic", fateRed, `racy_test.go:\d+: data race with racy_test.go`, `!sim_race`)
+	r.expect("TestRacyInShortSubtests", fateParent, `data race with racy_test.go`, `-seed=1,`)
 	r.expect("TestWithOtherReads", fateRed, `data race`, `together with TestWithOtherWrites`)
 	r.expect("TestRacyInParallel/bystander", fatePass)
 	r.expect("TestRacyCounterAgain/innocent", fatePass)
@@ -49,6 +52,15 @@ func TestDataRaces(t *testing.T) {
 	s.run(`"$DISTKIT" simulate -race -timeout=2h ./setup`, 1, `data race with setup_test.go`, `!real Go`)
 	s.run(`"$DISTKIT" simulate -run='TestRacyCounter$'`, 0)
 	s.run(`CGO_ENABLED=0 "$DISTKIT" simulate -race`, 2, `CGO_ENABLED=1`)
+}
+
+func TestDataRacesOnRealGo(t *testing.T) {
+	s := newModule(t, "races")
+	command := `"$DISTKIT" simulate -race -known='` + filepath.Join(t.TempDir(), "known.toml") + `' `
+	s.run(`"$DISTKIT" simulate -race ./real`, 1, `TestOnRealGo in \S+: it fails on real Go`, `WARNING: DATA RACE`, `!note:`)
+	s.command(command + "-accept ./real").Run()
+	s.run(command+"./real", 0, `known failure`)
+	s.run("OTHER=1 "+command+"./real", 1, `fillOther`)
 }
 
 var runsDetectorTests = flag.Bool("detector", false, "simulate Go's own tests of the race detector, which takes minutes")

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/source"
@@ -78,8 +77,7 @@ func (s *Simulator) Explain(ctx context.Context, spec trial.Spec, as judge.Judgm
 	return s.explain(ctx, s.newJob(spec), saves, func(ctx context.Context, j job.Job) (job.Report, cause.Failure, bool) {
 		r, report, err := s.result(ctx, j)
 		again := judge.Trial(r, spec.Known)
-		isRace := strings.HasPrefix(as.Failure.Signature, "data race")
-		return report, cause.Failure{ShowsBothSides: isRace}, err == nil && again.Verdict == judge.Failed && again.Resembles(as)
+		return report, cause.Failure{ShowsBothSides: as.Failure.IsDataRace()}, err == nil && again.Verdict == judge.Failed && again.Resembles(as)
 	})
 }
 

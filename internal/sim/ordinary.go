@@ -61,8 +61,6 @@ func (s *Simulator) resultOf(run job.OrdinaryRun) (trial.Result, error) {
 	}
 	switch verdict := o.Transcript.Verdict; {
 	case run.IsSearch:
-	case run.Races != nil:
-		r.Failures = []trial.Failure{trial.NewFailure(finding.DataRace(run.Races[0].Sites()), run.Races[0].String())}
 	case o.Hangs:
 		fail("hangs", describeHang(run.Hang))
 	case !o.Transcript.HasBegun:

@@ -108,7 +108,7 @@ const watchdogTime = 5 * time.Second
 
 // isLateCrash reports whether a trial that has lingered has had a data race, or has crashed and the tests are to blame.
 func isLateCrash(r job.Report) bool {
-	return r.Ordinary.Exit != "" && (r.Ordinary.Races != nil || r.Plain.EndedBy != "" || r.Facts.Length-r.Plain.TestsEndAt < watchdogTime)
+	return r.Ordinary.Exit != "" && (r.Races != nil || r.Plain.EndedBy != "" || r.Facts.Length-r.Plain.TestsEndAt < watchdogTime)
 }
 
 // DebugPlain is like [Simulator.Debug].
@@ -136,7 +136,7 @@ func (s *Simulator) plainRun(j job.Job, report job.Report, err error) PlainRun {
 	}
 	o := plainOutput{
 		OrdinaryRun: *report.Ordinary, Observed: *report.Plain, text: string(report.Ordinary.Output), cutFraming: capture.FramingOf(s.goVersion),
-		length: report.Facts.Length, hasLingered: j.Plain.Linger > 0,
+		Races: report.Races, length: report.Facts.Length, hasLingered: j.Plain.Linger > 0,
 	}
 	o.log = transcript.Parse("", o.text, o.cutFraming)
 	r.Log, r.Limits, r.Spans, r.Inputs, r.Failures = o.log, o.Limits, o.Spans, o.Inputs, o.checks()

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/datarace"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/facts"
@@ -67,6 +68,7 @@ func (f PlainFailure) Identity() finding.Identity {
 type plainOutput struct {
 	job.OrdinaryRun
 	job.Observed
+	Races       []datarace.Report
 	text        string
 	log         *transcript.Test
 	cutFraming  func(line string) (text, framing string)

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/internal/failure/datarace"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
@@ -120,11 +122,27 @@ func (s *Simulator) result(ctx context.Context, j job.Job) (r trial.Result, repo
 	}
 	if err == nil {
 		s.settleStuck(ctx, j, &report, &r)
+		noteRace(&r, report.Races)
 	}
 	if err == nil && r.Artifacts != "" {
 		saveMessages(r.Artifacts, j.Epoch, report)
 	}
 	return r, report, err
+}
+
+// noteRace makes the first data race of a trial its failure, in words that show both accesses. The logs have the whole reports.
+func noteRace(r *trial.Result, races []datarace.Report) {
+	if races == nil || r.Aborted || r.Ordinary != nil && r.Ordinary.IsSearch {
+		return
+	}
+	race := trial.NewFailure(finding.DataRace(races[0].Sites()), races[0].String())
+	if r.Ordinary != nil { // whose only failure says that it has failed
+		r.Failures = []trial.Failure{race}
+	} else if i := slices.IndexFunc(r.Failures, func(f trial.Failure) bool { return f.IsDataRace() }); i >= 0 {
+		r.Failures[i].Text = race.Text // its identity stays the one that real processes give it
+	} else {
+		r.Failures = slices.Insert(r.Failures, 0, race)
+	}
 }
 
 // unpack returns the result in a report, and stores its artifacts.

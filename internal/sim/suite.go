@@ -78,7 +78,7 @@ func (p Package) List(ctx context.Context, t Test, l Launch) ([]string, *job.Inp
 	switch {
 	case run.Hang != nil:
 		return nil, nil, errors.New("the set-up of the package hangs in a simulation")
-	case run.Exit != "" && (run.Races == nil || names == nil): // the trials report a data race, which real Go might miss
+	case run.Exit != "" && (report.Races == nil || names == nil): // the trials report a data race, which real Go might miss
 		line := excerpt.FirstLine(cmp.Or(panicIn(run.Output), strings.TrimSpace(before+after)))
 		return nil, nil, fmt.Errorf("the set-up of the package fails in a simulation: %s", cmp.Or(line, run.Exit))
 	case names == nil:

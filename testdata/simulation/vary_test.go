@@ -182,6 +182,9 @@ func TestVary(t *testing.T) {
 		var err error
 		if kind := os.Getenv("WAY"); kind == "slow-start" {
 			err = electOldest(t.Context(), dist.Require(t))
+		} else if kind == "race-in-trial" {
+			dist.Require(t, dist.Nodes(1))
+			err = countWithoutLock(t.Context())
 		} else {
 			err = dist.Do(t.Context(), dist.Require(t, dist.Nodes(1)).Node(0).Try(), runFaulty, kind)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/campaign/known"
 	"github.com/distkit/dist/internal/campaign/policy"
+	"github.com/distkit/dist/internal/failure/datarace"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/sim"
@@ -36,6 +37,18 @@ type realFailure struct {
 	log        *transcript.Test
 	output     string // outside the tests
 	isParallel bool   // its top-level test is
+}
+
+// races returns the reports of the race detector that belong to the failure.
+func (f realFailure) races() []datarace.Report {
+	var text strings.Builder
+	if f.log.Name == "" {
+		text.WriteString(f.output)
+	}
+	for _, a := range f.log.Acts {
+		text.WriteString(a.Line + "\n")
+	}
+	return datarace.Parse(text.String())
 }
 
 func (rr realResult) failure(name string) (_ realFailure, ok bool) {
@@ -270,7 +283,9 @@ func (r *run) runUnits(ctx context.Context, p *Package, units []*Unit, flags ...
 		failures = slices.Concat(withOthers.failures, again.failures)
 		for _, f := range first.failures {
 			name := f.log.Name
-			if _, failsAgain := again.failure(name); failsAgain && withOthers.passes(name) {
+			if _, failsAgain := again.failure(name); f.races() != nil { // which the predecessors only hide
+				failures = append(failures, f)
+			} else if failsAgain && withOthers.passes(name) {
 				lacking = append(lacking, name)
 			} else if withOthers.passes(name) && err == nil {
 				flaky = append(flaky, f)
@@ -405,6 +420,9 @@ func (f realFailure) identityIn(dir string) finding.Identity {
 	}
 	for _, spec := range ginkgo.Failures(strings.Join(lines, "\n")) {
 		gists = append(gists, filepath.Base(spec.File)+" "+finding.Gist(spec.Message))
+	}
+	for _, r := range f.races() {
+		gists = append(gists, finding.DataRace(r.Sites()).Signature)
 	}
 	if f.log.Name == "" {
 		lines = []string{f.output}

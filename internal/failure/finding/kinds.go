@@ -84,10 +84,15 @@ func identifyDiagnosis(d *diagnostics.Diagnosis, k Kind) (id Identity) {
 	return id
 }
 
-// DataRace returns the finding for a data race in the process of an ordinary test.
+// DataRace returns the finding for a data race that no diagnosis has reported.
 func DataRace(accesses []stack.Frame) Finding {
 	return Finding{Kind: Assertion, Identity: dataRace(accesses)}
 }
+
+const dataRacePrefix = "data race, in "
+
+// IsDataRace reports whether the identity is that of a data race.
+func (id Identity) IsDataRace() bool { return strings.HasPrefix(id.Signature, dataRacePrefix) }
 
 // dataRace returns the identity of a race between two accesses, whichever came first.
 func dataRace(accesses []stack.Frame) (id Identity) {
@@ -97,7 +102,7 @@ func dataRace(accesses []stack.Frame) (id Identity) {
 	}) {
 		names, id.Code = append(names, functionOf(f)), append(id.Code, codeOf(f))
 	}
-	id.Signature = "data race, in " + strings.Join(names, " and ")
+	id.Signature = dataRacePrefix + strings.Join(names, " and ")
 	return id
 }
 

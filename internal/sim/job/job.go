@@ -70,8 +70,9 @@ type Report struct {
 	Secrets  []string          // see secret.Known; only the trial has seen those of dist.Env
 	Facts    facts.Simulation
 	Trace    []sched.Effect
-	Coverage *Coverage // nil without -cover
-	Plain    *Observed // nil unless the job has Plain
+	Races    []datarace.Report // of all processes; a test may also print such a text itself, so no log can tell
+	Coverage *Coverage         // nil without -cover
+	Plain    *Observed         // nil unless the job has Plain
 	Yields   []vary.Single
 	Record   *record.Record `json:"-"` // from the Epilogue
 
@@ -111,12 +112,11 @@ type OrdinaryRun struct {
 	IsCutOff  bool // see Job.CutOff
 	HasFaults bool
 
-	Output    []byte            // see package transcript
-	Races     []datarace.Report // of all processes; a test may also print such a text itself, so Output cannot tell
-	Summary   []byte            // a summary.Report, as JSON
-	Exit      string            // "exit status 2"; "" for the status 0
-	Hang      *Hang             // where it is, if it has not exited
-	Artifacts string            // the directory of Report.Files
+	Output    []byte // see package transcript
+	Summary   []byte // a summary.Report, as JSON
+	Exit      string // "exit status 2"; "" for the status 0
+	Hang      *Hang  // where it is, if it has not exited
+	Artifacts string // the directory of Report.Files
 }
 
 // A Hang is the state of an ordinary test that has not finished.

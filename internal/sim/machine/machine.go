@@ -11,7 +11,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -60,6 +60,7 @@ func main() {
 		return
 	}
 	report.Coverage, report.Facts.Stuck, report.RunOnAt = readCoverage(), stuck, suspect
+	report.Races = races
 	if Job.Plain != nil {
 		completePlain(&report)
 	}
@@ -119,7 +120,7 @@ func run() (r job.Report) {
 		return withTrace(ordinaryReport(nil))
 	case provisional == nil:
 		r.Problem = fmt.Sprintf("the simulated test binary exited before the trial had ended: each trial runs the test again, so its set-up and its name have to be repeatable\n%s", output)
-	case Test.Status != 0 || Test.Killer != 0:
+	case races == nil && (Test.Status != 0 || Test.Killer != 0):
 		r.Problem = fmt.Sprintf("the trial passed, but the test around it failed: check everything inside the trial, and with the trial's t\n%s", output)
 	default:
 		return *provisional
@@ -216,9 +217,18 @@ func Start(h *kernel.Host, program string, c kernel.Command, args, env []string)
 	return h.Start(c, func(p *kernel.Process, seed uint64) kernel.Body {
 		b := &body{process: p, budget: yield.Budget{Quantum: h.Quantum}}
 		b.isTestBinary = program == job.TestProgram
-		b.handle = spawn(h.Net.Name, findProgram(program), slices.Clone(args), slices.Clone(env), seed, h.Quantum, b)
+		b.handle = spawn(h.Net.Name, findProgram(program), cloneAll(args), cloneAll(env), seed, h.Quantum, b)
 		return b
 	})
+}
+
+// cloneAll copies some strings for a new process. The race detector would see it read what its parent has written.
+func cloneAll(texts []string) []string {
+	clones := make([]string, len(texts))
+	for i, text := range texts {
+		clones[i] = strings.Clone(text)
+	}
+	return clones
 }
 
 // HasForked reports whether the job's Fork has happened.

@@ -33,7 +33,7 @@ func ordinaryReport(hang *job.Hang) job.Report {
 	if size, _ := testLog.Usage(); size > job.MaxOutput {
 		return job.Report{Problem: fmt.Sprintf("the test has printed more than the limit of %d MiB: log less", job.MaxOutput>>20)}
 	}
-	run := &job.OrdinaryRun{Output: testLog.Tail(job.MaxOutput), Races: races, Hang: hang, HasFaults: hasFaults}
+	run := &job.OrdinaryRun{Output: testLog.Tail(job.MaxOutput), Hang: hang, HasFaults: hasFaults}
 	if Test.Killer != 0 {
 		run.Exit = "signal: " + Test.Killer.String()
 	} else if status := cmp.Or(heldStatus, Test.Status); status != 0 {

@@ -54,7 +54,7 @@ func completePlain(r *job.Report) {
 	if stopped := r.Ordinary; stopped == nil {
 		r.Ordinary = ordinaryReport(nil).Ordinary
 	} else if stopped.Output == nil {
-		stopped.Output, stopped.Races = testLog.Tail(job.MaxOutput), races
+		stopped.Output = testLog.Tail(job.MaxOutput)
 	}
 	run := plain
 	for i, d := range slices.Concat(faked, used, denials) {

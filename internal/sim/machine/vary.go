@@ -22,7 +22,7 @@ func Vary(odds vary.Odds, sites []string) {
 	defer enter()()
 	Kernel.Queue.Vary(odds)
 	chooser = yield.New(Kernel.Queue, odds[vary.Yield], sites, framesAt)
-	chooser.NoPauses = slices.Contains(Job.Without, vary.Pause)
+	chooser.NoPauses, chooser.InLoggers = slices.Contains(Job.Without, vary.Pause), hasDetector()
 	if slices.Contains(Job.Without, vary.SplitWrite) {
 		Kernel.Net.WholeWrites = vary.SmallWrite
 	}

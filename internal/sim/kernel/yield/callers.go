@@ -46,6 +46,9 @@ var roles = []struct {
 	}},
 }
 
+// loggers has the prefixes of the functions that Chooser.InLoggers makes primitives.
+var loggers = []string{"log.", "log/slog.", "testing.(*common).Log", "testing.(*common).log", "testing.(*outputWriter)"}
+
 // hookPackage is what instrumented code calls.
 const hookPackage = "distkit/preempt/hook"
 
@@ -106,15 +109,18 @@ func (c *Chooser) callerAt(pc uintptr) *caller {
 			return known
 		}
 	}
-	added := newCaller(pc, c.expand(pc))
+	added := newCaller(pc, c.expand(pc), c.InLoggers)
 	added.next = *first
 	*first = added
 	return added
 }
 
-func newCaller(pc uintptr, frames []stack.Frame) *caller {
+func newCaller(pc uintptr, frames []stack.Frame, inLoggers bool) *caller {
 	c := &caller{pc: pc}
 	for _, f := range frames {
+		if inLoggers && slices.ContainsFunc(loggers, func(prefix string) bool { return strings.HasPrefix(f.Function, prefix) }) {
+			continue
+		}
 		switch roleOf(f) {
 		case conduit:
 			c.isOnlyForIO = true

@@ -30,6 +30,9 @@ type Chooser struct {
 	Yielded []vary.Yielded
 	// NoPauses has all yields take no virtual time.
 	NoPauses bool
+	// InLoggers lets goroutines yield in the standard library's loggers too. Under the race detector, the lock of a logger would
+	// otherwise order all that one goroutine does between two lines before the other.
+	InLoggers bool
 	// Taken has all yields so far, if ListsYields is set, up to vary.MaxSingles.
 	Taken       []vary.Single
 	ListsYields bool

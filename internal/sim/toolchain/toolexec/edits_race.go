@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // This file has the edits for -race, which works only on amd64: see sim_race.go. A comment gives the reason for the edits up to the
@@ -34,6 +35,14 @@ var raceEdits = map[string][]edit{
 	"sync": {
 		replace("runtime_randn(4) == 0", "simRaceDrops()"),
 		onEntry("poolRaceAddr(x any) unsafe.Pointer", "if true { return simRaceItem(x) }"),
+	},
+	"testing": {
+		// Parallel tests start together, as on several processors. Otherwise the locks of this package would order a short one before
+		// the next.
+		onEntry("(t *T) Parallel()", "defer simLetOthersRun()"),
+		// A trial is always verbose. That must not order the tests that log.
+		onEntry("(p *chattyPrinter) Updatef(testName, format string, args ...any)", "simHide(); defer simShow()"),
+		onEntry("(p *chattyPrinter) Printf(testName, format string, args ...any)", "simHide(); defer simShow()"),
 	},
 	// -race links the C library, which would make these calls for the real process.
 	"syscall": {replaceAll("if cgo_libc_set", "if true || cgo_libc_set")},
@@ -85,5 +94,6 @@ func assemble(command []string) error {
 		return err
 	}
 	command[i] = filepath.Join(filepath.Dir(command[slices.Index(command, "-o")+1]), "sim_"+raceFile)
-	return os.WriteFile(command[i], []byte(f.text), 0o600)
+	text := strings.Replace(f.text, "//go:build", "//", 1) // nothing may precede that
+	return os.WriteFile(command[i], fmt.Appendf(nil, "#line 1 %q\n%s", f.path, text), 0o600)
 }
