@@ -307,8 +307,8 @@ func TestDelve(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	s := newShop(t)
 	for line, want := range map[string]string{
-		simulate + "-race":                    `-race cannot be simulated`,
-		"GOFLAGS=-race " + simulate:           `-race cannot be simulated`,
+		simulate + "-msan":                    `-msan cannot be simulated`,
+		"GOFLAGS=-msan " + simulate:           `-msan cannot be simulated`,
 		"GOOS=darwin " + simulate:             `simulation needs linux`,
 		"GOFLAGS=-bench=. " + simulate:        `-bench=.: .*use go test`,
 		simulate + "-run=\\(":                 `missing closing`,
