@@ -17,11 +17,12 @@ import (
 
 // This file shrinks a failed trial to single yields, and runs it once more to record its events.
 
+// These are of CPU time, so that a busy machine explains a failure as well as an idle one.
 const (
-	// explainTime is how long the yields of a failure are shrunk.
-	explainTime = 4 * time.Second
-	// The trial that records may take recordingTime, and recordingFactor times the CPU time of one that does not.
-	recordingTime, recordingFactor = time.Minute, 20
+	// shrinkingCPU is the time after which no further trial is begun to shrink the yields of a failure.
+	shrinkingCPU = 4 * time.Second
+	// Each trial, also the one that records, may take spareCPU, and slowdown times as much as the failed one.
+	spareCPU, slowdown = 10 * time.Second, 20
 )
 
 // shrunkPlan returns the plan of a shrunk trial. Its job needs the yields too.
@@ -44,20 +45,22 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 	if o := first.Ordinary; o != nil && o.Hang != nil && o.Hang.After > 2*o.Hang.Since+10*time.Minute && first.CPU > 100*time.Millisecond {
 		j.HangsAt = 2*o.Hang.Since + 10*time.Minute
 	}
-	yields, isMinimal := first.Yields, false
+	j.MaxCPU = min(spareCPU+slowdown*first.CPU, job.MaxCPU)
+	yields, isMinimal, spent := first.Yields, false, time.Duration(0)
 	if len(yields) < vary.MaxSingles {
-		limited, cancel := context.WithTimeout(ctx, explainTime)
+		limited, cancel := context.WithCancel(ctx)
 		defer cancel()
 		yields, isMinimal = shrink.Singles(limited, yields, func(some []vary.Single) bool {
 			j.Singles = &some
-			_, _, fails := run(limited, j)
+			report, _, fails := run(ctx, j)
+			if spent += report.CPU; spent > shrinkingCPU {
+				cancel()
+			}
 			return fails
 		})
 		j.Singles = &yields
 	}
 	j.Records = !failure.ShowsBothSides
-	ctx, cancel := context.WithTimeout(ctx, recordingTime+recordingFactor*first.CPU)
-	defer cancel()
 	last, failure, fails := run(ctx, j)
 	if !fails || j.Records && last.Record == nil {
 		return nil

@@ -45,6 +45,7 @@ type Job struct {
 	StallLimit  time.Duration  // shortens the stall that the seed draws, unless it is 0
 	ListsYields bool           // fill in Report.Yields
 	Records     bool           // let the trial run on, whatever its result, and fill in Epilogue.Record
+	MaxCPU      time.Duration  // replaces the constant, unless it is 0
 	HangsAt     time.Duration  // the virtual time from which an ordinary test counts as hung; 0 for the usual limits
 
 	FindStuck bool // look for goroutines that are stuck for good. The trial does not know that either.

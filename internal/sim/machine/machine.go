@@ -7,6 +7,7 @@
 package machine
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -93,7 +94,7 @@ func run() (r job.Report) {
 	setAnswer((*body).answer, Job.Ordinary)
 	setBeforeExit((*body).beforeExit)
 	limits := job.LimitsOf(hasDetector())
-	setLimits(limits.Turn, job.MaxCPU, limits.Memory, checkers)
+	setLimits(limits.Turn, cmp.Or(Job.MaxCPU, job.MaxCPU), limits.Memory, checkers)
 	watchEvents()
 	if Job.Follow {
 		followOperations()
