@@ -45,7 +45,7 @@ func offerTurnover(callers []uintptr) {
 		return
 	}
 	// The second run makes this reading too. So the program never reads a whole second, which a real clock hardly ever shows.
-	if at := time.Now().Sub(Job.Epoch); !Job.Plain.HasTurnover {
+	if at := time.Since(Job.Epoch); !Job.Plain.HasTurnover {
 		Finish(job.Report{TurnoverAt: at})
 	}
 }
