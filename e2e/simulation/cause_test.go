@@ -36,7 +36,7 @@ func TestRecordingChangesNoTrial(t *testing.T) {
 		`waits for arrived`, `signals arrived`, `is woken by arrived`, `uses seen`, `loads counter`, `updates counter`,
 		`sends on turns`, `receives from turns`, `waits in a select`, `closes turns`, `finds nothing in turns`, `cancels a context`,
 		`adds to wg`, `is done with wg`, `has waited for wg`, `starts a goroutine, events_test.go`, `sleeps for 1ms`, `sets a timer for 1h`, `is woken by a timer`,
-		`writes to a connection`, `reads from a connection`, `closes a connection`, `the test\tfails`, `!the record is cut`)
+		`receives from fakeTicks`, `writes to a connection`, `reads from a connection`, `closes a connection`, `the test\tfails`, `!the record is cut`)
 
 	different, ofPass := make(map[string]bool), regexp.MustCompile(`fingerprint \w+`)
 	for seed := 1; seed <= 100; seed++ {

@@ -58,6 +58,9 @@ func useEachKindOfEvent(ctx context.Context) error {
 	default:
 		<-time.After(time.Second)
 	}
+	fakeTicks := make(chan time.Time, 1)
+	fakeTicks <- time.Now()
+	<-fakeTicks
 	cancel()
 	wg.Wait()
 	close(turns)

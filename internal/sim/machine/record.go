@@ -317,11 +317,28 @@ func (r *recorder) noteCall(b *body, trap uintptr, connection uint32, errno sysc
 	r.note(b, e, ownCallers())
 }
 
+// unmaskFakeTimers corrects the runtime, which takes any channel for one time.Time to be that of a timer. Fake clocks have such
+// channels too, and send on them.
+func (r *recorder) unmaskFakeTimers() {
+	isFake := make(map[uint64]bool)
+	for _, e := range r.Events {
+		if e.Op == record.Send && len(e.Objects) == 1 {
+			isFake[e.Objects[0]] = true
+		}
+	}
+	for i, e := range r.Events {
+		if e.Op == record.Timeout && isFake[e.Objects[0]] {
+			r.Events[i].Op = record.Receive
+		}
+	}
+}
+
 // end returns the record, with the state of the goroutines of some processes.
 func (r *recorder) end(processes ...*kernel.Process) *record.Record {
 	r.add(nil, record.Event{})
 	r.Dropped += max(len(r.recent)-record.Margin, 0)
 	r.Events = append(r.Events, r.recent[max(len(r.recent)-record.Margin, 0):]...)
+	r.unmaskFakeTimers()
 	r.forgetIdle()
 	for _, g := range r.goroutines {
 		g.HasEnded = true
