@@ -38,6 +38,7 @@ func TestStall(t *testing.T) {
 	r.expect("TestStallTwoSleeps", fateWarning, spans("TestStallTwoSleeps"), `stalled for 256ms`)
 	r.expect("TestStallTimeoutOfTheCode", fateRed, `it needs a goroutine that stalls`, `stalled for 32ms`, needsNothing)
 	r.expect("TestStallFixed", fatePass)
+	r.expect("TestStallNotInInit", fatePass)
 	r.expectReplays("TestStallSleep", "stall", spans("TestStallSleep"), `stalled for 32ms`)
 	r.expectReplays("TestStallTimeoutOfTheCode", "pause", `timed out`, `it needs a goroutine that stalls`)
 }

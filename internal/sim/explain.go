@@ -50,14 +50,16 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 	if len(yields) < vary.MaxSingles {
 		limited, cancel := context.WithCancel(ctx)
 		defer cancel()
-		yields, isMinimal = shrink.Singles(limited, yields, func(some []vary.Single) bool {
+		failsWith := func(some []vary.Single) bool {
 			j.Singles = &some
 			report, _, fails := run(ctx, j)
 			if spent += report.CPU; spent > shrinkingCPU {
 				cancel()
 			}
 			return fails
-		})
+		}
+		yields, isMinimal = shrink.Singles(limited, yields, failsWith)
+		yields = shrink.Stalls(limited, yields, failsWith)
 		j.Singles = &yields
 	}
 	j.Records = !failure.ShowsBothSides

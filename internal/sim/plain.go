@@ -27,8 +27,6 @@ type PlainTrial struct {
 	Without []vary.Kind    // see job.Job
 	Timing  *job.Timing    // may be nil
 	Singles *[]vary.Single // see job.Job
-
-	StallLimit time.Duration // see job.Job
 }
 
 // NewPlainTrial returns the trial of a seed, with some rare variations, and without some variations or parts of them.
@@ -123,7 +121,6 @@ func (s *Simulator) DebugPlain(ctx context.Context, t PlainTrial, fingerprint st
 func (s *Simulator) plainJob(t PlainTrial) job.Job {
 	j := s.newJob(trial.Spec{Plan: t.Plan, Without: t.Without, Discard: true})
 	j.Plain, j.Singles = &job.Plain{Timing: t.Timing}, t.Singles
-	j.StallLimit = t.StallLimit
 	return j
 }
 

@@ -60,11 +60,11 @@ func Needs(odds vary.Odds, proven []vary.Kind) (lines []string) {
 	return lines
 }
 
-// Yields says where the goroutines of a failed trial have yielded, if those places are few, and where one has stalled.
+// Yields says where the goroutines of a failed trial have yielded, if those places are few, and where the first few have stalled.
 func Yields(odds vary.Odds, yielded []vary.Yielded) (lines []string) {
 	for _, y := range yielded {
 		site := strings.ReplaceAll(sitename.Brief(y.Site), "%2e", ".") // the linker escapes the dot of a path such as nats.go
-		if y.Stall > 0 {
+		if y.Stall > 0 && len(lines) < maxYields {
 			lines = append(lines, fmt.Sprintf("a goroutine stalled for %v at %s, in %s", y.Stall, y.Place, site))
 		} else if len(yielded) <= maxYields && odds[vary.Yield] > 0 {
 			lines = append(lines, fmt.Sprintf("a goroutine yielded at %s, in %s", y.Place, site))

@@ -37,7 +37,7 @@ func (e *excuse) or(other *excuse) *excuse {
 
 // timingFor returns the timing for a trial. A stall may go on for long after the wait that it has spoiled.
 func (e *excuse) timingFor(run sim.PlainRun) *job.Timing {
-	return &job.Timing{Places: e.timing.Places, Slack: e.timing.Slack + vary.StallIn(run.Facts.Yielded)}
+	return &job.Timing{Places: e.timing.Places, Slack: e.timing.Slack + vary.Stalled(run.Facts.Yielded)}
 }
 
 const (

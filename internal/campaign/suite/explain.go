@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/result"
@@ -86,7 +87,10 @@ func (s *search) investigate(ctx context.Context, c *failureCase) (err error) {
 	}
 
 	least, needs := s.fewestVariations(ctx, o), ""
-	if least, err = s.shortestStall(ctx, o, least); err == nil && c.Kind == policy.Check {
+	if vary.Stalled(least.yielded) > 0 { // needless stalls spoil other waits, which an excuse would then have to cover
+		least = s.singleYields(ctx, o, least)
+	}
+	if c.Kind == policy.Check {
 		if c.excuse, err = s.findExcuse(ctx, o, least); c.excuse != nil {
 			c.Needs, needs = c.excuse.need, c.excuse.text
 		}
@@ -94,17 +98,30 @@ func (s *search) investigate(ctx context.Context, c *failureCase) (err error) {
 	return cmp.Or(err, s.showCause(ctx, c, o, least, needs))
 }
 
-// showCause shrinks a failure to single yields, and adds to its finding what it needs, and its table. The log and the replay become
-// those of that trial. needs, unless it is "", stands for the list of its variations.
-func (s *search) showCause(ctx context.Context, c *failureCase, o occurrence, least shrunk, needs string) error {
-	f := c.finding
-	why := s.simulatorOf(s.pkg, o.whole(), "").ExplainPlain(ctx, least.PlainTrial, o.PlainFailure, s.Verbose)
-	if why != nil {
-		least.yielded = why.Yielded
-		if why.IsMinimal {
-			least.Plan.Vary, least.proven = least.Plan.Vary.ForYields(why.Yields), append(least.proven, vary.Yield, vary.Stall)
-		}
+// singleYields shrinks a trial to the yields that its failure needs, and records it. It does nothing the second time.
+func (s *search) singleYields(ctx context.Context, o occurrence, least shrunk) shrunk {
+	if least.why != nil {
+		return least
 	}
+	why := s.simulatorOf(s.pkg, o.whole(), "").ExplainPlain(ctx, least.PlainTrial, o.PlainFailure, s.Verbose)
+	if why == nil {
+		return least
+	}
+	least.why, least.yielded = why, why.Yielded
+	if len(why.Yields) < vary.MaxSingles {
+		least.Singles = &why.Yields
+	}
+	if why.IsMinimal {
+		least.Plan.Vary, least.proven = least.Plan.Vary.ForYields(why.Yields), append(least.proven, vary.Yield, vary.Stall)
+	}
+	return least
+}
+
+// showCause adds to the finding of a failure what it needs, and its table. The log and the replay become those of the trial with
+// single yields. needs, unless it is "", stands for the list of its variations.
+func (s *search) showCause(ctx context.Context, c *failureCase, o occurrence, least shrunk, needs string) error {
+	least = s.singleYields(ctx, o, least)
+	f, why := c.finding, least.why
 	if needs != "" {
 		f.Text.Causes = append(f.Text.Causes, needs)
 	} else {
@@ -223,7 +240,8 @@ func (s *search) onlySubtest(ctx context.Context, o occurrence, isConstant bool)
 type shrunk struct {
 	sim.PlainTrial
 	yielded []vary.Yielded
-	proven  []vary.Kind // without which it has passed
+	proven  []vary.Kind  // without which it has passed
+	why     *cause.Cause // nil before singleYields, and if the failure has not repeated
 }
 
 // fewestVariations shrinks the trial of a failure.

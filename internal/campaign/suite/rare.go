@@ -1,7 +1,6 @@
 package suite
 
 import (
-	"context"
 	"slices"
 
 	seeds "github.com/distkit/dist/internal/search"
@@ -33,20 +32,4 @@ func (a attempt) usedRare() []vary.Kind {
 	return slices.DeleteFunc(slices.Clone(a.recipe.with), func(kind vary.Kind) bool {
 		return odds[kind] == 0 || slices.Contains(a.run.Facts.Unused, kind)
 	})
-}
-
-// shortestStall halves the stall of a shrunk trial for as long as its failure stays. The length tells the user how likely that is.
-func (s *search) shortestStall(ctx context.Context, o occurrence, least shrunk) (shrunk, error) {
-	e := &experiment{search: s, ctx: ctx, failure: o}
-	for t := least.PlainTrial; t.Singles == nil && !o.isCostlyHang(); {
-		if t.StallLimit = vary.StallIn(least.yielded) / 2; t.StallLimit < vary.ShortestStall {
-			break
-		}
-		run, _, fails := e.run(t)
-		if !fails || e.err != nil {
-			break
-		}
-		least.PlainTrial, least.yielded = t, run.Facts.Yielded
-	}
-	return least, e.err
 }

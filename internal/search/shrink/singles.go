@@ -35,3 +35,18 @@ func Singles(ctx context.Context, yields []vary.Single, fails func([]vary.Single
 	}
 	return yields, ctx.Err() == nil
 }
+
+// Stalls halves each stall among the yields of a failed trial, for as long as the failure stays or until ctx ends. The length tells
+// the user how likely the failure is.
+func Stalls(ctx context.Context, yields []vary.Single, fails func([]vary.Single) bool) []vary.Single {
+	for i := range yields {
+		for yields[i].Pause/2 >= vary.ShortestStall && ctx.Err() == nil {
+			shorter := slices.Clone(yields)
+			if shorter[i].Pause /= 2; !fails(shorter) {
+				break
+			}
+			yields = shorter
+		}
+	}
+	return yields
+}

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist/internal/search/vary"
 )
@@ -45,5 +46,18 @@ func TestInterruptedSinglesStillFail(t *testing.T) {
 	})
 	if !fails(got) || isMinimal || tries != 8 {
 		t.Errorf("got %v (minimal: %t) after %d tries", got, isMinimal, tries)
+	}
+}
+
+func TestStallsGetAsShortAsTheFailureAllows(t *testing.T) {
+	pauses := func(lengths ...time.Duration) (yields []vary.Single) {
+		for _, length := range lengths {
+			yields = append(yields, vary.Single{Pause: length * time.Millisecond})
+		}
+		return yields
+	}
+	got := Stalls(t.Context(), pauses(256, 4, 64), func(some []vary.Single) bool { return some[0].Pause > 20*time.Millisecond })
+	if want := pauses(32, 4, 8); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

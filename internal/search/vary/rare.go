@@ -75,10 +75,10 @@ func (o Odds) ForYields(yields []Single) Odds {
 	return o
 }
 
-// StallIn returns the length of the stall among the yields of a trial; 0 if there is none.
-func StallIn(yielded []Yielded) (length time.Duration) {
+// Stalled returns the sum of the stalls among the yields of a trial.
+func Stalled(yielded []Yielded) (sum time.Duration) {
 	for _, y := range yielded {
-		length = max(length, y.Stall)
+		sum += y.Stall
 	}
-	return length
+	return sum
 }

@@ -132,7 +132,7 @@ var Table = []Row{
 	},
 	{
 		Kind: Stall, Need: "a goroutine that stalls", rareOdds: 1, caseOf: []Kind{Yield, Pause},
-		Effect: "One goroutine pauses once, for 8 to 512 ms. If that outlasts a timeout of the code under test, the failure is not a [warning](#warnings).",
+		Effect: "Goroutines pause for 8 ms or more, and 512 ms in all. If that outlasts a timeout of the code under test, the failure is not a [warning](#warnings).",
 		Source: "sched(7)",
 		Quote:  "All scheduling is preemptive",
 	},
@@ -224,5 +224,5 @@ type Yielded struct {
 	Site  string // the function and the operation, which survive edits: "main.(*Store).Put: after Unlock"
 	Place string // "store.go:42"
 
-	Stall time.Duration `json:",omitzero"` // its length, if this is the trial's stall
+	Stall time.Duration `json:",omitzero"` // its length, if this is a stall
 }

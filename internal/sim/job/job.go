@@ -42,7 +42,6 @@ type Job struct {
 
 	// These serve to explain a failure. The trial does not know of them, unless they change its yields.
 	Singles     *[]vary.Single // unless it is nil, these yields are taken instead of those that the seed draws
-	StallLimit  time.Duration  // shortens the stall that the seed draws, unless it is 0
 	ListsYields bool           // fill in Report.Yields
 	Records     bool           // let the trial run on, whatever its result, and fill in Epilogue.Record
 	MaxCPU      time.Duration  // replaces the constant, unless it is 0

@@ -3,7 +3,6 @@
 package machine
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -29,11 +28,12 @@ func Vary(odds vary.Odds, sites []string) {
 	if chooser.ListsYields = Job.ListsYields; Job.Singles != nil {
 		chooser.TakeOnly(*Job.Singles)
 	}
-	if odds[vary.Stall] > 0 {
-		chooser.StallOnce(cmp.Or(Job.StallLimit, vary.LongestStall))
-	}
-	if odds[vary.Yield] > 0 || odds[vary.Stall] > 0 || Job.Singles != nil && len(*Job.Singles) > 0 {
+	mayStall := odds[vary.Stall] > 0
+	if odds[vary.Yield] > 0 || mayStall || Job.Singles != nil && len(*Job.Singles) > 0 {
 		setYields(func(b *body, o *yield.Offer) (int, time.Duration) {
+			if mayStall && currentTest() != "" { // the initialization of packages would use them up, where there is nobody to overtake
+				chooser.BeginStalls()
+			}
 			turns, pause := chooser.Choose(o, &b.budget)
 			if notePause(pause); turns > 0 || pause > 0 {
 				withRecorder(func(r *recorder) { r.note(b, record.Event{Op: record.Yield, Length: pause}, ownCallers()) })

@@ -2,25 +2,47 @@ package yield
 
 import (
 	"math/bits"
+	"math/rand/v2"
 	"time"
 
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
-// This file has the one long pause of a trial: see vary.Stall.
+// This file has the long pauses of a trial: see vary.Stall.
 
-// stallScales lets a stall reach the end of a test with a thousand sites.
+// stallScales lets even a single stall reach the end of a test with a thousand sites.
 const stallScales = 10
 
-// StallOnce has the Chooser answer one offer with a stall, beyond any budget, and at most of some length. Call it before the first offer.
-func (c *Chooser) StallOnce(limit time.Duration) {
-	r := c.queue.Stream(string(vary.Stall))
-	c.stallAt = sched.NewLottery(r, stallScales)
-	c.stall = min(vary.ShortestStall<<r.IntN(bits.Len(uint(vary.LongestStall/vary.ShortestStall))), limit)
+// stalls are those of one trial. A failure usually needs only one, but at one of thousands of sites. So a trial has as many as fit into
+// the time of the longest: they try more sites, and outlast no timeout that a single one could not.
+type stalls struct {
+	lottery *sched.Lottery
+	random  *rand.Rand
+	scales  int           // a length is drawn from so many powers of two
+	left    time.Duration // of their sum
 }
 
-// stalls reports whether the offer that a site has just had is the one for the stall.
-func (c *Chooser) stalls(s *site) bool {
-	return c.stallAt != nil && !c.NoPauses && c.stallAt.Picks(s.id, s.offers)
+// BeginStalls has the Chooser answer some of the offers from now on with a stall, beyond any Budget. Further calls do nothing.
+func (c *Chooser) BeginStalls() {
+	if c.stalls != nil || c.NoPauses {
+		return
+	}
+	r := c.queue.Stream(string(vary.Stall))
+	scales := 1 + r.IntN(bits.Len(uint(vary.LongestStall/vary.ShortestStall)))
+	c.stalls = &stalls{lottery: sched.NewLottery(r, stallScales), random: r, scales: scales, left: vary.LongestStall}
+}
+
+// at returns the length of the stall for the offer that a site has just had; usually 0. all may be nil.
+func (all *stalls) at(s *site) time.Duration {
+	if all == nil || all.left == 0 || !all.lottery.Picks(s.id, s.offers) {
+		return 0
+	}
+	scale := all.scales - 1 // the first is the longest, or short ones would rarely leave room for that
+	if all.left < vary.LongestStall {
+		scale = all.random.IntN(all.scales)
+	}
+	length := min(vary.ShortestStall<<scale, all.left)
+	all.left -= length
+	return length
 }

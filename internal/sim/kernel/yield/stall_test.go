@@ -1,6 +1,7 @@
 package yield
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -8,26 +9,31 @@ import (
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
-// A hot loop comes first, and must leave a chance to the site after it.
-func TestOneStallAtAnySite(t *testing.T) {
-	const trials = 1000
-	lengths, afterLoop := make(map[time.Duration]bool), 0
+// A hot loop and many other sites come first, and must leave a chance to the last site.
+func TestStallsReachAnySite(t *testing.T) {
+	const trials, sites = 1000, 200
+	lengths, atLast := make(map[time.Duration]bool), 0
 	for seed := range uint64(trials) {
 		c, o := newOffer("sync.(*Mutex).Lock main.put")
 		c.queue, c.odds = sched.NewStepped(seed), 0
-		c.StallOnce(vary.LongestStall)
-		for range 10_000 {
+		c.BeginStalls()
+		for range 1000 {
 			yields(c, o)
 		}
-		if o.Operation = "after Unlock"; yields(c, o) {
-			afterLoop++
+		for i := range sites {
+			if o.Operation = fmt.Sprint("operation ", i); yields(c, o) && i >= sites-10 {
+				atLast++
+			}
 		}
-		if len(c.Yielded) > 1 {
-			t.Fatalf("seed %d: got %v", seed, c.Yielded)
+		if sum := vary.Stalled(c.Yielded); sum > vary.LongestStall {
+			t.Fatalf("seed %d: the stalls take %v", seed, sum)
 		}
-		lengths[vary.StallIn(c.Yielded)] = true
+		for _, y := range c.Yielded {
+			lengths[y.Stall] = true
+		}
 	}
-	if !lengths[vary.ShortestStall] || !lengths[vary.LongestStall] || lengths[2*vary.LongestStall] || afterLoop == 0 {
-		t.Errorf("got the lengths %v, and %d of %d stalls after the loop", lengths, afterLoop, trials)
+	// One stall for each trial would reach the last ten sites about seven times.
+	if !lengths[vary.ShortestStall] || !lengths[vary.LongestStall] || atLast < 40 {
+		t.Errorf("got the lengths %v, and %d stalls at the last sites", lengths, atLast)
 	}
 }

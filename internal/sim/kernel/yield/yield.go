@@ -40,8 +40,7 @@ type Chooser struct {
 	exact   []vary.Single // see TakeOnly
 	isExact bool
 
-	stallAt *sched.Lottery // nil without StallOnce
-	stall   time.Duration
+	stalls *stalls // nil until BeginStalls
 
 	queue     *sched.Queue
 	odds      int
@@ -91,9 +90,7 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 	s := c.siteOf(at, o.Operation)
 	if s.offers++; c.isExact {
 		turns, pause = c.nextSingle(s)
-	} else if c.stalls(s) {
-		pause = c.stall
-	} else if s.random != nil && s.random.IntN(c.odds+s.yields/fatigue) == 0 {
+	} else if pause = c.stalls.at(s); pause == 0 && s.random != nil && s.random.IntN(c.odds+s.yields/fatigue) == 0 {
 		turns, pause = c.draw(s, b)
 	}
 	switch {
