@@ -56,6 +56,7 @@ func TestReusedPort(t *testing.T) {
 	r := newModule(t, "rare").runJSON("", rareSeeds+"-with=reused-port -run=Port", 1)
 	r.expect("TestPortTwice", fateRed, `address already in use`, `it needs a port that is handed out again`)
 	r.expect("TestPortFixed", fatePass)
+	r.expect("TestPortNeighbourIsUnused", fatePass)
 	r.expectReplays("TestPortTwice", "reused-port", `address already in use`)
 }
 

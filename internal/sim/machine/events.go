@@ -30,7 +30,7 @@ const (
 func watchEvents() {
 	var wanted uint
 	if Job.Plain != nil {
-		Kernel.DeniesServers = true
+		Kernel.DeniesServers, Kernel.Net.ScattersPorts = true, true
 		wanted |= 1<<eventFailure | 1<<eventVariable | 1<<eventEnvironment | 1<<eventTestsEnd
 	}
 	if isTimed() {

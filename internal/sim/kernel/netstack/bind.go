@@ -117,9 +117,12 @@ func (s *Socket) freePort(ip netip.Addr, mayReuse bool) (Addr, bool) {
 			return a, true
 		}
 	}
-	h := s.host
+	h, step := s.host, uint16(1)
+	if h.net.ScattersPorts {
+		step = 1009 // a prime, so that all ports get their turn
+	}
 	for range ports {
-		h.port = firstPort + (h.port+1-firstPort)%ports
+		h.port = firstPort + (h.port+step-firstPort)%ports
 		a := Addr{IP: netip.AddrPortFrom(ip, h.port)}
 		if s.isUnused(a) {
 			return a, true

@@ -25,6 +25,9 @@ type Net struct {
 	Denied func(h *Host, what string)
 	// WholeWrites is the size of a write, in bytes, that Socket.EndOfWholeWrite keeps in one piece within a host; 0 for none.
 	WholeWrites int
+	// ScattersPorts keeps ephemeral ports far apart, as Linux does, so that a test can take the neighbours of a port to be unused.
+	// Otherwise they are consecutive, which saved plans rely on.
+	ScattersPorts bool
 
 	queue   *sched.Queue
 	latency time.Duration // the least between two hosts
