@@ -28,6 +28,7 @@ func TestDataRaces(t *testing.T) {
 	}
 	r.expect("TestRacyIfOvertaken", fateRed, `data race`, `it needs a goroutine that yields`)
 	r.expect("TestRacyBetweenLogs", fateRed, `data race`, `it needs a goroutine that yields`)
+	r.expect("TestRacyWaitGroup", fateRed, `data race on a WaitGroup`, `Wait in the test`, `Add in the goroutine started at `+at("late"))
 	r.expect("TestRacyWithAtomic", fateRed, `racy_test.go:\d+: data race with racy_test.go`, `!sim_race`)
 	r.expect("TestRacyInShortSubtests", fateParent, `data race with racy_test.go`, `-seed=1,`)
 	r.expect("TestWithOtherReads", fateRed, `data race`, `together with TestWithOtherWrites`)

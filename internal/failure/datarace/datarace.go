@@ -141,15 +141,52 @@ func (r Report) Sites() (sites []stack.Frame) {
 	return sites
 }
 
+// isEarlyWait reports whether a WaitGroup's first Add has raced with its Wait. Package sync tells the detector of that with a read and a
+// write, and nothing else has both on one variable. Their stacks lack both the method and its caller.
+func (r Report) isEarlyWait() bool {
+	has := func(function string) bool {
+		return slices.ContainsFunc(r.Accesses, func(a Access) bool { return a.Frames != nil && a.Frames[0].Function == function })
+	}
+	return has("runtime.raceread") && has("runtime.racewrite")
+}
+
+// earlyWait is String for such a report.
+func (r Report) earlyWait() string {
+	lines := []string{"data race on a WaitGroup" + r.onNode() + ": Wait can come before the first Add; call Add before the go statement"}
+	for _, a := range r.Accesses {
+		line := "Add"
+		if a.Frames[0].Function == "runtime.racewrite" {
+			line = "Wait"
+		}
+		if callers := ofUser(a.Frames); len(callers) > 0 {
+			line += " in the function that is called from " + callers[0].Place()
+		} else if started := ofUser(a.Started); len(started) > 0 {
+			line += " in the goroutine started at " + started[0].Place()
+		} else {
+			line += " in the test"
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (r Report) onNode() string {
+	if r.Node == "" {
+		return ""
+	}
+	return ", on " + r.Node
+}
+
 // String returns a line with the places, such as "kv.go:12: data race with kv.go:30", and up to two for each access.
 func (r Report) String() string {
+	if r.isEarlyWait() {
+		return r.earlyWait()
+	}
 	lines := []string{"data race"}
 	if sites := r.Sites(); len(sites) == 2 {
 		lines[0] = fmt.Sprintf("%s: data race with %s", sites[0].Place(), sites[1].Place())
 	}
-	if r.Node != "" {
-		lines[0] += ", on " + r.Node
-	}
+	lines[0] += r.onNode()
 	for i, a := range r.Accesses {
 		line := [...]string{"", "previous "}[i] + a.Kind
 		if a.Frames == nil {
