@@ -32,7 +32,7 @@ type Service[C any] struct {
 //
 // via returns its argument with the address of a proxy in it, through which dist sees, holds and breaks the copy's exchanges. It
 // takes a URL, a DSN of libpq or MySQL, host:port, or the path of a Unix socket. Call it for each server. An address that it cannot
-// read or reach fails the sweep.
+// read or reach fails the sweep. So does one that drivers take for different servers, or whose host would lose its name for TLS.
 //
 // dist touches only the connections that it carries: it never stops or configures a server, and the rows that the requests write
 // stay there. InProcess needs nothing of Linux. docs/services.md has an example, and docs/reference/in-process.md the rules.

@@ -234,6 +234,7 @@ func (s *Set[C]) Members() []int { return []int{0, 1} }
 
 // endOf returns the number of a server, and gives a new one the next.
 func (s *Set[C]) endOf(server address.Server) int {
+	server.NeedsName = false // two addresses of one server may differ in that
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !slices.Contains(s.servers, server) {

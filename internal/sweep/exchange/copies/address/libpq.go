@@ -6,144 +6,157 @@ import (
 	"errors"
 	"maps"
 	"net"
-	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"github.com/distkit/dist/internal/text/lazy"
 )
 
-// This file redirects the two forms of PostgreSQL's addresses.
-// See https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-CONNSTRING.
+// This file decides what the settings of a PostgreSQL address mean. They are read as pgx does, which follows libpq:
+// https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-CONNSTRING. If the binary has lib/pq, they are also read as that
+// does, since nothing tells which driver will get the address.
 
 const postgres = "postgres"
+
+// Drivers lists the drivers of database/sql. It is a variable for tests, since a driver cannot be unregistered.
+var Drivers = sql.Drivers
+
+func hasPQ() bool { return slices.Contains(Drivers(), "postgres") }
 
 // settings are the parameters of a connection, by their keywords.
 type settings map[string]string
 
-// get returns a setting, or else the environment variable that stands in for it.
-func (s settings) get(key string) string { return cmp.Or(s[key], os.Getenv("PG"+strings.ToUpper(key))) }
-
-// redirect returns the settings that have to change.
-func (s settings) redirect(proxy Proxy) (settings, error) {
-	switch {
-	case s.get("hostaddr") != "":
-		return nil, errors.New("hostaddr would lead the client past the proxy: use host")
-	case s.get("host") == "":
-		return nil, errors.New("the address names no host, and drivers differ in their defaults: add one, or the directory of the server's socket")
-	}
-	e := endpoint{kind: postgres, defaultPort: "5432"}
-	if s.get("sslmode") == "verify-full" || s.get("sslrootcert") == "system" {
-		e.verifies = "sslmode=verify-full"
-	}
-	hosts, given := strings.Split(s.get("host"), ","), strings.Split(s.get("port"), ",")
-	ports, onLoopback := make([]string, len(hosts)), true
-	for i, host := range hosts {
-		port := cmp.Or(given[min(i, len(given)-1)], e.defaultPort)
-		if filepath.IsAbs(host) {
-			socket, err := proxy(Server{postgres, "unix", filepath.Join(host, ".s.PGSQL."+port)})
-			if err != nil {
-				return nil, err
-			}
-			hosts[i], ports[i], onLoopback = filepath.Dir(socket), port, false
-			continue
+// environment returns the settings that matter here from libpq's variables.
+func environment() settings {
+	s := make(settings)
+	for _, key := range strings.Fields("host hostaddr port service servicefile sslmode sslrootcert sslnegotiation sslsni sslcertmode") {
+		if value := os.Getenv("PG" + strings.ToUpper(key)); value != "" {
+			s[key] = value
 		}
-		target, err := e.redirect(host, port, proxy)
+	}
+	s["channel_binding"] = os.Getenv("PGCHANNELBINDING")
+	return s
+}
+
+// merge returns the union of some settings, of which the later ones prevail, even if they are empty.
+func merge(layers ...settings) settings {
+	all := make(settings)
+	for _, layer := range layers {
+		maps.Copy(all, layer)
+	}
+	return all
+}
+
+// redirectPostgres returns the settings that have to change. given are those of the address for pgx, and givenToPQ those for
+// lib/pq, or nil if that rejects it.
+func redirectPostgres(given, givenToPQ settings, proxy Proxy) (settings, error) {
+	env := environment()
+	service, err := merge(env, given).service()
+	if err != nil {
+		return nil, err
+	}
+	s := merge(env, service, given)
+	servers, err := s.servers()
+	if err != nil {
+		return nil, err
+	}
+	e, prefersTLS := endpoint{kind: postgres, tls: s.tls()}, s.prefersTLS()
+	if hasPQ() && givenToPQ != nil {
+		pq, err := readAsPQ(env, givenToPQ, servers)
 		if err != nil {
 			return nil, err
 		}
-		onLoopback = onLoopback && Server{Address: net.JoinHostPort(host, port)}.IsLocal()
-		hosts[i], ports[i], _ = net.SplitHostPort(target)
+		if tls := pq.tls(); tls.name > e.tls.name {
+			e.tls = tls
+		}
+		prefersTLS = prefersTLS && pq.prefersTLS()
+	}
+
+	var hosts, ports []string
+	for _, server := range servers {
+		target, err := e.redirect(server, proxy)
+		if err != nil {
+			return nil, err
+		}
+		host, port, _ := net.SplitHostPort(target)
+		if server.Network == "unix" {
+			host, port = filepath.Dir(target), strings.TrimPrefix(filepath.Base(target), socketPrefix)
+		}
+		hosts, ports = append(hosts, host), append(ports, port)
 	}
 	changes := settings{"host": strings.Join(hosts, ","), "port": strings.Join(ports, ",")}
-	if onLoopback && s.allowsPlainText() {
+	if prefersTLS && !slices.ContainsFunc(servers, func(s Server) bool { return s.Network == "unix" || !s.IsLocal() }) {
 		changes["sslmode"] = "allow" // so the labels are readable, unless the server insists on TLS
 	}
 	return changes, nil
 }
 
-// allowsPlainText reports whether the client would do without TLS if the server had none. Without sslmode that depends on the
-// driver: lib/pq would not.
-func (s settings) allowsPlainText() bool {
-	mode := s.get("sslmode")
-	if mode == "" && s.get("service") == "" && s.get("sslnegotiation") == "" && !slices.Contains(drivers(), "postgres") {
-		mode = "prefer"
-	}
-	return mode == "prefer" && s.get("sslrootcert") != "system" // which means verify-full
-}
-
-// drivers is a variable for tests, since a driver cannot be unregistered.
-var drivers = sql.Drivers
-
-var (
-	setting = lazy.Regexp(`^\s*(\w+)\s*=\s*(?:'((?:\\.|[^'\\])*)'|((?:\\.|[^\s'\\])(?:\\.|[^\s\\])*)|$)`)
-	escape  = lazy.Regexp(`\\(.)`)
-)
-
-func redirectKeywords(address string, proxy Proxy) (string, error) {
-	s := make(settings)
-	var kept []string
-	for rest := address; strings.TrimSpace(rest) != ""; {
-		m := setting().FindStringSubmatch(rest)
-		if m == nil {
-			return "", errUnreadable
-		}
-		s[m[1]], rest = escape().ReplaceAllString(m[2]+m[3], "$1"), rest[len(m[0]):]
-		kept = append(kept, strings.TrimSpace(m[0]))
-	}
-	changes, err := s.redirect(proxy)
-	var changed []string // these come first, since the last setting may be empty and would take them for its value
-	for _, key := range slices.Sorted(maps.Keys(changes)) {
-		changed = append(changed, key+"="+quote(changes[key]))
-	}
-	kept = slices.DeleteFunc(kept, func(text string) bool { return changes[setting().FindStringSubmatch(text)[1]] != "" })
-	return strings.Join(append(changed, kept...), " "), err
-}
-
-func quote(value string) string {
-	if !strings.ContainsAny(value, ` '\`) {
-		return value
-	}
-	return "'" + strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(value) + "'"
-}
-
-func redirectPostgresURL(u splitURL, proxy Proxy) (string, error) {
-	var hosts, ports []string
-	for text := range strings.SplitSeq(u.hosts, ",") {
-		host, port, err := net.SplitHostPort(text)
-		if err != nil {
-			host = strings.Trim(text, "[]")
-		}
-		if host, err = url.PathUnescape(host); err != nil {
-			return "", errUnreadable
-		}
-		hosts, ports = append(hosts, host), append(ports, port)
-	}
-	s := settings{"host": strings.Join(hosts, ","), "port": strings.Join(ports, ",")}
-	parameters := u.parameters()
-	for key := range parameters {
-		s[key] = parameters.Get(key)
-	}
-	changes, err := s.redirect(proxy)
+// readAsPQ returns all settings as lib/pq has them. It fails unless that driver would go to the same servers as pgx, and to their
+// proxies instead once the address has changed.
+func readAsPQ(env, given settings, servers []Server) (settings, error) {
+	service, err := merge(env, given).service()
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	query := slices.DeleteFunc(strings.Split(strings.TrimPrefix(u.query, "?"), "&"), func(parameter string) bool {
-		key, _, _ := strings.Cut(parameter, "=")
-		return key == "" || changes[key] != ""
-	})
-	if u.hosts = ""; !strings.ContainsAny(changes["host"], `,/\`) { // every driver understands that form
-		u.hosts = net.JoinHostPort(changes["host"], changes["port"])
-		delete(changes, "host")
-		delete(changes, "port")
+	if service["host"]+service["hostaddr"]+service["port"] != "" {
+		return nil, errors.New("lib/pq prefers the host and the port of a service to those of a proxy: move them from the service file to the address")
 	}
-	for _, key := range slices.Sorted(maps.Keys(changes)) {
-		query = append(query, key+"="+strings.ReplaceAll(url.QueryEscape(changes[key]), "+", "%20"))
+	if strings.Contains(env["host"]+env["port"], ",") {
+		return nil, errors.New("lib/pq adds the lists in PGHOST and PGPORT to the address of a proxy: move them to the address")
 	}
-	if u.query = ""; len(query) > 0 {
-		u.query = "?" + strings.Join(query, "&")
+	s := merge(env, given, service)
+	own, err := s.servers()
+	if reachesNone := err == errHost || err == errPort; !reachesNone && !slices.Equal(own, servers) {
+		return nil, errors.New("pgx and lib/pq take the address for different servers: give each host its port, and name neither twice")
 	}
-	return u.String(), nil
+	return s, nil
+}
+
+// socketPrefix precedes the port in the name of a server's socket.
+const socketPrefix = ".s.PGSQL."
+
+// servers returns those that the client tries, in order.
+func (s settings) servers() (servers []Server, _ error) {
+	if s["hostaddr"] != "" {
+		return nil, errors.New("hostaddr would lead the client past the proxy: use host")
+	}
+	ports := strings.Split(s["port"], ",")
+	for i, host := range strings.Split(s["host"], ",") {
+		port, err := parsePort(cmp.Or(ports[min(i, len(ports)-1)], "5432"))
+		server := Server{Kind: postgres, Network: "unix", Address: filepath.Join(host, socketPrefix+port)}
+		switch {
+		case host == "":
+			err = errors.New("the address names no host, and drivers differ in their defaults: add one, or the directory of the server's socket")
+		case err == nil && !filepath.IsAbs(host):
+			server, err = endpoint{kind: postgres}.server(host, port)
+		}
+		if err != nil {
+			return nil, err
+		}
+		servers = append(servers, server)
+	}
+	return servers, nil
+}
+
+// tls returns what the client does with the name of a host.
+func (s settings) tls() tlsUse {
+	mode := s["sslmode"]
+	switch {
+	case s["sslrootcert"] == "system":
+		return tlsUse{verifiesName, "sslrootcert=system"}
+	case mode == "verify-full":
+		return tlsUse{verifiesName, "sslmode=verify-full"}
+	case mode == "disable", slices.Contains([]string{"0", "f", "false", "no", "off"}, strings.ToLower(s["sslsni"])):
+		return tlsUse{}
+	case mode == "require", mode == "verify-ca":
+		return tlsUse{sendsName, "sslmode=" + mode}
+	}
+	return tlsUse{name: maySendName}
+}
+
+// prefersTLS reports whether the client tries TLS first, but can do without. That is the default, except for lib/pq.
+func (s settings) prefersTLS() bool {
+	needsTLS := s["sslrootcert"] == "system" || s["sslnegotiation"] == "direct" || s["ssl"] == "true" ||
+		s["channel_binding"] == "require" || s["sslcertmode"] == "require"
+	return (s["sslmode"] == "prefer" || s["sslmode"] == "" && !hasPQ()) && !needsTLS
 }

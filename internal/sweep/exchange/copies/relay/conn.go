@@ -16,6 +16,8 @@ import (
 type conn struct {
 	client net.Conn
 	relay  context.Context // nothing passes once it has ended, though the reset may be yet to come
+	// vet, unless it is nil, sees what the server is about to get. Its error resets the connection instead.
+	vet func([]byte) error
 
 	mu     sync.Mutex
 	server net.Conn // nil until it has been reached; does not change while the filter may be called
@@ -76,6 +78,9 @@ func (c *conn) pump(d fault.Direction, filter fault.Filter) {
 func (c *conn) Send(d fault.Direction, b []byte) {
 	_, to := c.ends(d)
 	err := c.relay.Err()
+	if err == nil && d == fault.Requests && c.vet != nil {
+		err = c.vet(b)
+	}
 	switch {
 	case err != nil:
 	case len(b) > 0:

@@ -24,7 +24,7 @@ import (
 type Hooks struct {
 	// Open returns the filter of a new connection, or nil to reset that.
 	Open func(address.Server, fault.Conn) fault.Filter
-	// Fail gets the error of a server that cannot be reached, or of a listener.
+	// Fail gets the error of a server that cannot be reached, of a handshake that lacks its server's name, or of a listener.
 	Fail func(error)
 }
 
@@ -131,6 +131,9 @@ const dialTimeout = 10 * time.Second
 // carry returns when a connection has ended.
 func (r *Relay) carry(client net.Conn, server address.Server) {
 	c := &conn{client: client, relay: r.ctx}
+	if server.NeedsName {
+		c.vet = r.requireName(server)
+	}
 	defer c.End(true) // unless it has ended in order
 	if !r.add(c) {
 		return
@@ -155,6 +158,19 @@ func (r *Relay) carry(client net.Conn, server address.Server) {
 		c.run(far, filter)
 	case r.ctx.Err() == nil:
 		r.hooks.Fail(fmt.Errorf("cannot reach the server that was passed to via: %w: start it, or correct its address", err))
+	}
+}
+
+// requireName returns the vet function of a new connection, which keeps a handshake without a name from the server.
+func (r *Relay) requireName(server address.Server) func([]byte) error {
+	var o opening
+	return func(b []byte) error {
+		if !o.lacksName(b) {
+			return nil
+		}
+		err := server.NameError()
+		r.hooks.Fail(err)
+		return err
 	}
 }
 
