@@ -3,5 +3,5 @@
 //
 //	go test -v ./examples/ownserver -parallel=8 -args -sweep
 //
-// Without -sweep, only one race on PostgreSQL is swept.
+// Without -sweep, only a few sweeps on PostgreSQL run.
 package ownserver

@@ -54,6 +54,7 @@ type Exchange struct {
 	protocol string // "" if that is unknown
 	commands string // see describe; "" if they are unknown
 	label    string // of the commands; see Name
+	form     string // see protocol.Form
 	wording  wording
 	access   protocol.Access
 	text     string // "" if encrypted

@@ -11,14 +11,18 @@ type Key struct {
 	Hash       uint32 // of the server's group and the request's command
 	Size       int    // in bytes, if the request has no command
 	Occurrence int    // among the turns with the same Hash and Size, from 1
+	Place      Place
 }
 
 const keyFormat = "%08x.%d.%d"
 
-func (k Key) String() string { return fmt.Sprintf(keyFormat, k.Hash, k.Size, k.Occurrence) }
+func (k Key) String() string {
+	return fmt.Sprintf(keyFormat, k.Hash, k.Size, k.Occurrence) + k.Place.Suffix()
+}
 
 // ParseKey reads the result of Key.String.
 func ParseKey(text string) (k Key, ok bool) {
+	_, k.Place = CutPlace(text)
 	_, err := fmt.Sscanf(text, keyFormat, &k.Hash, &k.Size, &k.Occurrence)
 	return k, err == nil && k.Occurrence > 0 && k.String() == text
 }
@@ -52,7 +56,25 @@ func (s *Script) near(k Key, slack int) []*Turn {
 func (s *Script) Key(t *Turn) Key {
 	k := s.class(t)
 	k.Occurrence = slices.Index(s.near(k, sizeSlack[1]), t) + 1
+	if form := t.Form(); form != 0 {
+		k.Place = Place{form, slices.Index(s.withForm(form), t) + 1}
+	}
 	return k
+}
+
+// withForm returns the turns that have a form, in the order of near.
+func (s *Script) withForm(form uint32) []*Turn {
+	ordered := movedToEnd(s.Turns, func(t *Turn) bool { return !t.Regular })
+	return slices.DeleteFunc(ordered, func(t *Turn) bool { return t.Form() != form })
+}
+
+// Substitute returns the turn in the place of a key; nil if there is none, or if the key's own turn is there.
+func (s *Script) Substitute(k Key) *Turn {
+	turns := s.withForm(k.Place.Form)
+	if k.Place.Form == 0 || len(turns) < k.Place.Occurrence || len(s.near(k, sizeSlack[1])) >= k.Occurrence {
+		return nil
+	}
+	return turns[k.Place.Occurrence-1]
 }
 
 // Find returns the turn with a key, if any, followed by the other turns that the key could mean if a size has shifted, or

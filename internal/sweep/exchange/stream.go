@@ -182,6 +182,7 @@ func (s *stream) begin(d fault.Direction, p protocol.Piece, read []byte, pipelin
 		protocol: request.Protocol, commands: protocol.Describe(request.Commands, r.id), encrypted: request.Encrypted, ping: request.Ping, settles: request.Settles,
 	}
 	e.label, e.wording = protocol.Label(request.Commands, r.id), s.tap.word(request.Commands, r.id)
+	e.form = protocol.Form(request.Commands)
 	e.access, e.ofOther = request.Access, s.ofOther
 	if s.tap.add(e); !e.ping {
 		r.last[s] = e

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/distkit/dist/internal/sweep/exchange"
 )
 
 // MaxPreemptions is the most that an order has.
@@ -16,6 +18,8 @@ type Order struct {
 	Preemptions []Point
 	// Together says that the exchanges of its two preemptions are released at once.
 	Together bool
+	// Places are those of the preemptions within their slices. Only the order of a replay command has any; see [Trace.Replay].
+	Places [MaxPreemptions]exchange.Place
 }
 
 // A Point identifies an exchange across runs and processes. The zero Point is the leader's first, whatever that is.
@@ -44,8 +48,8 @@ func (o Order) holdsAtOnce() bool { return slices.Equal(o.Preemptions, []Point{{
 // String returns the order as it stands in a replay command.
 func (o Order) String() string {
 	parts := []string{strconv.Itoa(o.Leader)}
-	for _, p := range o.Preemptions {
-		parts = append(parts, fmt.Sprintf(pointFormat, p.Slice, p.Command, p.Occurrence))
+	for i, p := range o.Preemptions {
+		parts = append(parts, fmt.Sprintf(pointFormat, p.Slice, p.Command, p.Occurrence)+o.Places[i].Suffix())
 	}
 	if o.Together {
 		return strings.Join(parts, "-") + togetherMark
@@ -60,8 +64,12 @@ func Parse(text string) (o Order, ok bool) {
 	if parts[0] == "1" {
 		o.Leader = 1
 	}
-	for _, part := range parts[1:] {
+	if len(parts[1:]) > MaxPreemptions {
+		return Order{}, false
+	}
+	for i, part := range parts[1:] {
 		var p Point
+		part, o.Places[i] = exchange.CutPlace(part)
 		if _, err := fmt.Sscanf(part, pointFormat, &p.Slice, &p.Command, &p.Occurrence); err != nil {
 			return Order{}, false
 		}

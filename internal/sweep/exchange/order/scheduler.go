@@ -129,6 +129,7 @@ func (s *Scheduler) other() *request   { return &s.requests[1-s.slice.Request] }
 
 func (s *Scheduler) switchTo(request int) {
 	s.slice = &Slice{Request: request, Began: time.Now(), counts: make(map[uint32]int), alone: s.requests[1-request].finished}
+	s.slice.forms = make(map[uint32]int)
 	s.trace.Slices = append(s.trace.Slices, s.slice)
 	r := s.running()
 	r.progressed = s.slice.Began
@@ -146,8 +147,9 @@ func (s *Scheduler) admitHeld() {
 		slice.counts[command]++
 		step.point = Point{Slice: len(s.trace.Slices) - 1, Command: command, Occurrence: slice.counts[command]}
 		isDue := slices.Contains(s.Order.Preemptions, step.point) || s.Order.holdsAtOnce() && step.point.Slice == 0 && !step.exempt
-		if !slice.alone && slice.Preempted == nil && isDue {
-			slice.Preempted = step
+		place := slice.nextPlace(step)
+		if !slice.alone && slice.Preempted == nil && (isDue || s.substitutes(step, place)) {
+			slice.Preempted, slice.place, slice.substitutes = step, place, !isDue
 			r.progressed = time.Now()
 		} else {
 			s.pass(step)

@@ -28,6 +28,10 @@ type Slice struct {
 
 	counts map[uint32]int // of the commands
 	alone  bool           // the other request had finished
+
+	forms       map[uint32]int // counts them
+	place       exchange.Place // of Preempted
+	substitutes bool           // Preempted was found by its place
 }
 
 // A Step is an exchange of one of the requests.

@@ -142,6 +142,7 @@ func (v *interleaver) force(ctx context.Context, r *run, c order.Config) error {
 		scheduler := order.NewScheduler(c)
 		v.tap.SetGate(scheduler)
 		r.trace = scheduler.Run(ctx)
+		v.noteSubstitute(r.trace.Substitute())
 		if c.Order.Leader == 1 {
 			slices.Reverse(r.calls)
 		}

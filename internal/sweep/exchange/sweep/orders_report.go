@@ -39,7 +39,7 @@ func (v *interleaver) reportOrders() {
 			text.Causes, text.Notes = append([]string{v.columns(r.trace)}, r.outcomes()...), v.hints(r)
 			v.drawOrder(r)
 		}
-		v.fail(r, "an order of two requests", text, v.replayCommand(orderKind, r.trace.Order))
+		v.fail(r, "an order of two requests", text, v.replayCommand(orderKind, r.trace.Replay()))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/session/unused"
 	"github.com/distkit/dist/internal/sweep/exchange"
@@ -62,6 +63,27 @@ func parseSelection(kind, keyText string) (_ selection, ok bool) {
 	}
 	key, ok := exchange.ParseKey(keyText)
 	return selection{way: exchange.Way(kind), key: key}, ok && slices.Contains(exchange.Ways, exchange.Way(kind))
+}
+
+// turnsOf returns the turns that a replay has to try for a key, the likeliest first.
+func (s *sweep) turnsOf(key exchange.Key) []*exchange.Turn {
+	turns := s.script.Find(key)
+	if t := s.script.Substitute(key); t != nil && !slices.Contains(turns, t) {
+		s.noteSubstitute(t.Exchange)
+		return append([]*exchange.Turn{t}, turns...)
+	}
+	return turns
+}
+
+// noteSubstitute says, once, that a replay has fallen back on an exchange.Place, since an edit may also have put another command
+// there. e may be nil.
+func (s *sweep) noteSubstitute(e *exchange.Exchange) {
+	s.t.Helper()
+	if e != nil && !s.substituted {
+		s.substituted = true
+		capture.Notef(s.t, "explore: the command that %s names has changed, perhaps only in a random name; replaying the one in its place: %s",
+			envExchange, s.Conceal(e.Label()))
+	}
 }
 
 // replayCommand returns the command that selects only one run.

@@ -65,6 +65,8 @@ type sweep struct {
 	retried      map[retry]bool
 	neverRetried []*exchange.Turn // the service has taken their first refusal for final
 
+	substituted bool // see noteSubstitute
+
 	progress atomic.Pointer[string]
 	results
 }
@@ -151,7 +153,7 @@ const ambiguousRuns = 3
 func (s *sweep) targets(chosen selection) (targets []target, err error) {
 	ways, turns := s.Ways, s.script.Turns
 	if chosen.isReplay() {
-		ways, turns = []exchange.Way{chosen.way}, s.script.Find(chosen.key)
+		ways, turns = []exchange.Way{chosen.way}, s.turnsOf(chosen.key)
 	}
 	add := func(such func(*exchange.Turn) bool) {
 		for _, way := range ways {
