@@ -55,6 +55,7 @@ func TestNewSecondAndNewDay(t *testing.T) {
 func TestReusedPort(t *testing.T) {
 	r := newModule(t, "rare").runJSON("", rareSeeds+"-with=reused-port -run=Port", 1)
 	r.expect("TestPortTwice", fateRed, `address already in use`, `it needs a port that is handed out again`)
+	r.expect("TestPortNamesAClient", fateRed, `two clients have one name`, `it needs a port that is handed out again`)
 	r.expect("TestPortFixed", fatePass)
 	r.expect("TestPortNeighbourIsUnused", fatePass)
 	r.expectReplays("TestPortTwice", "reused-port", `address already in use`)

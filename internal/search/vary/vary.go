@@ -150,7 +150,7 @@ var Table = []Row{
 	},
 	{
 		Kind: ReusedPort, Need: "a port that is handed out again", rareOdds: 2,
-		Effect: "A socket that binds port 0 gets the port that was closed last, if that has had no connection.",
+		Effect: "A socket that asks for any port gets the one that was closed last, if that has had no connection.",
 		Source: "ip(7)",
 		Quote:  "An ephemeral port is allocated to a socket … [if] the port number in a socket address is specified as 0 when calling bind(2)",
 	},

@@ -58,10 +58,7 @@ const (
 func EphemeralPorts() (first, last int) { return firstPort, firstPort + ports - 1 }
 
 // Bind is bind(2).
-func (s *Socket) Bind(a Addr) syscall.Errno { return s.bind(a, true) }
-
-// bind gives the socket an address. Only with mayReuse can it get a port that was just released, or a dial could connect to itself.
-func (s *Socket) bind(a Addr, mayReuse bool) syscall.Errno {
+func (s *Socket) Bind(a Addr) syscall.Errno {
 	ip := a.IP.Addr()
 	switch {
 	case s.IsInternet() && !s.host.canBind(ip):
@@ -73,7 +70,7 @@ func (s *Socket) bind(a Addr, mayReuse bool) syscall.Errno {
 	var isFree bool
 	switch {
 	case s.IsInternet() && !isFixed:
-		a, isFree = s.freePort(ip, mayReuse)
+		a, isFree = s.freePort(ip)
 	case !s.IsInternet() && a.Name == "":
 		a, isFree = s.freeName(), true
 	default:
@@ -111,11 +108,9 @@ func (h *Host) canBind(ip netip.Addr) bool {
 }
 
 // freePort returns an ephemeral port that no host uses, so that all can reach it at localhost.
-func (s *Socket) freePort(ip netip.Addr, mayReuse bool) (Addr, bool) {
-	if mayReuse {
-		if a, ok := s.reusedPort(ip); ok {
-			return a, true
-		}
+func (s *Socket) freePort(ip netip.Addr) (Addr, bool) {
+	if a, ok := s.reusedPort(ip); ok {
+		return a, true
 	}
 	h, step := s.host, uint16(1)
 	if h.net.ScattersPorts {
@@ -167,7 +162,8 @@ func (s *Socket) autobind() syscall.Errno {
 	if s.isBound || !s.IsInternet() {
 		return 0
 	}
-	return s.bind(s.Local, false)
+	s.isClient = true
+	return s.Bind(s.Local)
 }
 
 // covers reports whether the socket, if it is bound to one address, thereby has another.

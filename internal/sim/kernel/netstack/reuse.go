@@ -14,11 +14,13 @@ import (
 type releasedPort struct {
 	kind int
 	port uint16 // 0 if there is none
+	// A client gets only the port of another client. With that of a server that has gone, it could connect to itself.
+	isOfClient bool
 }
 
 // noteRelease follows the closing of a bound socket. A port that has had a connection may be in TIME_WAIT, which Linux avoids.
 func (s *Socket) noteRelease() {
-	own, isIdle := releasedPort{s.Type, s.Local.IP.Port()}, s.conn == nil && !s.hasHadPeer
+	own, isIdle := releasedPort{s.Type, s.Local.IP.Port(), s.isClient}, s.conn == nil && !s.hasHadPeer
 	if isIdle && s.IsInternet() && !s.isFixed {
 		s.host.released = own
 	} else if !isIdle && s.host.released == own {
@@ -30,7 +32,7 @@ func (s *Socket) noteRelease() {
 func (s *Socket) reusedPort(ip netip.Addr) (_ Addr, ok bool) {
 	last := s.host.released
 	a := Addr{IP: netip.AddrPortFrom(ip, last.port)}
-	if last.port == 0 || last.kind != s.Type || !s.isUnused(a) {
+	if last.port == 0 || last.kind != s.Type || last.isOfClient != s.isClient || !s.isUnused(a) {
 		return a, false
 	}
 	_, ok = s.host.net.queue.VariesNow(vary.ReusedPort)

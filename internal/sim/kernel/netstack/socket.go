@@ -36,6 +36,7 @@ type Socket struct {
 	isFixed  bool // its port is not ephemeral
 	isLeased bool // it is bound to an address from Host.Declare
 
+	isClient   bool // it has got its port without asking for one
 	hasHadPeer bool // of a listener: some dial has reached it
 
 	readShut, writeShut bool
