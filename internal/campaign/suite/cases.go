@@ -16,6 +16,7 @@ type failureCase struct {
 	first  occurrence
 	seeds  int  // that had run by then
 	inCalm bool // it has occurred in a calm trial
+	rarity rarity
 	policy.Failure
 
 	finding  *Finding // nil while the failure has occurred with every seed
@@ -74,6 +75,7 @@ func (s *search) noteFailures(ctx context.Context, a attempt) error {
 			}
 		}
 		c.inCalm = c.inCalm || a.isCalm()
+		c.rarity.add(a.recipe.with)
 	}
 	for _, r := range s.order {
 		for _, c := range r.cases {

@@ -211,5 +211,5 @@ func (e *evidence) isConstant(c *failureCase) bool {
 	// fail. But one limit can fail a test at any line, and a random choice may lead to it.
 	const few, many = 2, 6
 	needsVariation := !c.inCalm && (lacked == nil && e.calmTrials >= few || e.hasPassed(f.Test, len(f.omitted)) && e.calmTrials >= many)
-	return !slices.ContainsFunc(r.endings, getsPast) && !parentPasses && !needsVariation
+	return !slices.ContainsFunc(r.endings, getsPast) && !parentPasses && !needsVariation && !c.rarity.isNeeded()
 }

@@ -33,3 +33,21 @@ func (a attempt) usedRare() []vary.Kind {
 		return odds[kind] == 0 || slices.Contains(a.run.Facts.Unused, kind)
 	})
 }
+
+// A rarity tells whether a failure needs a rare variation, and so is a flake even in a test that a limit fails at another line.
+type rarity struct {
+	occurrences int
+	common      []vary.Kind // to all of their trials
+}
+
+// add takes the rare kinds that have had an effect in a trial with the failure.
+func (r *rarity) add(used []vary.Kind) {
+	if r.occurrences++; r.occurrences == 1 {
+		r.common = slices.Clone(used)
+	}
+	// A stall may only change at which line the limit shows.
+	r.common = slices.DeleteFunc(r.common, func(kind vary.Kind) bool { return kind == vary.Stall || !slices.Contains(used, kind) })
+}
+
+// isNeeded reports whether chance is an unlikely reason. At most every other trial has a rare kind, and under -for every fourth.
+func (r rarity) isNeeded() bool { return r.occurrences >= 4 && len(r.common) > 0 }

@@ -1,12 +1,15 @@
 package suite
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist/internal/campaign/policy"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -58,5 +61,31 @@ func TestPassWithAStallMakesNoFlake(t *testing.T) {
 	}
 	if d := p.Tests[0].unit("TestA").decide(); d.Outcome != policy.Warns || !d.AwaitsReal {
 		t.Errorf("got %+v, want a warning that awaits real Go", d)
+	}
+}
+
+func TestLimitHidesNoFailureThatNeedsARareKind(t *testing.T) {
+	for kind, want := range map[vary.Kind]policy.Outcome{vary.ReusedPort: policy.Fails, vary.Stall: policy.NotSimulated} {
+		r := &run{Options: Options{With: []vary.Kind{kind}, Progress: func(string) {}}}
+		r.simulatorOf = func(*Package, recipe, string) simulator {
+			return fakeSimulator(func(t sim.PlainTrial) sim.PlainRun {
+				failure := sim.PlainFailure{Test: "TestA", How: sim.Check, Callers: []stack.Frame{{Function: "p.TestA", File: "a_test.go", Line: 9}}}
+				if t.Plan.Vary[kind] > 0 {
+					failure.Callers[0].Line = 5
+				}
+				return sim.PlainRun{
+					Log:      &transcript.Test{Acts: []transcript.Act{{Subtest: &transcript.Test{Name: "TestA", Verdict: transcript.Fail}}}},
+					Failures: []sim.PlainFailure{failure}, Limits: []job.Limit{{Test: "TestA", Request: "netlink"}},
+				}
+			})
+		}
+		p := &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
+		s := r.newSearch(p, p.Tests[0])
+		if err := cmp.Or(s.advance(t.Context(), 5, time.Time{}, 1), s.conclude(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		if d := p.Tests[0].unit("TestA").decide(); d.Outcome != want {
+			t.Errorf("%s: got %+v, want %v", kind, d, want)
+		}
 	}
 }
