@@ -103,7 +103,10 @@ func visitGoroutines(p handle, visit func(*goroutine))
 //go:linkname withLeaks runtime.simWithLeaks
 func withLeaks(f func())
 
+// Without noescape, each system call would allocate its closures for the recorder, even in a trial that has none.
+//
 //go:linkname aside runtime.simAside
+//go:noescape
 func aside(f func())
 
 //go:linkname setBeforeExit runtime.simSetBeforeExit
