@@ -14,7 +14,7 @@ import (
 // A Service is code that is swept in the test's own process, against servers that the test already has. C is the type of one copy of
 // that code, such as a *sql.DB or a repository. [InProcess] returns one.
 type Service[C any] struct {
-	open   copies.Open[C]
+	source *copies.Source[C]
 	before func(ctx context.Context, c C, id string) error // may be nil
 }
 
@@ -26,9 +26,12 @@ type Service[C any] struct {
 //	shop.Before(addShow).Interleavings(t, book, book, soldOnce)
 //
 // Each sweep calls open once for each copy that it needs, as if those were replicas: two serve the requests, a third serves the
-// checks and is never held or broken, and a new one replaces each that is killed. open has to return a new client each time, within a
-// minute. When a copy ends, so does its ctx. Then its method Close is called, if it has one that takes nothing or a context. The
-// copies share package variables, so a global mutex hides a race that replicas have.
+// checks and is never held or broken, and a new one replaces each that is killed. open has to return within a minute. When a copy
+// ends, so does its ctx. Then its method Close is called, if it has one that takes nothing or a context.
+//
+// open may also return the same client each time, or store it in a package variable. dist notices that from the traffic, which
+// takes more calls of open, and then sweeps one process, which also serves the checks. A client that open makes only once stays
+// open for all sweeps of the service, until t ends. Sweeps that share a client must not run in parallel.
 //
 // via returns its argument with the address of a proxy in it, through which dist sees, holds and breaks the copy's exchanges. It
 // takes a URL, a DSN of libpq or MySQL, host:port, or the path of a Unix socket. Call it for each server. An address that it cannot
@@ -41,7 +44,9 @@ func InProcess[C any](t testing.TB, open func(ctx context.Context, via func(addr
 	if open == nil {
 		t.Fatal("explore.InProcess: the function is nil")
 	}
-	return Service[C]{open: open}
+	source := copies.NewSource(open)
+	t.Cleanup(source.Close)
+	return Service[C]{source: source}
 }
 
 // Before returns a service whose sweeps call f before each run, with the first copy and the run's id. Nothing is broken or held
@@ -92,15 +97,15 @@ func (s Service[C]) bind(t testing.TB, check func(context.Context, C, string, []
 	return func(o options, abort context.CancelCauseFunc) (sweep.Scenario, error) {
 		const needsNode = "the option %s takes a *dist.Node, and InProcess has none: %s"
 		switch {
-		case s.open == nil:
+		case s.source == nil:
 			return sweep.Scenario{}, errors.New("the Service is the zero value: get it from InProcess")
 		case o.before != nil:
 			return sweep.Scenario{}, fmt.Errorf(needsNode, "Before", "use the method Before")
 		case o.started != nil:
 			return sweep.Scenario{}, fmt.Errorf(needsNode, "Started", "do that work in the function given to InProcess")
 		}
-		set := copies.New(s.open, abort, nodes.HasLinks(t))
-		scenario := sweep.Scenario{Subject: set, Check: set.BindCheck(check), Before: set.BindBefore(s.before)}
+		set := s.source.Set(abort, nodes.HasLinks(t))
+		scenario := sweep.Scenario{Subject: set, Check: set.BindCheck(check), Before: set.BindBefore(s.before), ComparesWithOne: true}
 		for _, request := range requests {
 			scenario.Requests = append(scenario.Requests, set.Bind(request))
 		}

@@ -87,12 +87,14 @@ func newSuite(t *testing.T, driver string) suite {
 	return suite{service: s, servers: servers, api: c.Group("api")}
 }
 
-// run sweeps all races in both forms. safeFrom has the lowest level that prevents each anomaly.
+// run sweeps all races in each form. safeFrom has the lowest level that prevents each anomaly.
 func (s suite) run(t *testing.T, safeFrom map[string]sql.IsolationLevel) {
 	s.interleave = suite.onNodes
 	t.Run("nodes", func(t *testing.T) { s.sweepAll(t, safeFrom) })
 	s.interleave = suite.inProcess
 	t.Run("in-process", func(t *testing.T) { s.sweepAll(t, safeFrom) })
+	s.interleave = suite.withOneHandle
+	t.Run("one-handle", func(t *testing.T) { s.sweepAll(t, safeFrom) })
 }
 
 func (s suite) sweepAll(t *testing.T, safeFrom map[string]sql.IsolationLevel) {
@@ -131,6 +133,18 @@ func (s suite) onNodes(t testing.TB, first, second call) {
 func (s suite) inProcess(t testing.TB, first, second call) {
 	bank := explore.InProcess(t, func(_ context.Context, via func(string) string) (*service, error) {
 		return connect(config{s.servers.Driver, via(s.servers.URL), via(s.servers.Redis)})
+	})
+	bank.Before(openAccounts).Interleavings(t, first.handle, second.handle, first.check)
+}
+
+// withOneHandle sweeps a service that runs as one process, whose requests share their pools.
+func (s suite) withOneHandle(t testing.TB, first, second call) {
+	var only *service
+	bank := explore.InProcess(t, func(_ context.Context, via func(string) string) (_ *service, err error) {
+		if only == nil {
+			only, err = connect(config{s.servers.Driver, via(s.servers.URL), via(s.servers.Redis)})
+		}
+		return only, err
 	})
 	bank.Before(openAccounts).Interleavings(t, first.handle, second.handle, first.check)
 }

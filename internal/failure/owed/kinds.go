@@ -227,6 +227,11 @@ var (
 		Missed: "`Interleavings` has only one node, and so cannot always tell which request an exchange belongs to.",
 		Remedy: "sweep two nodes as well; keep this sweep for races within a node, such as for its connection pool",
 	}
+	Shared = &Kind{
+		Name: "shared", Advisory: true,
+		Missed: "The copies of `InProcess` [share a client or a lock](in-process.md#one-process), so a race that only replicas have may pass, or no copy can be killed.",
+		Remedy: "give each copy its own clients and locks, or sweep nodes; accept this gap if the service runs as one process",
+	}
 	Stray = &Kind{
 		Name:   "stray",
 		Missed: "In `Interleavings`, a node of any group sends messages with the requests' id while it serves neither request, as an outbox relay or a worker does.",
@@ -289,7 +294,7 @@ var Table = []*Kind{
 	Begun, Action, Method,
 	Option, Search, Plan, Step, Schedule, Simulation, Faked, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
-	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Retries, Way, Order, Together, Sender, Stray, Late, Transport,
+	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Retries, Way, Order, Together, Sender, Shared, Stray, Late, Transport,
 	Tear, Subsector, Recovery, Verify, Ack, DiskError, Restart,
 }
 

@@ -1,5 +1,5 @@
 // Package copies makes values in the test's process the subject of a sweep. Each stands for a node: it has its own connections, which
-// a relay carries, and a kill replaces it.
+// a relay carries, and a kill replaces it. If the values turn out to share their clients, they stand for one node together.
 package copies
 
 import (
@@ -23,44 +23,51 @@ import (
 	"github.com/distkit/dist/internal/text/secret"
 )
 
-// The ends of links: two members, the copy for checks, and then the servers.
+// The ends of links: two members, the copy for checks, its predecessor, and then the servers.
 const (
 	checker     = 2
-	firstServer = 3
+	retired     = 3 // see Set.retireChecker
+	firstServer = 4
 )
 
-// A Set implements [sweep.Subject], for one sweep.
+// A Set implements [sweep.Subject], for one sweep at a time.
 type Set[C any] struct {
-	open  Open[C]
-	abort func(error)
-	tap   *exchange.Tap
-	watch watch
+	source *Source[C]
+	aside  *exchange.Tap // follows the protocols of the connections that are not swept, in case they will be
+	watch  watch
+	usage  usage
 
-	hasLinks bool // see New
-
-	mu      sync.Mutex
-	current [firstServer]*instance[C] // nil if it is not open
-	relays  []*relay.Relay            // also those of killed copies
-	servers []address.Server
-	panics  []error
-	id      string // of the run, until its check begins
-	meddles bool   // the copy for checks has done some of a request's work
-}
-
-// New returns a set that is yet to be attached. abort gets each error that rules out a verdict, and should end the sweep's
-// context. hasLinks says that dist passes connections on to nodes, which would look like traffic without via.
-func New[C any](open Open[C], abort func(error), hasLinks bool) *Set[C] {
-	return &Set[C]{open: open, abort: abort, hasLinks: hasLinks}
+	mu       sync.Mutex
+	abort    func(error) // see Source.Set
+	hasLinks bool
+	tap      *exchange.Tap
+	current  [firstServer]*instance[C] // nil if it is not open
+	relays   []*relay.Relay            // also those of killed copies
+	servers  []address.Server
+	panics   []error
+	id       string // of the run, until its check begins
+	meddles  bool   // the copy for checks has done some of a request's work
+	dialed   bool   // some client has reached a proxy
+	sharing  sharing
+	settled  bool // sharing is that of this sweep
 }
 
 // Attach implements [sweep.Subject]. It opens the copies in turn, so that each may migrate the database.
 func (s *Set[C]) Attach(ctx context.Context, tap *exchange.Tap) (detach func(), err error) {
-	s.tap = tap
-	if !s.hasLinks {
+	s.mu.Lock()
+	s.tap, s.settled, s.sharing.oneProcess, s.panics = tap, false, false, nil
+	isOpen, hasLinks := s.sharing.kept, s.hasLinks
+	s.mu.Unlock()
+	if !hasLinks {
 		s.watch.start()
 	}
-	for end := range s.current {
-		if err := s.Restart(ctx, end); err != nil {
+	s.usage.start()
+	if isOpen {
+		s.refilter()
+		return s.detach, nil
+	}
+	for slot := range retired {
+		if err := s.openCopy(ctx, slot); err != nil {
 			s.detach()
 			return nil, err
 		}
@@ -70,10 +77,26 @@ func (s *Set[C]) Attach(ctx context.Context, tap *exchange.Tap) (detach func(), 
 
 func (s *Set[C]) detach() {
 	s.watch.stop()
+	s.usage.stop()
+	if s.sharingNow().kept {
+		s.source.keep(s)
+	} else {
+		s.closeAll()
+	}
+}
+
+// closeAll closes the copies and their relays.
+func (s *Set[C]) closeAll() {
+	s.mu.Lock()
+	areReplicas := s.settled && s.sharing.lines == nil
+	s.mu.Unlock()
 	var closing sync.WaitGroup
-	for end := range s.current {
-		if c := s.take(end); c != nil {
+	for slot := range s.current {
+		if c := s.take(slot); c != nil {
 			closing.Go(func() { c.close(errClosed) })
+		}
+		if !areReplicas { // few clients may be closed twice at once
+			closing.Wait()
 		}
 	}
 	closing.Wait()
@@ -81,24 +104,43 @@ func (s *Set[C]) detach() {
 	for _, r := range s.relays {
 		closing.Go(r.Close)
 	}
+	s.relays = nil
 	s.mu.Unlock()
 	closing.Wait()
 }
 
+// refilter makes the open connections follow a change of the tap or of the sharing.
+func (s *Set[C]) refilter() {
+	s.mu.Lock()
+	relays := slices.Clone(s.relays)
+	s.mu.Unlock()
+	for _, r := range relays {
+		r.Refilter()
+	}
+}
+
+// fail ends the current sweep.
+func (s *Set[C]) fail(err error) {
+	s.mu.Lock()
+	abort := s.abort
+	s.mu.Unlock()
+	abort(err)
+}
+
 // take removes a copy from the set; nil if it is not open.
-func (s *Set[C]) take(end int) *instance[C] {
+func (s *Set[C]) take(slot int) *instance[C] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.current[end]
-	s.current[end] = nil
+	c := s.current[slot]
+	s.current[slot] = nil
 	return c
 }
 
-// use begins a call of a copy; nil if it is not open.
+// use begins a call of the copy that serves a member or the checks; nil if it is not open.
 func (s *Set[C]) use(end int) *instance[C] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.current[end]
+	c := s.current[s.sharing.slotOf(end)]
 	if c != nil {
 		c.calls.Add(1)
 	}
@@ -107,17 +149,22 @@ func (s *Set[C]) use(end int) *instance[C] {
 
 // Kill implements [sweep.Subject].
 func (s *Set[C]) Kill(_ context.Context, member int) error {
-	if c := s.take(member); c != nil {
+	if c := s.take(s.sharingNow().slotOf(member)); c != nil {
 		c.kill()
 	}
 	return nil
 }
 
 // Restart implements [sweep.Subject].
-func (s *Set[C]) Restart(ctx context.Context, end int) error {
-	c := newInstance[C](ctx, relay.Hooks{
-		Open: func(server address.Server, conn fault.Conn) fault.Filter { return s.filter(end, server, conn) },
-		Fail: s.abort,
+func (s *Set[C]) Restart(ctx context.Context, member int) error {
+	return s.openCopy(ctx, s.sharingNow().slotOf(member))
+}
+
+func (s *Set[C]) openCopy(ctx context.Context, slot int) error {
+	c := newInstance[C](ctx, slot)
+	c.relay = relay.New(relay.Hooks{
+		Open: func(server address.Server, conn fault.Conn) fault.Filter { return s.filter(c, s.endOf(server), conn) },
+		Fail: s.fail,
 	})
 	s.mu.Lock()
 	s.relays = append(s.relays, c.relay)
@@ -126,45 +173,57 @@ func (s *Set[C]) Restart(ctx context.Context, end int) error {
 		s.endOf(server)
 		return c.relay.Proxy(server)
 	}
-	if err := c.open(ctx, s.open, proxy, s.abort); err != nil || ctx.Err() != nil {
+	if err := c.open(ctx, s.source.open, proxy, s.fail); err != nil || ctx.Err() != nil {
 		c.close(errClosed)
 		return cmp.Or(context.Cause(ctx), err) // a server that cannot be reached explains the function's error
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.current[end] = c
+	s.current[slot] = c
 	return nil
 }
 
-// filter implements the Open function of relay.Hooks.
-func (s *Set[C]) filter(from int, server address.Server, conn fault.Conn) fault.Filter {
-	if from == checker {
-		return s.noteMeddling
+// filter implements the Open function of relay.Hooks, for a connection through the proxy of a copy.
+func (s *Set[C]) filter(c *instance[C], server int, conn fault.Conn) fault.Filter {
+	lineNow := func() line { return line{int(c.slot.Load()), server} }
+	s.mu.Lock()
+	s.dialed = true
+	tap := s.tap
+	from, isSwept := s.sharing.senderOf(lineNow())
+	s.mu.Unlock()
+	if !isSwept {
+		tap = s.aside
 	}
-	link := fault.Target{From: from, To: s.endOf(server)}
-	if s.tap.Refuses(link) { // it is too late to refuse, but a reset comes closest
+	link := fault.Target{From: from, To: server}
+	if tap.Refuses(link) { // it is too late to refuse, but a reset comes closest
 		return nil
 	}
-	return s.tap.Open(link, conn, nil)
+	filter := tap.Open(link, conn, nil)
+	return func(d fault.Direction, b []byte) bool {
+		if s.usage.note(lineNow(), d, b); !isSwept {
+			s.noteMeddling(b)
+		}
+		return filter(d, b)
+	}
 }
 
-// noteMeddling is the filter of the copy for checks. If that has a worker, it may take the job of a request, which the sweep then
+// noteMeddling gets the traffic of the copy for checks. If that has a worker, it may take the job of a request, which the sweep then
 // could not break. Such a copy is open only during checks from then on.
-func (s *Set[C]) noteMeddling(_ fault.Direction, b []byte) (pass bool) {
+func (s *Set[C]) noteMeddling(b []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.meddles = s.meddles || s.id != "" && bytes.Contains(b, []byte(s.id))
-	return true
 }
 
 // Bind returns the request that calls f with a member's copy, or nil if f is nil. A panic of f counts as one of the service.
 func (s *Set[C]) Bind(f func(ctx context.Context, c C, id string) error) sweep.Request {
-	request := s.BindBefore(f)
-	if request == nil {
+	if f == nil {
 		return nil
 	}
+	request := s.onMember(f)
 	return func(ctx context.Context, member int, id string) error {
 		s.setID(id)
+		s.usage.beginVisit(member, id)
 		defer s.watch.request()()
 		return request(ctx, member, id)
 	}
@@ -175,6 +234,14 @@ func (s *Set[C]) BindBefore(f func(ctx context.Context, c C, id string) error) s
 	if f == nil {
 		return nil
 	}
+	before := s.onMember(f)
+	return func(ctx context.Context, member int, id string) error {
+		s.usage.endVisit()
+		return before(ctx, member, id)
+	}
+}
+
+func (s *Set[C]) onMember(f func(ctx context.Context, c C, id string) error) sweep.Request {
 	return func(ctx context.Context, member int, id string) error {
 		s.watch.endIdle()
 		c := s.use(member)
@@ -202,12 +269,13 @@ func (s *Set[C]) BindCheck(f func(ctx context.Context, c C, id string, calls []e
 	}
 	return func(ctx context.Context, id string, calls []error) error {
 		s.watch.endIdle()
+		s.usage.endVisit()
 		if meddles := s.setID(""); meddles {
 			defer s.closeChecker()
 		}
 		c := s.use(checker)
 		for ; c == nil; c = s.use(checker) {
-			if err := s.Restart(ctx, checker); err != nil {
+			if err := s.openCopy(ctx, checker); err != nil {
 				return err
 			}
 		}
@@ -215,11 +283,12 @@ func (s *Set[C]) BindCheck(f func(ctx context.Context, c C, id string, calls []e
 	}
 }
 
+// setID also reports whether the copy for checks has to be kept from the work of requests. That looks like sharing a client.
 func (s *Set[C]) setID(id string) (meddles bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.id = id
-	return s.meddles
+	return s.meddles && s.settled && s.sharing.lines == nil
 }
 
 func (s *Set[C]) closeChecker() {
@@ -230,7 +299,12 @@ func (s *Set[C]) closeChecker() {
 }
 
 // Members implements [sweep.Subject].
-func (s *Set[C]) Members() []int { return []int{0, 1} }
+func (s *Set[C]) Members() []int {
+	if s.sharingNow().oneProcess {
+		return []int{0}
+	}
+	return []int{0, 1}
+}
 
 // endOf returns the number of a server, and gives a new one the next.
 func (s *Set[C]) endOf(server address.Server) int {
@@ -263,7 +337,12 @@ func (s *Set[C]) Node(end int) fault.Node {
 
 // Unseen implements [sweep.Subject].
 func (s *Set[C]) Unseen() (sweep.Unseen, error) {
-	unseen := sweep.Unseen{Advice: "have the function given to InProcess return a new client on each call, which dials only what via returns, and use that client in the request"}
+	unseen := sweep.Unseen{Advice: "have the function given to InProcess make the client that the request uses, from the address that via returns"}
+	s.mu.Lock()
+	if !s.dialed {
+		unseen.Cause = "no client has dialed an address from via: if the function given to InProcess keeps one from an earlier test, which has closed it, have it make a new one"
+	}
+	s.mu.Unlock()
 	for _, addr := range s.watch.bypassed() {
 		unseen.Others = append(unseen.Others, fmt.Sprintf("during each request, the test's process also talks to %v without via", addr))
 	}
@@ -274,7 +353,7 @@ func (s *Set[C]) Unseen() (sweep.Unseen, error) {
 func (s *Set[C]) Conceal(text string) string { return secret.Mask(text) }
 
 // Serves implements [sweep.Subject].
-func (s *Set[C]) Serves() bool { return true }
+func (s *Set[C]) Serves() bool { return s.sharingNow().canKill() }
 
 // Panics implements [sweep.Subject].
 func (s *Set[C]) Panics() []error {

@@ -26,6 +26,7 @@ type instance[C any] struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 
+	slot   atomic.Int32 // in its set
 	killed atomic.Bool
 	calls  sync.WaitGroup // that are using value
 }
@@ -41,9 +42,10 @@ var (
 	errClosed = errors.New("the sweep no longer needs the copy")
 )
 
-// newInstance returns a copy that has yet to be opened. The end of ctx is not its end: it is closed in order.
-func newInstance[C any](ctx context.Context, hooks relay.Hooks) *instance[C] {
-	c := &instance[C]{relay: relay.New(hooks)}
+// newInstance returns a copy that has yet to get a relay, and to be opened. The end of ctx is not its end: it is closed in order.
+func newInstance[C any](ctx context.Context, slot int) *instance[C] {
+	c := new(instance[C])
+	c.slot.Store(int32(slot))
 	c.ctx, c.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	return c
 }

@@ -56,6 +56,7 @@ func (w *watch) start() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.activity = sockets.NewActivity()
+	w.requests, w.busy, w.paused = 0, phase{}, phase{}
 }
 
 func (w *watch) stop() {

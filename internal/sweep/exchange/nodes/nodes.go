@@ -103,6 +103,11 @@ func (g *Group) leased() []*manager.Node {
 // Members implements [sweep.Subject].
 func (g *Group) Members() []int { return g.members }
 
+// FindSharing implements [sweep.Subject]. Processes share no client.
+func (g *Group) FindSharing(context.Context, func() error) (sweep.Sharing, error) {
+	return sweep.Sharing{}, nil
+}
+
 // Node implements [sweep.Subject].
 func (g *Group) Node(end int) fault.Node { return g.faults.Nodes()[end] }
 

@@ -224,11 +224,18 @@ func (s *Scheduler) endSlice() {
 		r.finished = true
 	default:
 		slice.Wait = &Wait{standoff: standoff{slice.Request, r.position, s.other().position}, sent: r.sent}
+		slice.Wait.silent = s.isSilent(slice.Request)
 		if slice.Steps == nil { // it may be between two polls, so an earlier wait does not show that the lock is still held
 			slice.Wait.release = slice.Wait.holderAt
 		}
 		r.waiting = append(r.waiting, slice)
 	}
+}
+
+// isSilent reports whether a request neither waits for a reply nor seems to poll.
+func (s *Scheduler) isSilent(request int) bool {
+	last := s.requests[request].last
+	return last == nil || !last.answered.IsZero() && last.Repeats == 0 && !s.Profile.habits[request].parallel
 }
 
 func (r *request) hold(step *Step) {

@@ -59,6 +59,20 @@ func (t *Trace) Waits() (waits []Wait) {
 	return waits
 }
 
+// WaitInMemory returns a slice whose request has waited for the other without the help of a server; nil if there is none. A
+// server helps by withholding a reply, by answering polls, or by sending a notification, which is in the recording.
+func (t *Trace) WaitInMemory(r *exchange.Recording) *Slice {
+	if slices.ContainsFunc(r.Exchanges, func(e *exchange.Exchange) bool { return e.Pushed }) {
+		return nil
+	}
+	for _, s := range t.Slices {
+		if w := s.Wait; w != nil && w.silent && !w.ended.IsZero() && w.Unaided == 0 {
+			return s
+		}
+	}
+	return nil
+}
+
 // Followed reports whether the run has had all preemptions of its order, each after the progress that was meant.
 func (t *Trace) Followed() bool {
 	switch {

@@ -15,6 +15,7 @@ type Wait struct {
 	Unaided time.Duration
 
 	standoff
+	silent  bool      // the request had all its replies, and had not repeated itself
 	sent    uint32    // a hash of the request's steps after its first, which alone cannot depend on a reply
 	ended   time.Time // when the request showed a sign of life; zero if it only polled
 	release position  // of the other request, at that time; see Scheduler.endSlice for a request that only polled

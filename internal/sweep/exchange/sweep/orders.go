@@ -34,6 +34,9 @@ type interleaver struct {
 	doubtful  *run        // has failed, but passes once dist no longer takes a slow query for a wait; nil if there is none
 	errors    callErrors
 
+	waitsInMemory *order.Slice // has ended in a confirmed wait that no server explains; nil if there is none
+	deadline      time.Time    // after which no run begins; zero if there is none
+
 	pairs       int     // the orders that have released two writes together
 	mostTries   int     // of one of them
 	pairsBeyond int     // those that maxPairs has cut off
@@ -65,12 +68,12 @@ func Interleave(ctx context.Context, t testing.TB, scenario Scenario) error {
 			v.failures = []*run{v.doubtful}
 		}
 		err = cmp.Or(err, s.findUnseen())
-		v.reportOrders()
+		v.reportOrders(ctx, chosen)
 		account.Settle(t, v.owedOrders()...)
 		if err := cmp.Or(err, v.lackOfOrders()); err != nil {
 			return err
 		}
-		s.pass(chosen, plural.Of(v.ran, "order")+" of the two requests", "break the exchanges of each request with explore.Exchanges")
+		s.pass(chosen, plural.Of(v.ran, "order")+" of the two requests, "+v.setting(), "break the exchanges of each request with explore.Exchanges")
 		return nil
 	})
 }
@@ -84,7 +87,7 @@ func (v *interleaver) recordSerial(ctx context.Context) error {
 		}
 	}
 	both := []rehearsal{ledBy(0), ledBy(1)}
-	runs, usual, err := v.rehearse(both, slices.Repeat(both, recordings))
+	runs, usual, err := v.rehearse(ctx, both, slices.Repeat(both, recordings))
 	if err != nil {
 		return err
 	}
@@ -166,8 +169,13 @@ func (v *interleaver) tryAll(ctx context.Context, chosen selection) error {
 	if err != nil {
 		return err
 	}
-	v.ran, v.serialTook = len(runs), max(runs[0].took(), runs[1].took())
 	v.announce(v.agendaOf(runs))
+	return v.tryFrom(ctx, runs, chosen)
+}
+
+// tryFrom is the rest of tryAll, given the two serial runs.
+func (v *interleaver) tryFrom(ctx context.Context, runs []*run, chosen selection) error {
+	v.ran, v.serialTook = len(runs), max(runs[0].took(), runs[1].took())
 	once, err := v.tryAndVerify(ctx, []*order.Trace{runs[0].trace, runs[1].trace}, chosen)
 	if err != nil {
 		return err
@@ -190,6 +198,14 @@ func (v *interleaver) shouldStop(chosen selection) bool {
 	return v.stopped != ""
 }
 
+// isStopped reports whether no further order or try should begin.
+func (v *interleaver) isStopped() bool {
+	if v.stopped == "" && !v.deadline.IsZero() && time.Now().After(v.deadline) {
+		v.stopped = "its time is up"
+	}
+	return v.stopped != ""
+}
+
 // tryLevel tries the orders that have one preemption more than some traces, and returns theirs.
 func (v *interleaver) tryLevel(ctx context.Context, earlier []*order.Trace, chosen selection) (traces []*order.Trace, err error) {
 	var level []order.Candidate
@@ -208,7 +224,7 @@ func (v *interleaver) tryLevel(ctx context.Context, earlier []*order.Trace, chos
 		if v.stopped == "" && !chosen.all && v.hasEnough() {
 			v.stopped = stoppedEarly
 		}
-		if v.stopped != "" {
+		if v.isStopped() {
 			break
 		}
 		v.progress.Store(new(fmt.Sprintf("%d of %d orders with %s, %d failed", i, len(level), plural.Either(len(c.Preemptions), "forced switch", "forced switches"), len(v.failures))))
@@ -236,10 +252,10 @@ func spread[T any](all []T, n int) []T {
 
 func (v *interleaver) successors(t *order.Trace) []order.Candidate {
 	next := v.profile.Successors(t)
-	if len(v.Members()) > 1 {
+	if v.knowsSenders() {
 		return next
 	}
-	// Once a request has waited, both are under way, and one node does not tell whose an exchange is.
+	// Once a request has waited, both are under way, and one node or client does not tell whose an exchange is.
 	return slices.DeleteFunc(next, func(c order.Candidate) bool { return c.Preemptions[len(c.Preemptions)-1].Slice > 1 })
 }
 
@@ -349,6 +365,7 @@ func (v *interleaver) count(runs ...*run) {
 		v.prevented++
 		if r.failure == nil {
 			v.locks.Note(r.trace)
+			v.waitsInMemory = cmp.Or(v.waitsInMemory, r.trace.WaitInMemory(r.recording))
 		}
 	}
 	if slices.ContainsFunc(runs, (*run).hasTimedOut) {

@@ -2,6 +2,7 @@ package sweep
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -24,23 +25,38 @@ func (v *interleaver) agendaOf(serial []*run) string {
 }
 
 // reportOrders logs the summary, and fails the test once for each symptom.
-func (v *interleaver) reportOrders() {
+func (v *interleaver) reportOrders(ctx context.Context, chosen selection) {
 	v.t.Helper()
 	capture.Notef(v.t, "%s", v.Conceal(v.summaryOfOrders()))
-	for i, group := range v.bySymptom() {
-		r := slices.MinFunc(group, func(a, b *run) int {
+	var simplest []*run
+	for _, group := range v.bySymptom() {
+		simplest = append(simplest, slices.MinFunc(group, func(a, b *run) int {
 			return cmp.Or(a.trace.Order.Complexity()-b.trace.Order.Complexity(), len(a.trace.Waits())-len(b.trace.Waits()))
-		})
+		}))
+	}
+	inOne := v.compareWithOne(ctx, simplest[:min(len(simplest), maxGroups)], chosen)
+	for i, r := range simplest {
 		text := result.Text{Headline: "the two requests fail in this order"}
 		if r.volley != nil {
 			text.Headline = fmt.Sprintf("the two requests fail in %d of %s if two writes reach the server together", len(r.volley.failed), plural.Either(r.volley.tries, "try", "tries"))
 		}
 		if i < maxGroups {
 			text.Causes, text.Notes = append([]string{v.columns(r.trace)}, r.outcomes()...), v.hints(r)
+			if note := inOne[r]; note != "" {
+				text.Notes = append(text.Notes, note)
+			}
 			v.drawOrder(r)
 		}
 		v.fail(r, "an order of two requests", text, v.replayCommand(orderKind, r.trace.Replay()))
 	}
+}
+
+// setting says where the two requests have run.
+func (v *interleaver) setting() string {
+	if len(v.Members()) == 1 {
+		return "in one process"
+	}
+	return "on two replicas"
 }
 
 // columns shows the steps of each request under its name.

@@ -20,7 +20,10 @@ func (s *sweep) owed() owed.List {
 	dials := func(t target) bool { return t.way == exchange.Refused && t.turn.Regular }
 	list := owed.List{
 		owed.Fault.Item(string(exchange.Refused), slices.ContainsFunc(s.hit, dials) || !slices.ContainsFunc(s.missed, dials), "no dial could be refused: the request has not dialed again, or the nodes' system calls are not traced"),
-		owed.Worker.Item("", s.unproven == "", "a node was not seen to recover, since others did its work, and "+s.unproven),
+		owed.Worker.Item("", s.unproven == "" || s.sharing.CannotKill, "a node was not seen to recover, since others did its work, and "+s.unproven),
+	}
+	if s.sharing.CannotKill && (slices.Contains(s.Ways, exchange.Kill) || s.unproven != "") {
+		list = append(list, owed.Shared.Unmet(string(exchange.Kill), "no copy was killed, since that would not end and replace a shared client"))
 	}
 	list = append(list, s.owedTraffic(s.script.Blurred)...)
 	list = append(list, owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"))
@@ -131,7 +134,7 @@ func (v *interleaver) owedOrders() owed.List {
 	p := v.profile
 	blurred := slices.ContainsFunc(p.Background, (*exchange.Exchange).IsEncrypted)
 	list := append(v.owedTraffic(blurred),
-		owed.Sender.Item("", len(v.Members()) > 1, "both requests go to one node, so fewer orders can be forced, and a lock in its memory passes"),
+		v.owedReplicas(),
 		owed.Order.Item("limit", v.beyond == 0, fmt.Sprintf("%d more orders are beyond the limit of %d", v.beyond, maxOrders)))
 	list = append(list, v.owedExceptions(slices.Concat(p.Exchanges, p.Strays))...)
 	for i, name := range requestNames {
@@ -159,6 +162,21 @@ func (v *interleaver) owedOrders() owed.List {
 		list = append(list, owed.Order.Unmet("", fmt.Sprintf("%s could not be forced, such as one that holds %q", plural.Of(len(v.untried), "order"), v.untried[0].At.Label())))
 	}
 	return list
+}
+
+// owedReplicas returns the item that is met if the two requests have run apart from each other.
+func (v *interleaver) owedReplicas() owed.Item {
+	switch isShared := v.sharing.Servers != nil; {
+	case isShared && len(v.Members()) == 1:
+		return owed.Shared.Unmet("", "both requests ran in one process, so fewer orders can be forced, and a race that only replicas have passes")
+	case isShared:
+		return owed.Shared.Unmet("", "the exchanges with "+strings.Join(v.sharing.Servers, " and ")+" have no known sender, so fewer orders can be forced")
+	case len(v.Members()) == 1:
+		return owed.Sender.Unmet("", "both requests go to one node, so fewer orders can be forced, and a lock in its memory passes")
+	case v.ComparesWithOne && v.waitsInMemory != nil:
+		return owed.Shared.Unmet("lock", requestNames[v.waitsInMemory.Request]+" waits for the other request without asking a server, as for a global mutex, so a race that only replicas have passes")
+	}
+	return owed.Sender.Item("", true, "")
 }
 
 // competes reports whether the sweep has seen the two requests use the same data. Each of them succeeds in some order, so one that

@@ -18,7 +18,7 @@ type rehearsal func(*run) error
 
 // rehearse performs some runs to warm the nodes up, and then those to record, which it returns. It also returns how long a run
 // and its check may be expected to take.
-func (s *sweep) rehearse(warmUps, toRecord []rehearsal) (recorded []*run, usual time.Duration, err error) {
+func (s *sweep) rehearse(ctx context.Context, warmUps, toRecord []rehearsal) (recorded []*run, usual time.Duration, err error) {
 	s.limits = limits{patience: firstPatience}
 	var checks []time.Duration
 	perform := func(f rehearsal) (*run, error) {
@@ -28,15 +28,21 @@ func (s *sweep) rehearse(warmUps, toRecord []rehearsal) (recorded []*run, usual 
 		return r, err
 	}
 	var warm []*exchange.Recording
-	for _, f := range warmUps {
-		r, err := perform(f)
-		if err != nil {
-			return nil, 0, err
+	warmUp := func() error {
+		for _, f := range warmUps {
+			r, err := perform(f)
+			if err != nil {
+				return err
+			}
+			warm = append(warm, r.recording)
 		}
-		warm = append(warm, r.recording)
+		return nil
+	}
+	if err := s.warmUp(ctx, warmUp); err != nil {
+		return nil, 0, s.withCause(err)
 	}
 	perNode := 1
-	if len(s.Members()) == 1 {
+	if !s.knowsSenders() {
 		perNode = len(s.Requests)
 	}
 	if err := exchange.CheckLength(warm[len(warm)-2], warm[len(warm)-1], perNode); err != nil {
@@ -45,6 +51,7 @@ func (s *sweep) rehearse(warmUps, toRecord []rehearsal) (recorded []*run, usual 
 
 	// A slow check may have waited for background work, which belongs in the recordings. Skip the first check, which ran on
 	// cold nodes.
+	checks = checks[len(checks)-len(warmUps):]
 	s.limits.linger = min(minLinger+2*slices.Max(checks[1:]), maxLinger)
 	var slowest time.Duration
 	for discarded := 0; len(recorded) < len(toRecord); {
@@ -62,6 +69,25 @@ func (s *sweep) rehearse(warmUps, toRecord []rehearsal) (recorded []*run, usual 
 	}
 	s.late = s.lateWork(recorded)
 	return recorded, slowest + slices.Max(checks[1:]), nil
+}
+
+// warmUp calls runs, and finds out what the members share. If they do, the subject has changed, and is warmed up again.
+func (s *sweep) warmUp(ctx context.Context, runs func() error) (err error) {
+	if err := runs(); err != nil {
+		return err
+	}
+	if s.sharing, err = s.FindSharing(ctx, runs); err != nil || s.sharing.Servers == nil {
+		return err
+	}
+	return runs()
+}
+
+// withCause adds what may explain the error of a run without a fault.
+func (s *sweep) withCause(err error) error {
+	if unseen, _ := s.Unseen(); unseen.Cause != "" {
+		return fmt.Errorf("%w\nnote:   %s", err, unseen.Cause)
+	}
+	return err
 }
 
 // lateWork returns an exchange that belongs to an earlier run than its own, if several runs have one; otherwise nil.
@@ -85,17 +111,17 @@ func (s *sweep) lateWork(runs []*run) *exchange.Exchange {
 // record warms the nodes up, and makes the script.
 func (s *sweep) record(ctx context.Context) error {
 	count := 0
-	on := func(member int) rehearsal {
+	on := func(member func() int) rehearsal { // the members may change during the warm-up
 		return func(r *run) error {
 			count++
-			if err := r.once(ctx, member); err != nil || r.failure == nil {
+			if err := r.once(ctx, member()); err != nil || r.failure == nil {
 				return err
 			}
 			return r.unprovoked(fmt.Sprint("the scenario fails without any fault, in run ", count))
 		}
 	}
-	first := on(s.first())
-	runs, usual, err := s.rehearse([]rehearsal{on(s.second()), first, first}, slices.Repeat([]rehearsal{first}, recordings))
+	first := on(s.first)
+	runs, usual, err := s.rehearse(ctx, []rehearsal{on(s.second), first, first}, slices.Repeat([]rehearsal{first}, recordings))
 	if err != nil {
 		return err
 	}

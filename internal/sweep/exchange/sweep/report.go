@@ -278,6 +278,11 @@ func (s *sweep) notes(exchanges []*exchange.Exchange) string {
 	if s.assertions.blind {
 		b.WriteString("\nnote:   the test had failed before this sweep, so a call of t.Error is not counted")
 	}
+	if servers := strings.Join(s.sharing.Servers, " and "); servers != "" && len(s.Members()) == 1 {
+		fmt.Fprintf(&b, "\nnote:   the copies share their client of %s, so they were swept as one process", servers)
+	} else if servers != "" {
+		fmt.Fprintf(&b, "\nnote:   the copies share their client of %s, so dist cannot tell which of them has sent an exchange with it", servers)
+	}
 	if s.standbys != nil {
 		fmt.Fprintf(&b, "\nnote:   other nodes stood in for %s, which cannot serve alone", strings.Join(s.standbys, " and "))
 	}

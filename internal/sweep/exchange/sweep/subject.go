@@ -15,6 +15,9 @@ type Subject interface {
 	Attach(ctx context.Context, tap *exchange.Tap) (detach func(), err error)
 	// Members returns the running instances of the service, once it is attached. There is at least one.
 	Members() []int
+	// FindSharing finds out whether the members share clients, which may change Members. It is called once, after warmUp, and may
+	// call that again. warmUp sends each member a request, one at a time.
+	FindSharing(ctx context.Context, warmUp func() error) (Sharing, error)
 	// Node returns the name and the group of a member or a server.
 	Node(end int) fault.Node
 
@@ -41,6 +44,12 @@ type Subject interface {
 	MongoDB() []string
 }
 
+// Sharing says which clients the members of a subject have in common. Its exchanges through those have no known sender.
+type Sharing struct {
+	Servers    []string // that such clients lead to; nil if there are none
+	CannotKill bool     // the clients would outlive a member, or could not be replaced
+}
+
 // An Exit is the end of a member that the sweep has not killed.
 type Exit struct {
 	Err     error
@@ -55,6 +64,8 @@ type Unseen struct {
 	Others []string
 	// Advice says how to bring a request's exchanges into sight.
 	Advice string
+	// Cause may explain why a run without a fault has failed; "" if nothing does.
+	Cause string
 }
 
 // A Symptomatic error of Subject.Panics has a key that distinguishes two bugs with the same message.

@@ -40,6 +40,8 @@ type Scenario struct {
 	Except      []string // parts of labels
 	Lease       time.Duration
 	AllowErrors bool
+	// ComparesWithOne says that a failed order should also be tried with both requests on one member.
+	ComparesWithOne bool
 
 	// OwedWays returns the items for the ways that the test has named, given which ways apply to some exchange. It may be nil.
 	OwedWays func(applies func(exchange.Way) bool) owed.List
@@ -57,10 +59,11 @@ type sweep struct {
 	assertions *assertions
 	solo       *recording.Solo // for the diagrams, unless the test has a cluster or keeps nothing
 
-	script *exchange.Script
-	latest *exchange.Recording // of the last run without a fault
-	limits limits
-	misuse error // the first failure that was a misuse of dist
+	sharing Sharing
+	script  *exchange.Script
+	latest  *exchange.Recording // of the last run without a fault
+	limits  limits
+	misuse  error // the first failure that was a misuse of dist
 
 	retried      map[retry]bool
 	neverRetried []*exchange.Turn // the service has taken their first refusal for final
@@ -146,6 +149,9 @@ func (s *sweep) concealed(err error) error {
 func (s *sweep) first() int  { return s.Members()[0] }
 func (s *sweep) second() int { return s.Members()[1%len(s.Members())] }
 
+// knowsSenders reports whether each exchange shows which of two requests it belongs to.
+func (s *sweep) knowsSenders() bool { return len(s.Members()) > 1 && s.sharing.Servers == nil }
+
 // ambiguousRuns is how often an ambiguous turn is broken in each way.
 const ambiguousRuns = 3
 
@@ -154,6 +160,9 @@ func (s *sweep) targets(chosen selection) (targets []target, err error) {
 	ways, turns := s.Ways, s.script.Turns
 	if chosen.isReplay() {
 		ways, turns = []exchange.Way{chosen.way}, s.turnsOf(chosen.key)
+	}
+	if s.sharing.CannotKill {
+		ways = slices.DeleteFunc(slices.Clone(ways), func(w exchange.Way) bool { return w == exchange.Kill })
 	}
 	add := func(such func(*exchange.Turn) bool) {
 		for _, way := range ways {

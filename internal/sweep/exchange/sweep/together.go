@@ -66,7 +66,7 @@ func (v *interleaver) replayPair(ctx context.Context, o order.Order) (found bool
 func (v *interleaver) fire(ctx context.Context, volley *volley, isComplete func() bool) error {
 	var all []*run
 	patience := v.profile.Patience()
-	for misses := 0; !isComplete() && v.stopped == "" && misses < regularTries+2*volley.tries; {
+	for misses := 0; !isComplete() && !v.isStopped() && misses < regularTries+2*volley.tries; {
 		r := v.newRun()
 		if err := v.force(ctx, r, order.Config{Order: volley.order(), Aim: volley.aim(), Patience: patience}); err != nil {
 			return err

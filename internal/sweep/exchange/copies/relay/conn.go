@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sweep/exchange/copies/address"
 )
 
 // A conn is one connection with the relay in its middle. It implements [fault.Conn].
 type conn struct {
 	client net.Conn
+	to     address.Server
 	relay  context.Context // nothing passes once it has ended, though the reset may be yet to come
 	// vet, unless it is nil, sees what the server is about to get. Its error resets the connection instead.
 	vet func([]byte) error
@@ -22,13 +24,17 @@ type conn struct {
 	mu     sync.Mutex
 	server net.Conn // nil until it has been reached; does not change while the filter may be called
 	ended  bool
+
+	filtering sync.RWMutex // is read-locked during each call of filter
+	filter    fault.Filter // nil until the relay has asked for it
+	memory    any          // see Remember; is guarded by filtering
 }
 
 // readSize is in bytes.
 const readSize = 32 << 10
 
 // run passes on what the filter lets through, until both ends have closed.
-func (c *conn) run(server net.Conn, filter fault.Filter) {
+func (c *conn) run(server net.Conn) {
 	c.mu.Lock()
 	c.server = server
 	ended := c.ended
@@ -38,8 +44,8 @@ func (c *conn) run(server net.Conn, filter fault.Filter) {
 		return
 	}
 	var replies sync.WaitGroup
-	replies.Go(func() { c.pump(fault.Replies, filter) })
-	c.pump(fault.Requests, filter)
+	replies.Go(func() { c.pump(fault.Replies) })
+	c.pump(fault.Requests)
 	replies.Wait()
 	c.End(false)
 }
@@ -52,19 +58,39 @@ func (c *conn) ends(d fault.Direction) (from, to net.Conn) {
 	return c.server, c.client
 }
 
-func (c *conn) pump(d fault.Direction, filter fault.Filter) {
+// setFilter gives the connection the filter that open returns, between two reads. If that is nil, it resets the connection, and
+// reports false.
+func (c *conn) setFilter(open func(address.Server, fault.Conn) fault.Filter) bool {
+	c.filtering.Lock()
+	defer c.filtering.Unlock()
+	filter := open(c.to, c)
+	if filter == nil {
+		c.End(true)
+		return false
+	}
+	c.filter = filter
+	return true
+}
+
+func (c *conn) passes(d fault.Direction, b []byte) bool {
+	c.filtering.RLock()
+	defer c.filtering.RUnlock()
+	return c.filter(d, b)
+}
+
+func (c *conn) pump(d fault.Direction) {
 	from, _ := c.ends(d)
 	for b := make([]byte, readSize); ; {
 		n, err := from.Read(b)
 		switch {
 		case n > 0:
-			if filter(d, b[:n]) {
+			if c.passes(d, b[:n]) {
 				c.Send(d, b[:n])
 			}
 			continue
 		case err == nil:
 			continue
-		case !filter(d, nil):
+		case !c.passes(d, nil):
 		case err == io.EOF:
 			c.Send(d, nil)
 		default:
@@ -126,8 +152,11 @@ func (c *conn) End(reset bool) {
 	}
 }
 
-// Remember implements [fault.Conn]. A relay has only one tap.
-func (c *conn) Remember(any) (previous any) { return nil }
+// Remember implements [fault.Conn]. Only the Open function of the hooks may call it.
+func (c *conn) Remember(v any) (previous any) {
+	previous, c.memory = c.memory, v
+	return previous
+}
 
 // hangUp closes a socket. A Unix socket has no reset.
 func hangUp(socket net.Conn, reset bool) {

@@ -6,10 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -130,7 +132,7 @@ const dialTimeout = 10 * time.Second
 
 // carry returns when a connection has ended.
 func (r *Relay) carry(client net.Conn, server address.Server) {
-	c := &conn{client: client, relay: r.ctx}
+	c := &conn{client: client, to: server, relay: r.ctx}
 	if server.NeedsName {
 		c.vet = r.requireName(server)
 	}
@@ -139,8 +141,7 @@ func (r *Relay) carry(client net.Conn, server address.Server) {
 		return
 	}
 	defer r.remove(c)
-	filter := r.hooks.Open(server, c)
-	if filter == nil {
+	if !c.setFilter(r.hooks.Open) {
 		return
 	}
 	carrying, end := context.WithCancel(context.Background())
@@ -155,7 +156,7 @@ func (r *Relay) carry(client net.Conn, server address.Server) {
 	far, err := dialer.DialContext(r.ctx, server.Network, server.Address)
 	switch {
 	case err == nil:
-		c.run(far, filter)
+		c.run(far)
 	case r.ctx.Err() == nil:
 		r.hooks.Fail(fmt.Errorf("cannot reach the server that was passed to via: %w: start it, or correct its address", err))
 	}
@@ -198,6 +199,16 @@ func (r *Relay) remove(c *conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.conns, c)
+}
+
+// Refilter calls the Open function of the hooks again for each connection. No filter may be blocking.
+func (r *Relay) Refilter() {
+	r.mu.Lock()
+	conns := slices.Collect(maps.Keys(r.conns))
+	r.mu.Unlock()
+	for _, c := range conns {
+		c.setFilter(r.hooks.Open)
+	}
 }
 
 // Cut resets all connections, and each later one. The addresses stay taken until Close, or a client that keeps dialing could reach
