@@ -398,3 +398,39 @@ func TestInProcessNoticesAServerWithoutVia(t *testing.T) {
 		}
 	})
 }
+
+func TestInProcessUnderTLSHasAGap(t *testing.T) {
+	server := httptest.NewTLSServer(&tallies{values: make(map[string]int)})
+	defer server.Close()
+	service := explore.InProcess(t, func(ctx context.Context, via func(string) string) (*tallyClient, error) {
+		c := newTallyClient(ctx, via(server.URL))
+		c.Transport = server.Client().Transport.(*http.Transport).Clone()
+		return c, nil
+	})
+	r := transcribe(t)
+	service.Exchanges(r, setToOne, tallyIs(1), explore.Only("lost-request", "error-reply"))
+	r.want(false, `no error reply was tried, because the connection uses TLS.*\[opaque:https?-1\]`)
+	t.Run("two requests", func(t *testing.T) {
+		testenv.NeedExtended(t)
+		r := transcribe(t)
+		service.Interleavings(r, setToOne, setToOne, tallyIs(1))
+		r.want(false, `nothing shows that the requests use the same data.*\[opaque:https?-1\]`)
+	})
+}
+
+func TestInProcessNoticesRequestsThatCannotConflict(t *testing.T) {
+	testenv.NeedExtended(t)
+	anything := func(context.Context, *tallyClient, string, []error) error { return nil }
+	reads := func(ctx context.Context, c *tallyClient, id string) error {
+		return errors.Join(tallyIs(0)(ctx, c, id, nil), tallyIs(0)(ctx, c, id+"/more", nil))
+	}
+	r := transcribe(t)
+	tallyService(t, startTallies(t)).Interleavings(r, reads, reads, anything)
+	r.want(false, `neither request changes any data.*\[conflict\]`)
+
+	r = transcribe(t)
+	explore.InProcess(t, func(ctx context.Context, via func(string) string) (*tallyClient, error) {
+		return newTallyClient(ctx, via(startTallies(t))), nil
+	}).Interleavings(r, getAndPut, getAndPut, anything)
+	r.want(false, `the two requests have no server in common.*\[conflict\]`)
+}

@@ -13,6 +13,7 @@ type mysql struct {
 	prepared  map[uint32]query
 	preparing *query // by last; may be nil
 	last      *Request
+	running   query // by last; the zero query if that runs none
 
 	loggingIn bool
 	disguised bool // encryption or compression follows
@@ -139,6 +140,7 @@ func (p *mysql) request(b []byte) frame {
 func (p *mysql) command(body []byte, size int) *Request {
 	r := named(fmt.Sprintf("MySQL command %#x", body[0]), "", body[:min(len(body), window-myHeaderSize)])
 	var prepares *query
+	p.running = query{}
 	switch {
 	case body[0] == myPing:
 		r.Commands, r.Ping = []Command{{Verb: "ping"}}, true
@@ -166,7 +168,7 @@ func (p *mysql) command(body []byte, size int) *Request {
 func (p *mysql) query(r *Request, body []byte) {
 	text := myText(body)
 	q := p.sql.read(text)
-	r.Access = q.access
+	r.Access, p.running = q.access, q
 	p.attributes = string(body[1 : len(body)-len(text)])
 	if q.command.Object != "" {
 		r.Commands = []Command{q.command}
@@ -200,6 +202,7 @@ func (p *mysql) execute(r *Request, body []byte) {
 		q = *p.preparing
 	}
 	r.Commands, r.Text, r.Access = nil, string(body[5:]), q.access
+	p.running = q
 	if q.command.Object != "" {
 		r.Commands = []Command{q.command}
 	}
@@ -280,6 +283,13 @@ func mySkipNumber(b []byte) []byte {
 	return b[min(size, len(b)):]
 }
 
+// conclude notes the effect of the last request.
+func (p *mysql) conclude(e Effect) {
+	if p.last != nil {
+		p.last.Effect = e
+	}
+}
+
 func (p *mysql) reply(b []byte) frame {
 	needed := myHeaderSize + 5
 	if p.replies == 0 { // a refusal replaces an OK packet as a whole
@@ -300,11 +310,15 @@ func (p *mysql) reply(b []byte) frame {
 	switch status, isOK := myStatus(body); {
 	case bytes.HasPrefix(body, []byte(myDeadlockCode)):
 		p.status &^= myInTransaction
+		p.conclude(Effect{Transaction: RolledBack})
 	case !beginsResult || len(body) == 0:
 	case body[0] == 0 && len(body) > 4 && p.preparing != nil:
 		p.prepared[binary.LittleEndian.Uint32(body[1:])] = *p.preparing
 	case isOK:
-		p.status = status
+		if p.status = status; status&myMoreResults == 0 {
+			countsRows := len(p.running.statements) == 1 && p.running.access.Tables != nil
+			p.conclude(Effect{transactionAfter(status&myInTransaction != 0, p.running.end()), countsRows && body[1] == 0})
+		}
 		return frame{size: size, of: p.last}
 	case len(body) == 2 && body[1] == 0: // MariaDB leaves out the columns that the client knows
 		p.rowsAt = 1

@@ -14,6 +14,7 @@ type postgres struct {
 	prepared map[string]query
 	waiting  []*Request // for ReadyForQuery, in order
 	last     *Request
+	result   pgResult // of the first that is waiting
 
 	unfinished  bool // last has more messages
 	flushed     bool // last gets no ReadyForQuery of its own
@@ -317,20 +318,28 @@ func (p *postgres) reply(b []byte) frame {
 		return f
 	}
 	// The server sends its rows whenever a buffer is full, so the rest of one may take long.
-	if (b[0] == 'A' || b[0] == 'E' || b[0] == 'Z') && len(b) < min(f.size, window) {
+	if strings.IndexByte("ACEZ", b[0]) >= 0 && len(b) < min(f.size, window) {
 		return short
 	}
 	if b[0] == 'A' && f.size > pgHeaderSize+4 {
 		channel, _, _ := strings.Cut(string(b[pgHeaderSize+4:min(f.size, window)]), "\x00")
 		return opening(f.size, named("notification on", channel, nil))
 	}
-	if b[0] == 'Z' && f.size > pgHeaderSize {
+	var effect Effect
+	switch {
+	case b[0] == 'C':
+		tag, _, _ := strings.Cut(string(b[pgHeaderSize:min(f.size, window)]), "\x00")
+		p.result.add(tag)
+	case b[0] == 'E':
+		p.result.fail()
+	case b[0] == 'Z' && f.size > pgHeaderSize:
 		p.idle = b[pgHeaderSize] == 'I'
+		effect, p.result = p.result.effect(!p.idle), pgResult{}
 	}
 	f.of, f.payload = p.last, b[0] == 'D' || b[0] == 'd'
 	if len(p.waiting) > 0 {
 		if f.of = p.waiting[0]; b[0] == 'Z' {
-			p.waiting = p.waiting[1:]
+			f.of.Effect, p.waiting = effect, p.waiting[1:]
 		}
 	}
 	return f

@@ -17,6 +17,7 @@ type Request struct {
 	Text     string    // the beginning of the message, by which it is told from others
 	Size     int       // in bytes, without the parts that only follow in later frames; 0 for a server's message
 	Access   Access
+	Effect   Effect // only for SQL, and once the reply is complete
 
 	Encrypted bool
 	Ping      bool // it only keeps the connection alive, or tidies it up

@@ -187,6 +187,11 @@ var (
 		Missed: "`Exchanges` cannot tell whether a [worker](exchanges.md#workers) has recovered.",
 		Remedy: "make sure that dist can restart the workers, that one of them can serve alone, and that explore.Lease is longer than a takeover; or sweep a group of one node",
 	}
+	Takeover = &Kind{
+		Name: "takeover", Advisory: true,
+		Missed: "In `Exchanges`, a run passes because [another worker](exchanges.md#workers) does the job of the one that was hit.",
+		Remedy: "sweep one node or one process as well, or accept this gap if the service always has several workers",
+	}
 	Redelivery = &Kind{
 		Name:   "redelivery",
 		Missed: "`Exchanges` loses a worker's acknowledgment, and has no `explore.Lease` that says how long to wait for redelivery.",
@@ -196,6 +201,21 @@ var (
 		Name:   "encrypted",
 		Missed: "`Exchanges` or `Interleavings` leaves out encrypted exchanges that look like polls or pings.",
 		Remedy: "turn TLS off in the test",
+	}
+	Opaque = &Kind{
+		Name: "opaque", Advisory: true,
+		Missed: "Because of TLS or an unknown protocol, `Exchanges` cannot inject error replies. Or, because of TLS, `Interleavings` has no sign that the requests compete.",
+		Remedy: "turn TLS off in the test, as with sslmode=disable, or accept this gap",
+	}
+	Commit = &Kind{
+		Name: "commit", Advisory: true,
+		Missed: "In `Exchanges` or `Interleavings`, writes to PostgreSQL or MySQL are never committed, as under a test helper that rolls everything back.",
+		Remedy: "let the service commit, without a transaction of the test around it; each run has a new id, so nothing has to be rolled back",
+	}
+	Conflict = &Kind{
+		Name: "conflict", Advisory: true,
+		Missed: "In `Interleavings`, neither request changes any data, or the two have no server in common.",
+		Remedy: "give both requests the same servers, and create the data that they change in Before",
 	}
 	ID = &Kind{
 		Name:   "id",
@@ -241,6 +261,11 @@ var (
 		Name: "together", Advisory: true,
 		Missed: "`Interleavings` has not [released two writes together](interleavings.md#races-inside-the-server) often enough, or has too many such pairs.",
 		Remedy: "shorten the service's waits, such as PostgreSQL's deadlock_timeout, or name harmless writes in explore.Except",
+	}
+	Overlap = &Kind{
+		Name: "overlap", Advisory: true,
+		Missed: "`Interleavings` releases two writes together while the machine has no idle CPU, so they may not overlap in the server.",
+		Remedy: "sweep again on a machine with two idle CPUs",
 	}
 	Late = &Kind{
 		Name: "late", Advisory: true,
@@ -294,7 +319,8 @@ var Table = []*Kind{
 	Begun, Action, Method,
 	Option, Search, Plan, Step, Schedule, Simulation, Faked, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,
 	Request, Node, Lease, Release, Loss, Size,
-	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Redelivery, Encrypted, ID, Limit, Retries, Way, Order, Together, Sender, Shared, Stray, Late, Transport,
+	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Takeover, Redelivery, Encrypted, Opaque, Commit, Conflict, ID,
+	Limit, Retries, Way, Order, Together, Overlap, Sender, Shared, Stray, Late, Transport,
 	Tear, Subsector, Recovery, Verify, Ack, DiskError, Restart,
 }
 

@@ -69,6 +69,7 @@ type Exchange struct {
 	pipelined                                    bool // an earlier request came in the same read
 	hasID                                        bool
 	restHasID                                    bool // only a later piece of the request has the id, so a trap cannot go by it
+	noRows                                       bool // see protocol.Effect
 	replyHasID                                   bool
 	ofOther                                      bool
 	gated                                        bool // a gate has seen it
@@ -138,6 +139,9 @@ func (e *Exchange) Text() string { return e.text }
 
 // IsEncrypted reports whether the connection uses TLS.
 func (e *Exchange) IsEncrypted() bool { return e.encrypted }
+
+// IsParsed reports whether the protocol is known, which it never is under TLS.
+func (e *Exchange) IsParsed() bool { return e.protocol != "" }
 
 // MayHaveID reports whether the request or the reply contains the run's id, or cannot be read.
 func (e *Exchange) MayHaveID() bool { return e.encrypted || e.concernsID() }

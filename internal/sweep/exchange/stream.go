@@ -29,6 +29,9 @@ type stream struct {
 	trap     *Trap // the trap that has caught the stream; nil if none
 	refusals map[*protocol.Request]*refusal
 	sending  [2]bool // by direction: bytes have been let through, and not yet been written
+
+	concluded   *protocol.Request // the last whose effect has been noted
+	uncommitted map[*fate]bool    // the writes of the open transaction, and whether they were made in a run
 }
 
 // filter is a fault.Filter.
@@ -66,6 +69,7 @@ func (s *stream) closed(d fault.Direction) (pass bool) {
 	s.tap.mu.Lock()
 	defer s.tap.mu.Unlock()
 	delete(s.tap.idle, s)
+	s.endTransaction(false)
 	return s.trap == nil || s.trap.closed(d)
 }
 
@@ -94,6 +98,7 @@ func (s *stream) sift(d fault.Direction, b []byte, flush bool) (out outbox, rest
 	}
 	for i, p := range pieces {
 		s.classify(d, p.Of)
+		s.noteEffect(p.Of)
 		if t.run != nil && t.run.gate != nil {
 			t.run.showGate(d, p, &out)
 		}

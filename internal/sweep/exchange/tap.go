@@ -22,6 +22,7 @@ type Tap struct {
 	unknown map[int]bool      // the servers that have been spoken to in an unknown protocol
 	twins   map[string]*twins // by line
 	idle    map[*stream]bool  // the nodes' connections of HTTP/1 whose last request has been answered
+	fates   map[Write]*fate
 }
 
 // A run is what a tap knows from Begin to End.
@@ -41,7 +42,7 @@ type run struct {
 
 // NewTap returns a Tap for the links between some nodes. node returns one of those by its number.
 func NewTap(node func(end int) fault.Node) *Tap {
-	return &Tap{node: node, unknown: make(map[int]bool), idle: make(map[*stream]bool), twins: make(map[string]*twins)}
+	return &Tap{node: node, unknown: make(map[int]bool), idle: make(map[*stream]bool), twins: make(map[string]*twins), fates: make(map[Write]*fate)}
 }
 
 // Open implements the Open function of a fault.Tap.
@@ -68,7 +69,7 @@ func (t *Tap) OpenOther(link fault.Target, conn fault.Conn, past []fault.Burst) 
 }
 
 func (t *Tap) newStream(link fault.Target, conn fault.Conn, past []fault.Burst) *stream {
-	s := &stream{tap: t, conn: conn, link: link, group: t.node(link.To).Group}
+	s := &stream{tap: t, conn: conn, link: link, group: t.node(link.To).Group, uncommitted: make(map[*fate]bool)}
 	if previous, ok := conn.Remember(s).(*stream); ok {
 		s.splitter = previous.takeSplitter()
 	}

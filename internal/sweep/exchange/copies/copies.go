@@ -339,6 +339,7 @@ func (s *Set[C]) Node(end int) fault.Node {
 func (s *Set[C]) Unseen() (sweep.Unseen, error) {
 	unseen := sweep.Unseen{Advice: "have the function given to InProcess make the client that the request uses, from the address that via returns"}
 	s.mu.Lock()
+	unseen.CheckHasWorker = s.meddles && !s.sharing.oneProcess
 	if !s.dialed {
 		unseen.Cause = "no client has dialed an address from via: if the function given to InProcess keeps one from an earlier test, which has closed it, have it make a new one"
 	}

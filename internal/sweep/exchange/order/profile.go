@@ -44,6 +44,7 @@ type habit struct {
 	usual     map[uint32]int // how often it sends each command, in the serial order that has more of them
 	parallel  bool           // it uses several connections at once
 	mayHaveID bool
+	groups    map[string]bool // of its servers
 }
 
 func (h habit) has(s *Step) bool { return h.usual[s.point.Command] > 0 }
@@ -84,7 +85,7 @@ func NewProfile(samples []Sample) (*Profile, error) {
 		}
 	}
 	for i := range p.habits {
-		p.habits[i].usual = make(map[uint32]int)
+		p.habits[i].usual, p.habits[i].groups = make(map[uint32]int), make(map[string]bool)
 	}
 	for _, alike := range courses {
 		p.learn(alike)
@@ -102,6 +103,16 @@ func (p *Profile) Length(request int) (n int) {
 
 // MayHaveID reports whether an exchange of a request has the id, or cannot be read.
 func (p *Profile) MayHaveID(request int) bool { return p.habits[request].mayHaveID }
+
+// SharesServer reports whether some group of servers gets exchanges of both requests.
+func (p *Profile) SharesServer() bool {
+	for group := range p.habits[0].groups {
+		if p.habits[1].groups[group] {
+			return true
+		}
+	}
+	return false
+}
 
 // commandOf returns the Command of a Point for e.
 func (p *Profile) commandOf(e *exchange.Exchange) uint32 {
@@ -137,6 +148,7 @@ func (p *Profile) learn(alike []course) {
 			}
 			h.usual[command] = max(h.usual[command], usual[command])
 			h.mayHaveID = h.mayHaveID || s.MayHaveID()
+			h.groups[s.Group] = true
 			if s.Limit(false) != "" {
 				p.Folded = s.Exchange
 			}

@@ -57,6 +57,7 @@ func init() {
 			{Name: "TestWorkAfterTheResponse", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestRacesInsideTheServer", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestCorrectWritesPassTogether", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
+			{Name: "TestPairOnABusyMachineIsAGap", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestSlowWriteIsNoWait", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestFirstExchangeIsHeld", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
 			{Name: "TestHiccupsDoNotEndAPair", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
@@ -64,7 +65,7 @@ func init() {
 			{Name: "TestDoubtfulFailureIsReported", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestPairIsTriedWithEachLeader", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 		},
-		Digest: "ef87a0b421e1c41b",
+		Digest: "c15fd6e4cada2e85",
 	})
 }
 

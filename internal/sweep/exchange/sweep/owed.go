@@ -36,7 +36,11 @@ func (s *sweep) owed() owed.List {
 		if hasUnknownCommand && !s.leavesOut(t.Exchange) && slices.Contains(s.Ways, exchange.ErrorReply) {
 			list = append(list, owed.Unnamed.Unmet("", fmt.Sprintf("the command of exchange %d (%s) is unknown, so no error was tried for it", s.numberOf(t), t.Label())))
 		}
+		if isNodeRequest && !t.IsParsed() && !s.leavesOut(t.Exchange) && slices.ContainsFunc(s.Ways, exchange.Way.IsRefusal) {
+			list = append(list, owed.Opaque.Unmet(t.Group, "no error reply was tried, because "+whyOpaque(t.Exchange)))
+		}
 	}
+	list = append(list, s.owedTakeover())
 	for _, t := range s.missed {
 		if t.way == exchange.ErrorReply && t.turn.Regular && !slices.Contains(s.hit, t) {
 			list = append(list, owed.Fault.Unmet(string(t.way), fmt.Sprintf("exchange %d (%s) was never caught whole", s.numberOf(t.turn), t.turn.Label())))
@@ -59,6 +63,13 @@ func (s *sweep) owed() owed.List {
 		list = append(list, owed.Limit.Unmet("irregular", fmt.Sprintf("too many exchanges differ from run to run, so some were left out, such as %q", e.Label())))
 	}
 	return append(list, s.owedOptions()...)
+}
+
+func whyOpaque(e *exchange.Exchange) string {
+	if e.IsEncrypted() {
+		return "the connection uses TLS"
+	}
+	return "dist does not know the protocol"
 }
 
 // owedOptions returns an item for each option of Exchanges that may have had no effect.
@@ -94,6 +105,9 @@ func (s *sweep) owedTraffic(blurred bool) owed.List {
 		owed.Server.Item("", s.unseen.Servers == "", s.unseen.Servers),
 		owed.Encrypted.Item("", !blurred, "some encrypted exchanges look like polls or pings, and were left out"),
 		owed.Transport.Item("", s.unseen.Others == nil, strings.Join(s.unseen.Others, "; ")),
+	}
+	for _, w := range s.uncommitted {
+		list = append(list, owed.Commit.Unmet(w.Group, s.Conceal(fmt.Sprintf("no write to %v was ever committed, so no other connection could see it", w))))
 	}
 	if e := s.late; e != nil {
 		list = append(list, owed.Late.Unmet("", fmt.Sprintf("%s sends %q for an id whose run has ended", s.nameOf(e.Link.From), e.Label())))
@@ -140,6 +154,7 @@ func (v *interleaver) owedOrders() owed.List {
 	for i, name := range requestNames {
 		list = append(list, owed.ID.Item(name, p.MayHaveID(i) || v.competes(), "no exchange of this request has the id, so the two requests may not compete for anything"))
 	}
+	list = append(list, v.owedConflict()...)
 	if i := slices.IndexFunc(p.Strays, func(e *exchange.Exchange) bool { return !v.leavesOut(e) }); i >= 0 {
 		e := p.Strays[i]
 		list = append(list, owed.Stray.Unmet("", fmt.Sprintf("%s sends %q for the id while it serves no call, so that was not put in every order", v.nameOf(e.Link.From), e.Label())))
@@ -156,6 +171,10 @@ func (v *interleaver) owedOrders() owed.List {
 	if volley := v.cutShort; volley != nil {
 		list = append(list, owed.Together.Unmet("", fmt.Sprintf("%q and %q were released together in only %d of %d tries",
 			volley.Writes[0].Label(), volley.Writes[1].Label(), volley.tries, pairTries)))
+	}
+	if volley := v.crowded; volley != nil {
+		list = append(list, owed.Overlap.Unmet("", fmt.Sprintf("%q and %q were released together while no CPU was idle, so the server may have run them one after the other",
+			volley.Writes[0].Label(), volley.Writes[1].Label())))
 	}
 	list = append(list, owed.Together.Item("limit", v.pairsBeyond == 0, fmt.Sprintf("%d more pairs of writes are beyond the limit of %d", v.pairsBeyond, maxPairs)))
 	if v.untried != nil {
@@ -179,10 +198,31 @@ func (v *interleaver) owedReplicas() owed.Item {
 	return owed.Sender.Item("", true, "")
 }
 
-// competes reports whether the sweep has seen the two requests use the same data. Each of them succeeds in some order, so one that
-// fails has lost to the other.
-func (v *interleaver) competes() bool {
-	return v.profile.SharesKey || v.prevented > 0 || v.failures != nil || len(v.errors.seen) > 0
+// owedConflict returns the reasons to doubt that the two requests could have got in each other's way.
+func (v *interleaver) owedConflict() (list owed.List) {
+	if v.hasClashed() {
+		return nil
+	}
+	if !v.changesData {
+		list = append(list, owed.Conflict.Unmet("", "neither request changes any data: each only reads, or its writes match no row"))
+	} else if !v.profile.SharesServer() {
+		list = append(list, owed.Conflict.Unmet("", "the two requests have no server in common"))
+	}
+	for _, e := range v.profile.Exchanges {
+		if e.IsEncrypted() {
+			list = append(list, owed.Opaque.Unmet(e.Group, "nothing shows that the requests use the same data, and commit it, because "+whyOpaque(e)))
+		}
+	}
+	return list
+}
+
+// competes reports whether the sweep has seen the two requests use the same data.
+func (v *interleaver) competes() bool { return v.profile.SharesKey || v.hasClashed() }
+
+// hasClashed reports whether one request has had an effect on the other. Each of them succeeds in some order, so one that fails has
+// lost to the other.
+func (v *interleaver) hasClashed() bool {
+	return v.prevented > 0 || v.failures != nil || len(v.errors.seen) > 0
 }
 
 // lackOfExchanges returns an error if one of the two requests has none.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/exchange"
 )
 
@@ -67,7 +68,7 @@ func (s *sweep) rehearse(ctx context.Context, warmUps, toRecord []rehearsal) (re
 		recorded = append(recorded, r)
 		slowest = max(slowest, r.took())
 	}
-	s.late = s.lateWork(recorded)
+	s.late, s.uncommitted = s.lateWork(recorded), s.tap.NeverCommitted()
 	return recorded, slowest + slices.Max(checks[1:]), nil
 }
 
@@ -85,7 +86,10 @@ func (s *sweep) warmUp(ctx context.Context, runs func() error) (err error) {
 // withCause adds what may explain the error of a run without a fault.
 func (s *sweep) withCause(err error) error {
 	if unseen, _ := s.Unseen(); unseen.Cause != "" {
-		return fmt.Errorf("%w\nnote:   %s", err, unseen.Cause)
+		err = fmt.Errorf("%w\nnote:   %s", err, unseen.Cause)
+	}
+	if open := s.tap.Uncommitted(); open != nil {
+		err = fmt.Errorf("%w\nnote:   a write to %v is in a transaction that is still open, so no other connection sees it: %s", err, open[0], owed.Commit.Remedy)
 	}
 	return err
 }

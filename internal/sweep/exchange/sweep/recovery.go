@@ -31,6 +31,7 @@ func (s *sweep) conclude(ctx context.Context, r *run) error {
 	case r.starved:
 		err = r.recheck(ctx, next)
 	case r.failure == nil:
+		s.noteTakeover(r)
 		err = r.awaitVictim(ctx, next)
 	}
 	failed := r.failure != nil && r.failure != s.misuse

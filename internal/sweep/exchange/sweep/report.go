@@ -32,8 +32,10 @@ type results struct {
 	unjudged    []target       // refusals that the check cannot judge
 	unsettled   *exchange.Turn // an acknowledgment whose loss had no consequence in time; nil if there is none
 	outlasted   *exchange.Turn // one whose retries have gone on for longer than they were refused; nil if there is none
-	standbys    []string       // the nodes that cannot serve alone
-	unproven    string         // why no node can be made to serve alone; "" if nothing is known to prevent that
+	takeovers   takeovers
+	uncommitted []exchange.Write // by the rehearsals
+	standbys    []string         // the nodes that cannot serve alone
+	unproven    string           // why no node can be made to serve alone; "" if nothing is known to prevent that
 	failures    []*run
 	excused     []error // exits
 	unseen      Unseen

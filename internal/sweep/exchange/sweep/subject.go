@@ -64,6 +64,8 @@ type Unseen struct {
 	Others []string
 	// Advice says how to bring a request's exchanges into sight.
 	Advice string
+	// CheckHasWorker says that the check runs on an instance of the service that takes jobs too.
+	CheckHasWorker bool
 	// Cause may explain why a run without a fault has failed; "" if nothing does.
 	Cause string
 }

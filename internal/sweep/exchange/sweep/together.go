@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sweep/exchange/order"
+	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -20,6 +21,13 @@ type volley struct {
 	stalls int // tries that took long, as when a server has to detect a deadlock
 }
 
+// minIdleCPUs is how many CPUs have to be idle, on average, for a pair's passes to count. With fewer, the server's two threads queue
+// for one CPU, and each write may be over before the other begins. That does not show in the traffic, where both are in flight.
+const minIdleCPUs = 1
+
+// measureIdle is a variable for the tests, which cannot choose the machine's load.
+var measureIdle = load.MeasureIdle
+
 // tryPairs releases each pair together, until one fails.
 func (v *interleaver) tryPairs(ctx context.Context, pairs []order.Pair, chosen selection) error {
 	if len(pairs) > maxPairs {
@@ -31,7 +39,7 @@ func (v *interleaver) tryPairs(ctx context.Context, pairs []order.Pair, chosen s
 			break
 		}
 		v.progress.Store(new(fmt.Sprintf("%d of %d pairs of writes, %d failed", i, len(pairs), len(v.failures))))
-		volley := &volley{Pair: pair}
+		volley, idle := &volley{Pair: pair}, measureIdle()
 		isComplete := func() bool {
 			return volley.tries == v.maxTries() || volley.failed != nil && volley.tries >= pairTries || volley.isStalled()
 		}
@@ -40,6 +48,9 @@ func (v *interleaver) tryPairs(ctx context.Context, pairs []order.Pair, chosen s
 		}
 		if volley.failed == nil && volley.tries < pairTries {
 			v.cutShort = volley
+		}
+		if cpus, ok := idle(); ok && cpus < minIdleCPUs && volley.failed == nil && volley.tries > 0 && !pair.Writes[0].Access().Atomic {
+			v.crowded = volley
 		}
 	}
 	return nil

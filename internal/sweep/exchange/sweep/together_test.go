@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/sweep/exchange/sweep"
 	"github.com/distkit/dist/internal/testenv"
 )
 
@@ -130,6 +131,30 @@ func TestCorrectWritesPassTogether(t *testing.T) {
 		testenv.NeedExtended(t)
 		s.interleaveWith(anything).wantSummary("9 more pairs of writes are beyond the limit of 40")
 	})
+}
+
+//dist:nodes=2 reuse
+func TestPairOnABusyMachineIsAGap(t *testing.T) {
+	c := dist.Require(t)
+	for name, test := range map[string]struct {
+		idle        float64
+		atomic, gap bool
+	}{
+		"busy":                           {idle: 0.9, gap: true},
+		"idle":                           {idle: 1.5},
+		"the server runs one write only": {atomic: true},
+	} {
+		simulate(t, c, name, idempotent, func(t *testing.T, s *service) {
+			sweep.SetIdleCPUs(t, test.idle)
+			s.atomic = test.atomic
+			r := s.interleaveClaims()
+			if r.wantFailures(); test.gap {
+				r.wantSummary("[overlap]")
+			} else {
+				r.wantNoGap()
+			}
+		})
+	}
 }
 
 // A slow write looks like one that waits, so the other request goes on, and the two overlap. That order would not replay.

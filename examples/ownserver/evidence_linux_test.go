@@ -1,0 +1,252 @@
+package ownserver
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/distkit/dist/examples/internal/expect"
+	"github.com/distkit/dist/explore"
+)
+
+// The sweeps in this file cannot find their service's bug, and have to say so.
+
+// A transcript keeps what a sweep says, also its failures.
+type transcript struct {
+	testing.TB
+	mu     sync.Mutex
+	text   string
+	failed bool
+}
+
+func (r *transcript) Logf(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.text += fmt.Sprintf(format+"\n", args...)
+}
+
+func (r *transcript) Errorf(format string, args ...any) {
+	r.Logf(format, args...)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.failed = true
+}
+
+// wantGaps runs a sweep, which has to pass with exactly these kinds of gap. The gap overlap depends on the machine, and is ignored.
+func wantGaps(t *testing.T, want string, sweep func(testing.TB)) {
+	t.Helper()
+	r := &transcript{TB: t}
+	sweep(r)
+	var got []string
+	for _, m := range regexp.MustCompile(`(?m)^not covered: .* \[(\w+).*\]$`).FindAllStringSubmatch(r.text, -1) {
+		if m[1] != "overlap" {
+			got = append(got, m[1])
+		}
+	}
+	if t.Log(r.text); r.failed || strings.Join(got, " ") != want {
+		t.Errorf("failed: %v, with the gaps %q; want a pass with %q", r.failed, got, want)
+	}
+}
+
+var drivers = map[string]*server{"pgx": postgres, "mysql": mariadb}
+
+// bookUnlessBooked checks, and then acts.
+func bookUnlessBooked(ctx context.Context, c client, id string) error {
+	if n, err := c.(sqlClient).query(ctx, booked, id); err != nil || n > 0 {
+		return err
+	}
+	return c.(sqlClient).exec(ctx, `INSERT INTO bookings VALUES ($1)`, id)
+}
+
+func bookedAtMostOnce(ctx context.Context, c client, id string, _ []error) error {
+	n, err := c.(sqlClient).query(ctx, booked, id)
+	if n > 1 {
+		return errTwice
+	}
+	return err
+}
+
+// openInTransaction is the usual test helper that needs no cleaning up, because it commits nothing.
+func openInTransaction(driver string) opener {
+	return func(ctx context.Context, _ *server, address string) (client, error) {
+		db, err := sql.Open(driver, address)
+		if err != nil {
+			return nil, err
+		}
+		tx, err := db.BeginTx(ctx, nil)
+		return newSQLClient(tx, driver, func() { db.Close() }), err
+	}
+}
+
+func TestWritesThatNeverCommit(t *testing.T) {
+	for driver, s := range drivers {
+		t.Run(driver, func(t *testing.T) {
+			if s != postgres {
+				needSweep(t)
+			}
+			enclosed := connection{openInTransaction(driver), s.admin.address}.service(t, s)
+			wantGaps(t, "commit", func(t testing.TB) { enclosed.Interleavings(t, bookUnlessBooked, bookUnlessBooked, bookedAtMostOnce) })
+
+			r := &transcript{TB: t}
+			enclosed.Before(setToOne).Exchanges(r, bookUnlessBooked, countIs(1))
+			if !r.failed || !strings.Contains(r.text, "is in a transaction that is still open") {
+				t.Errorf("the check cannot see the data of Before, and the sweep does not say why:\n%s", r.text)
+			}
+		})
+	}
+}
+
+func TestEachRequestIsRolledBack(t *testing.T) {
+	needSweep(t)
+	for driver, s := range drivers {
+		t.Run(driver, func(t *testing.T) {
+			session := connection{openSession(driver), s.admin.address}.service(t, s)
+			endingWith := func(end string) func(testing.TB) {
+				request := func(ctx context.Context, c client, id string) error {
+					exec := c.(sqlClient).exec
+					return errors.Join(exec(ctx, "BEGIN"), bookUnlessBooked(ctx, c, id), exec(ctx, end))
+				}
+				return func(t testing.TB) { session.Interleavings(t, request, request, bookedAtMostOnce) }
+			}
+			wantGaps(t, "commit", endingWith("ROLLBACK"))
+			expect.Failure(t, errTwice.Error(), endingWith("COMMIT"))
+		})
+	}
+}
+
+// Without Before, there is no row to update.
+func TestWritesThatMatchNoRow(t *testing.T) {
+	needSweep(t)
+	for driver, s := range drivers {
+		t.Run(driver, func(t *testing.T) {
+			update := statement{sql: guarded}.run
+			anything := func(context.Context, client, string, []error) error { return nil }
+			service := s.admin.service(t, s)
+			wantGaps(t, "conflict", func(t testing.TB) { service.Interleavings(t, update, update, anything) })
+			wantGaps(t, "", func(t testing.TB) { service.Before(setToZero).Interleavings(t, update, update, anything) })
+		})
+	}
+}
+
+func TestTLSHidesErrorReplies(t *testing.T) {
+	needSweep(t)
+	for name, want := range map[string]string{"pgx/require": "opaque", "mysql/tls": "opaque", "go-redis/verified-tls": "opaque", "pgx/url": ""} {
+		t.Run(name, func(t *testing.T) {
+			c := connections[name]
+			service := c.service(t, c.server)
+			wantGaps(t, want, func(t testing.TB) { service.Exchanges(t, setToOne, countIs(1)) })
+		})
+	}
+}
+
+// startWorker returns a pool, and does the jobs of a table, whose name is also that of a channel. It has a bug: only when it starts
+// does it look for the jobs of which it was not notified.
+func startWorker(ctx context.Context, url, jobs string) (*pgxpool.Pool, error) {
+	pool, err := pgxpool.New(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	listening := make(chan struct{})
+	isListening := sync.OnceFunc(func() { close(listening) })
+	listen := func() error {
+		conn, err := pgx.Connect(ctx, url)
+		if err != nil {
+			return err
+		}
+		defer conn.Close(ctx)
+		if _, err := conn.Exec(ctx, "LISTEN "+jobs); err != nil {
+			return err
+		}
+		for isListening(); ; {
+			job, err := conn.WaitForNotification(ctx)
+			if err != nil {
+				return err
+			}
+			retry(ctx, func() error {
+				_, err := pool.Exec(ctx, `UPDATE `+jobs+` SET done = true WHERE id = $1`, job.Payload)
+				return err
+			})
+		}
+	}
+	go retry(ctx, listen)
+	select {
+	case <-listening:
+	case <-ctx.Done():
+	}
+	_, err = pool.Exec(ctx, `UPDATE `+jobs+` SET done = true WHERE NOT done`)
+	return pool, err
+}
+
+// retry calls f until it succeeds, or ctx ends.
+func retry(ctx context.Context, f func() error) error {
+	for tick := time.Tick(5 * time.Millisecond); ; <-tick {
+		if err := f(); err == nil || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+func TestWorkerOfAnotherCopyDoesTheJob(t *testing.T) {
+	needSweep(t)
+	postgres.need(t)
+	url, jobs := postgres.expand(postgres.admin.address), "jobs_"+strings.ToLower(rand.Text())
+	if err := postgres.admin.direct(t, postgres).(sqlClient).exec(t.Context(), `CREATE TABLE `+jobs+` (id text PRIMARY KEY, done bool)`); err != nil {
+		t.Fatal(err)
+	}
+	insert := `INSERT INTO ` + jobs + ` VALUES ($1, false) ON CONFLICT DO NOTHING`
+	enqueue := func(ctx context.Context, db *pgxpool.Pool, id string) error {
+		_, err := db.Exec(ctx, `WITH job AS (`+insert+` RETURNING id) SELECT pg_notify($2, id) FROM job`, id, jobs)
+		return err
+	}
+	isDone := func(ctx context.Context, db *pgxpool.Pool, id string, _ []error) error {
+		return retry(ctx, func() error {
+			var done bool
+			if db.QueryRow(ctx, `SELECT done FROM `+jobs+` WHERE id = $1`, id).Scan(&done); !done {
+				return errors.New("the job is lost")
+			}
+			return nil
+		})
+	}
+	open := func(ctx context.Context, via func(string) string) (*pgxpool.Pool, error) {
+		return startWorker(ctx, via(url), jobs)
+	}
+	only := explore.Only("lost-reply", "lost-request")
+	t.Run("replicas", func(t *testing.T) {
+		wantGaps(t, "takeover", func(t testing.TB) { explore.InProcess(t, open).Exchanges(t, enqueue, isDone, only) })
+	})
+	t.Run("the copy for checks", func(t *testing.T) {
+		carelessly := func(ctx context.Context, db *pgxpool.Pool, id string) error {
+			_, err := db.Exec(ctx, insert, id)
+			db.Exec(ctx, `SELECT pg_notify($2, $1)`, id, jobs)
+			return err
+		}
+		wantGaps(t, "takeover", func(t testing.TB) {
+			explore.InProcess(t, open).Exchanges(t, carelessly, isDone, explore.Only("lost-request"))
+		})
+	})
+	t.Run("each retries its own", func(t *testing.T) {
+		wantGaps(t, "", func(t testing.TB) {
+			explore.InProcess(t, open).Exchanges(t, enqueue, isDone, explore.Only("lost-request"))
+		})
+	})
+	t.Run("one process", func(t *testing.T) {
+		var pool *pgxpool.Pool
+		one := explore.InProcess(t, func(ctx context.Context, via func(string) string) (_ *pgxpool.Pool, err error) {
+			if pool == nil {
+				pool, err = open(ctx, via)
+			}
+			return pool, err
+		})
+		expect.Failure(t, "the job is lost", func(t testing.TB) { one.Exchanges(t, enqueue, isDone, only) })
+	})
+}
