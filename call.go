@@ -148,7 +148,7 @@ func Call[In, Out any](ctx context.Context, n *Node, fn func(context.Context, In
 	case n == nil:
 		err = call.Mistake(fmt.Errorf("call %s: the node is nil", runtime.ShortName(f.Name)))
 	default:
-		out, err = runtime.Call[In, Out](ctx, n.node, f, in)
+		out, err = runtime.Call[In, Out](ctx, n.reached(), f, in)
 	}
 	if r.blames(err) {
 		r.held.T().Helper()
@@ -191,7 +191,7 @@ func CallAll[In, Out any](ctx context.Context, c *Cluster, fn func(context.Conte
 func called(nodes []*Node) []*manager.Node {
 	called := make([]*manager.Node, len(nodes))
 	for i, n := range nodes {
-		called[i] = n.node
+		called[i] = n.reached()
 	}
 	return called
 }

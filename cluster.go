@@ -92,7 +92,7 @@ func (c *Cluster) Addrs(port string) []string {
 	c.held.T().Helper()
 	addrs := make([]string, len(c.nodes))
 	for i, n := range c.nodes {
-		if addrs[i] = n.node.Addr(port); addrs[i] == "" {
+		if addrs[i] = n.reached().Addr(port); addrs[i] == "" {
 			c.held.NoPort("Cluster.Addrs", port, n.node)
 			return nil
 		}

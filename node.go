@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/internal/engine/logwatch"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -29,15 +30,25 @@ type Node struct {
 	node   *manager.Node
 	log    logwatch.Source
 	place  int // among all nodes of the test
+	use    *tenant.Use
 	injector
+}
+
+// reached returns the node behind the handle, for something that leads the caller to this node and no other.
+func (n *Node) reached() *manager.Node {
+	n.use.Reached.Add(1)
+	return n.node
 }
 
 // Name returns the node's name, "node-1" for index 0, or "worker-1" if it is in the group
 // worker.
-func (n *Node) Name() string { return n.node.Name() }
+func (n *Node) Name() string {
+	n.use.Named.Add(1)
+	return n.node.Name()
+}
 
 // Index returns the node's place in its cluster, from 0; if the test has groups, in its group.
-func (n *Node) Index() int { return n.node.Index() }
+func (n *Node) Index() int { return n.reached().Index() }
 
 // PID returns the ID of the node's latest process, even if it has exited. It is 0 if the node has
 // never started or has no process on this machine, as in a pod.
@@ -48,7 +59,7 @@ func (n *Node) PID() int { return n.node.PID() }
 // test fails and the result is empty.
 func (n *Node) Addr(port string) string {
 	n.held.T().Helper()
-	addr := n.node.Addr(port)
+	addr := n.reached().Addr(port)
 	if addr == "" {
 		n.held.NoPort("Node.Addr", port, n.node)
 	}
@@ -62,7 +73,7 @@ func (n *Node) URL() string {
 	if n.node.URL() == "" {
 		n.held.Errorf("dist: Node.URL: %s has no URL: set url in the section of its program, or use Addr", n.Name())
 	}
-	return n.node.URL()
+	return n.reached().URL()
 }
 
 // Dir returns the node's data directory. Its contents survive restarts, and are discarded after the
@@ -70,7 +81,7 @@ func (n *Node) URL() string {
 // use [Node.ReadFile], [Node.WriteFile] or [Node.Exec].
 func (n *Node) Dir() string {
 	n.held.T().Helper()
-	dir, err := n.node.Dir()
+	dir, err := n.reached().Dir()
 	if err != nil {
 		n.held.Errorf("dist: Node.Dir: %v", err)
 	}

@@ -45,7 +45,7 @@ func Require(t testing.TB, opts ...Option) *Cluster {
 	faults := private.Wrap(leased.Faults.Logging(fault.Log{T: h.T(), Logf: h.Logf, Fail: h.Fail}))
 	c := &Cluster{held: h, tester: enter(t, h), injector: faults, nodes: make([]*Node, len(h.Nodes))}
 	for i, n := range h.Nodes {
-		c.nodes[i] = &Node{held: h, tester: c.tester, injector: faults, node: n, log: leased.Logs[i], place: i}
+		c.nodes[i] = &Node{held: h, tester: c.tester, injector: faults, node: n, log: leased.Logs[i], place: i, use: leased.UseOf(n.Name())}
 	}
 	return c
 }

@@ -4,17 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/sweep/exchange/copies"
 	"github.com/distkit/dist/internal/sweep/exchange/nodes"
 	"github.com/distkit/dist/internal/sweep/exchange/sweep"
+	"github.com/distkit/dist/internal/sys/testflag"
 )
 
 // A Service is code that is swept in the test's own process, against servers that the test already has. C is the type of one copy of
 // that code, such as a *sql.DB or a repository. [InProcess] returns one.
 type Service[C any] struct {
 	source *copies.Source[C]
+	swept  *atomic.Bool
 	before func(ctx context.Context, c C, id string) error // may be nil
 }
 
@@ -46,7 +52,21 @@ func InProcess[C any](t testing.TB, open func(ctx context.Context, via func(addr
 	}
 	source := copies.NewSource(open)
 	t.Cleanup(source.Close)
-	return Service[C]{source: source}
+	return Service[C]{source: source, swept: expectSweep(t)}
+}
+
+// expectSweep returns a flag, and reports a gap if t passes without setting it.
+func expectSweep(t testing.TB) *atomic.Bool {
+	t.Helper()
+	swept := new(atomic.Bool)
+	t.Cleanup(func() {
+		t.Helper()
+		leavesOutSubtests := strings.Contains(testflag.Value("run"), "/") || testflag.Value("skip") != ""
+		if !t.Failed() && !t.Skipped() && !leavesOutSubtests {
+			account.Settle(t, owed.Unswept.Item("", swept.Load(), "the result of explore.InProcess was never swept, so it has tested nothing"))
+		}
+	})
+	return swept
 }
 
 // Before returns a service whose sweeps call f before each run, with the first copy and the run's id. Nothing is broken or held
@@ -96,9 +116,11 @@ func (s Service[C]) Exchanges(t testing.TB,
 func (s Service[C]) bind(t testing.TB, check func(context.Context, C, string, []error) error, requests ...func(context.Context, C, string) error) binder {
 	return func(o options, abort context.CancelCauseFunc) (sweep.Scenario, error) {
 		const needsNode = "the option %s takes a *dist.Node, and InProcess has none: %s"
-		switch {
-		case s.source == nil:
+		if s.source == nil {
 			return sweep.Scenario{}, errors.New("the Service is the zero value: get it from InProcess")
+		}
+		s.swept.Store(true)
+		switch {
 		case o.before != nil:
 			return sweep.Scenario{}, fmt.Errorf(needsNode, "Before", "use the method Before")
 		case o.started != nil:

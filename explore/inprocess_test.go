@@ -24,6 +24,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/testenv"
 )
 
@@ -433,4 +434,30 @@ func TestInProcessNoticesRequestsThatCannotConflict(t *testing.T) {
 		return newTallyClient(ctx, via(startTallies(t))), nil
 	}).Interleavings(r, getAndPut, getAndPut, anything)
 	r.want(false, `the two requests have no server in common.*\[conflict\]`)
+}
+
+func TestInProcessWithoutASweepIsAGap(t *testing.T) {
+	if strings.Contains(testflag.Value("run"), "/") || testflag.Value("skip") != "" {
+		t.Skip("the sweep could be in a subtest that the flags leave out")
+	}
+	url := startTallies(t)
+	for name, test := range map[string]struct {
+		use func(testing.TB, explore.Service[*tallyClient])
+		gap bool
+	}{
+		"forgotten": {func(_ testing.TB, s explore.Service[*tallyClient]) { s.Before(addOne) }, true},
+		"skipped":   {func(t testing.TB, _ explore.Service[*tallyClient]) { t.SkipNow() }, false},
+		"swept": {func(t testing.TB, s explore.Service[*tallyClient]) {
+			s.Before(setToOne).Exchanges(t, setToOne, tallyIs(1), explore.Only("lost-reply"))
+		}, false},
+	} {
+		var r *transcript
+		t.Run(name, func(t *testing.T) {
+			r = transcribe(t)
+			test.use(r, tallyService(r, url))
+		})
+		if r.Failed() || strings.Contains(r.log.String(), "[unswept]") != test.gap {
+			t.Errorf("%s: failed: %v; want a pass, and a gap: %v:\n%s", name, r.Failed(), test.gap, &r.log)
+		}
+	}
 }

@@ -48,6 +48,7 @@ func init() {
 			{Name: "TestConvergence", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestNoRecovery", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestEveryNode", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestDialIgnoresItsNode", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"client"}}},
 			{Name: "TestStandbyWriters", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestAdapterHangs", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestMisuse", Requirement: requirement.Requirement{Nodes: 1}},
@@ -55,7 +56,7 @@ func init() {
 			{Name: "TestSavedHistory", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestOutageExcusesFewMessages", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "20cf5f67085c92d9",
+		Digest: "83f2ab103a3ac0ae",
 	})
 	runtime.Func("github.com/distkit/dist/workload_test.serve", serve) // undefined? run: go generate
 	dist.RegisterFunc(serveFiles)                                      // undefined? run: go generate

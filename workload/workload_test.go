@@ -258,6 +258,32 @@ func TestEveryNode(t *testing.T) {
 	j.want("liveness: no client completed", "last error on node-1: dial: a standby")
 }
 
+//dist:nodes=2 ports=client
+func TestDialIgnoresItsNode(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Parallel()
+	c := dist.Require(t)
+	primary := adapter{primary: c.Node(0)}
+	for name, test := range map[string]struct {
+		use func(*dist.Node)
+		gap bool
+	}{
+		"ignores it":          {func(*dist.Node) {}, true},
+		"takes its address":   {func(n *dist.Node) { n.Addr("client") }, false},
+		"takes its name":      {func(n *dist.Node) { n.Name() }, false},
+		"takes all addresses": {func(*dist.Node) { c.Addrs("client") }, false},
+	} {
+		j := &judge{TB: t}
+		workload.Register(j, c, func(n *dist.Node) (workload.RegisterClient, error) {
+			test.use(n)
+			return primary, nil
+		}).Check()
+		if j.want(); strings.Contains(j.logs.String(), "[dial:node-2]") != test.gap {
+			t.Errorf("a dial function that %s: want a gap: %v:\n%s", name, test.gap, &j.logs)
+		}
+	}
+}
+
 //dist:nodes=1
 func TestStandbyWriters(t *testing.T) {
 	t.Parallel()

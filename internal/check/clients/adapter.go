@@ -25,7 +25,7 @@ type replica interface {
 
 // dial returns a new adapter for a node.
 func (d *Driver) dial(n *dist.Node) (any, error) {
-	adapter, err := d.Dial(n)
+	adapter, err := d.targets[n].watch(func() (any, error) { return d.Dial(n) })
 	if err != nil {
 		return nil, err
 	}

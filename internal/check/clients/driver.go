@@ -47,6 +47,7 @@ type Driver struct {
 	settled bool   // see settle
 
 	background background
+	targets    map[*dist.Node]*target // does not change
 
 	mu        sync.Mutex
 	rec       *Recorder
@@ -90,6 +91,7 @@ func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver 
 	t.Helper()
 	d := newDriver(t, o, workload)
 	d.nodes, d.faults, d.pending = c.Nodes(), private.Get(c), make(map[*client]*oplog.Op)
+	d.targets = targetsOf(d.faults.Test(), d.nodes)
 	d.faults.KeepSpeedUp(nodeset.Names(d.nodes))
 	if l := recording.LeaseOf(d.faults.Test()); l != nil {
 		d.save = l.Add(d.Name, d.began, d.encode)

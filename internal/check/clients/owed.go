@@ -20,7 +20,7 @@ const brokenAfter = 5
 func (d *Driver) settle(passed bool) {
 	d.t.Helper()
 	d.settled = true
-	list := d.owedMethods()
+	list := append(d.owedMethods(), d.owedDials()...)
 	for _, n := range d.nodes {
 		why := fmt.Sprintf("never answered a client (last error: %s)", cmp.Or(d.served[n.Name()].failure, noResponse))
 		list = append(list, owed.Node.Item(n.Name(), d.reached[n.Name()], why))

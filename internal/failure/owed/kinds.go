@@ -128,6 +128,11 @@ var (
 		Missed: "A node never answers a workload's clients.",
 		Remedy: "check the dial function, or accept this gap for a standby",
 	}
+	Dial = &Kind{
+		Name: "dial", Advisory: true,
+		Missed: "A workload's dial function ignores its node, so the clients may all be talking to the same one.",
+		Remedy: "connect to the Addr or URL of the node that the dial function gets, or accept this gap if the client chooses its node",
+	}
 	Lease = &Kind{
 		Name:   "lease",
 		Missed: "There is [no time](locks.md#leases) to test a lock's expiry, its renewal, or a release by a former owner.",
@@ -277,6 +282,11 @@ var (
 		Missed: "In `Exchanges` or `Interleavings`, the service uses [a connection or a file that dist cannot see into](exchanges.md#what-it-does-not-find).",
 		Remedy: "reach a server by TCP from a node, or through via with explore.InProcess",
 	}
+	Unswept = &Kind{
+		Name: "unswept", Advisory: true,
+		Missed: "A test calls `explore.InProcess`, and never sweeps the result.",
+		Remedy: "call its method Interleavings or Exchanges",
+	}
 	Tear = &Kind{
 		Name:   "tear",
 		Missed: "`Crashes` tears no write.",
@@ -318,9 +328,9 @@ var (
 var Table = []*Kind{
 	Begun, Action, Method,
 	Option, Search, Plan, Step, Schedule, Simulation, Faked, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,
-	Request, Node, Lease, Release, Loss, Size,
+	Request, Node, Dial, Lease, Release, Loss, Size,
 	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Takeover, Redelivery, Encrypted, Opaque, Commit, Conflict, ID,
-	Limit, Retries, Way, Order, Together, Overlap, Sender, Shared, Stray, Late, Transport,
+	Limit, Retries, Way, Order, Together, Overlap, Sender, Shared, Stray, Late, Transport, Unswept,
 	Tear, Subsector, Recovery, Verify, Ack, DiskError, Restart,
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,8 @@ type Tenant struct {
 	// FailedInSweep says that a sweep has failed the test, and has drawn the failure for the report. The nodes' last log lines
 	// are then those of a later run, and would only push the result off the screen.
 	FailedInSweep atomic.Bool
+
+	uses sync.Map // of *Use, by the node's name
 }
 
 // Current is the tenant of a scope. It is set in each scope that has a lease.
