@@ -89,6 +89,7 @@ func (s Service[C]) Before(f func(ctx context.Context, c C, id string) error) Se
 
 // Interleavings is like the function [Interleavings]: it runs first on one copy and second on another, in one order of their
 // exchanges after another, and calls check after each. The errors in calls are those that the two have returned, with their types.
+// If an order fails, both then run on one copy, so that the result can say whether only replicas have the race.
 //
 // The options are [Lease] and [Except].
 func (s Service[C]) Interleavings(t testing.TB,

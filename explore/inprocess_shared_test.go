@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -261,6 +263,37 @@ func TestInProcessLabelsARaceOfReplicas(t *testing.T) {
 	}
 }
 
+// Each copy remembers the ids that it has served.
+func TestInProcessLabelsARaceThatACachePrevents(t *testing.T) {
+	testenv.NeedExtended(t)
+	type key struct {
+		*tallyClient
+		id string
+	}
+	var served sync.Map
+	claim := func(ctx context.Context, c *tallyClient, id string) error {
+		n, err := c.send(ctx, "GET", id)
+		if _, isCached := served.LoadOrStore(key{c, id}, true); isCached || n > 0 {
+			return err
+		}
+		return addOne(ctx, c, id)
+	}
+	service := tallyService(t, startTallies(t))
+	r := transcribe(t)
+	service.Interleavings(r, claim, claim, tallyIs(1))
+	r.want(true, `only with replicas: .* so something in its memory prevents the race, such as a cache`)
+
+	// Once the test has failed, a failure of this check would go unnoticed, and count as a pass in one process.
+	r = transcribe(t)
+	service.Interleavings(r, getAndPut, getAndPut, func(ctx context.Context, c *tallyClient, id string, calls []error) error {
+		if err := tallyIs(2)(ctx, c, id, calls); err != nil {
+			r.Errorf("%v", err)
+		}
+		return nil
+	})
+	r.want(true, "in one process a mutex or a cache may prevent this race")
+}
+
 func TestInProcessNoticesAGlobalMutex(t *testing.T) {
 	testenv.NeedExtended(t)
 	var global sync.Mutex
@@ -272,4 +305,26 @@ func TestInProcessNoticesAGlobalMutex(t *testing.T) {
 	r := transcribe(t)
 	tallyService(t, startTallies(t)).Interleavings(r, request, request, tallyIs(2))
 	r.want(false, `(?s)without asking a server, as for a global mutex.*\[shared:lock\].*on two replicas`)
+}
+
+// Between two polls, a request also waits without an exchange.
+func TestInProcessTellsAPolledLockFromAMutex(t *testing.T) {
+	testenv.NeedExtended(t)
+	request := func(ctx context.Context, c *tallyClient, id string) error {
+		for tick := time.Tick(300 * time.Millisecond); ; <-tick {
+			if held, err := c.send(ctx, "PUT", id+"/lock?1"); err != nil {
+				return err
+			} else if held == 0 {
+				break
+			}
+		}
+		err := getAndPut(ctx, c, id)
+		_, unlocked := c.send(ctx, "PUT", id+"/lock?0")
+		return errors.Join(err, unlocked)
+	}
+	r := transcribe(t)
+	tallyService(t, startTallies(t)).Interleavings(r, request, request, tallyIs(2), explore.Except("lock"))
+	if r.want(false, `[1-9]\d* prevented by a lock`); strings.Contains(r.log.String(), "[shared") {
+		t.Errorf("the lock in the server is a gap:\n%s", &r.log)
+	}
 }

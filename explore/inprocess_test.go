@@ -255,7 +255,14 @@ func TestInProcessBreaksInEveryWay(t *testing.T) {
 
 // If each copy has a worker, that of the checks could take jobs out of the sweep's reach. Here it takes all while it is open.
 func TestInProcessKeepsJobsFromTheCopyForChecks(t *testing.T) {
-	url := startTallies(t)
+	var job atomic.Value // the reply to each request names the one before, as a queue would
+	counts := &tallies{values: make(map[string]int)}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Job", fmt.Sprint(job.Swap(r.URL.Path)))
+		counts.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	url := server.URL
 	var copies []*tallyClient
 	service := explore.InProcess(t, func(ctx context.Context, via func(string) string) (*tallyClient, error) {
 		copies = append(copies, newTallyClient(ctx, via(url)))
@@ -263,12 +270,16 @@ func TestInProcessKeepsJobsFromTheCopyForChecks(t *testing.T) {
 	})
 	r := transcribe(t)
 	service.Exchanges(r, func(ctx context.Context, worker *tallyClient, id string) error {
+		_, enqueued := worker.send(ctx, "GET", id)
 		if last := copies[len(copies)-1]; !last.closed.Load() {
 			worker = last
 		}
-		return addOne(ctx, worker, id)
-	}, tallyIs(1), explore.Only("lost-reply"))
-	r.want(true, "the tally is 2")
+		_, dequeued := worker.send(ctx, "GET", "job")
+		return errors.Join(enqueued, dequeued, addOne(ctx, worker, id))
+	}, tallyIs(1), explore.Only("lost-reply"), explore.Except("GET"))
+	if r.want(true, "the tally is 2"); strings.Contains(r.log.String(), "share their client") {
+		t.Errorf("the worker is taken for a shared client:\n%s", &r.log)
+	}
 }
 
 func TestInProcessRefuses(t *testing.T) {

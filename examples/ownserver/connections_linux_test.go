@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -63,6 +64,36 @@ func TestConnections(t *testing.T) {
 			counter.Interleavings(t, addOne, addOne, countIs(2))
 			expect.Failure(t, `\A.*\(`+c.label+`.*\n +the count is 2`, func(t testing.TB) { counter.Exchanges(t, addOne, countIs(1)) })
 			counter.Exchanges(t, setToOne, countIs(1))
+		})
+	}
+}
+
+// Each start of this service overwrites a package variable, which its requests use.
+func TestClientInAPackageVariable(t *testing.T) {
+	needSweep(t)
+	t.Parallel()
+	for _, name := range []string{"pgxpool/url", "pgx/require", "mysql/tcp", "go-redis/tcp"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := connections[name]
+			var global atomic.Value
+			counter := connection{func(ctx context.Context, s *server, address string) (client, error) {
+				opened, err := c.open(ctx, s, address)
+				if err == nil {
+					global.Store(opened)
+				}
+				return opened, err
+			}, c.address}.service(t, c.server)
+			onGlobal := func(f func(context.Context, client, string) error) func(context.Context, client, string) error {
+				return func(ctx context.Context, _ client, id string) error { return f(ctx, global.Load().(client), id) }
+			}
+			expect.Failure(t, `the count is 1\n +first, on copy-1 +second, on copy-1`, func(t testing.TB) {
+				counter.Interleavings(t, onGlobal(getAndSet), onGlobal(getAndSet), countIs(2))
+			})
+			expect.Failure(t, `killed.*\n +the count is 2`, func(t testing.TB) {
+				counter.Exchanges(t, onGlobal(addOne), countIs(1), explore.Only("kill"))
+			})
+			counter.Exchanges(t, onGlobal(setToOne), countIs(1))
 		})
 	}
 }

@@ -156,35 +156,39 @@ func startWorker(ctx context.Context, url, jobs string) (*pgxpool.Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	listening := make(chan struct{})
-	isListening := sync.OnceFunc(func() { close(listening) })
-	listen := func() error {
+	listen(ctx, url, jobs, func(id string) error {
+		_, err := pool.Exec(ctx, `UPDATE `+jobs+` SET done = true WHERE id = $1`, id)
+		return err
+	})
+	_, err = pool.Exec(ctx, `UPDATE `+jobs+` SET done = true WHERE NOT done`)
+	return pool, err
+}
+
+// listen returns once it is subscribed to a channel. Until ctx ends, it retries handle for each notification, and reconnects.
+func listen(ctx context.Context, url, channel string, handle func(payload string) error) {
+	subscribed := make(chan struct{})
+	isSubscribed := sync.OnceFunc(func() { close(subscribed) })
+	go retry(ctx, func() error {
 		conn, err := pgx.Connect(ctx, url)
 		if err != nil {
 			return err
 		}
 		defer conn.Close(ctx)
-		if _, err := conn.Exec(ctx, "LISTEN "+jobs); err != nil {
+		if _, err := conn.Exec(ctx, "LISTEN "+channel); err != nil {
 			return err
 		}
-		for isListening(); ; {
-			job, err := conn.WaitForNotification(ctx)
+		for isSubscribed(); ; {
+			n, err := conn.WaitForNotification(ctx)
 			if err != nil {
 				return err
 			}
-			retry(ctx, func() error {
-				_, err := pool.Exec(ctx, `UPDATE `+jobs+` SET done = true WHERE id = $1`, job.Payload)
-				return err
-			})
+			retry(ctx, func() error { return handle(n.Payload) })
 		}
-	}
-	go retry(ctx, listen)
+	})
 	select {
-	case <-listening:
+	case <-subscribed:
 	case <-ctx.Done():
 	}
-	_, err = pool.Exec(ctx, `UPDATE `+jobs+` SET done = true WHERE NOT done`)
-	return pool, err
 }
 
 // retry calls f until it succeeds, or ctx ends.
@@ -238,6 +242,14 @@ func TestWorkerOfAnotherCopyDoesTheJob(t *testing.T) {
 		wantGaps(t, "", func(t testing.TB) {
 			explore.InProcess(t, open).Exchanges(t, enqueue, isDone, explore.Only("lost-request"))
 		})
+	})
+	t.Run("a broadcast is not a job", func(t *testing.T) {
+		listeners := explore.InProcess(t, func(ctx context.Context, via func(string) string) (*pgxpool.Pool, error) {
+			listen(ctx, via(url), jobs, func(string) error { return nil })
+			return pgxpool.New(ctx, via(url))
+		})
+		anything := func(context.Context, *pgxpool.Pool, string, []error) error { return nil }
+		wantGaps(t, "", func(t testing.TB) { listeners.Exchanges(t, enqueue, anything, only) })
 	})
 	t.Run("one process", func(t *testing.T) {
 		var pool *pgxpool.Pool

@@ -31,8 +31,7 @@ func (s *sweep) noteTakeover(r *run) {
 // that the job would be done without the other. In a run with one call, only workers make the same exchange on two members.
 func (r *run) wasRelieved() bool {
 	s, victim := r.s, r.caught.Link.From
-	hasActed := r.way.LosesReply() && r.caught.SendsID() && !r.caught.Pushed
-	if victim < 0 || len(r.calls) > 1 || hasActed || !r.turn.Pushed && !r.turn.MayHaveID() {
+	if victim < 0 || len(r.calls) > 1 || !r.turn.Pushed && !r.turn.MayHaveID() {
 		return false
 	}
 	// A message that all members get, such as one that empties a cache, is not a job.
