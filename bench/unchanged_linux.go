@@ -12,7 +12,7 @@ import (
 // unchangedLines measure distkit simulate, on a module that does not use dist. All times include the go command's, with a warm cache.
 var unchangedLines = []line{{
 	name:  "unchanged_seed",
-	doc:   "CPU time of distkit simulate -seed=1, for 50 tests that each start an HTTP server, make 100 requests and sleep for 200 ms",
+	doc:   "CPU time of distkit simulate -seed=1, for 50 tests that each start an HTTP server, make 100 requests and sleep for 200 ms; it runs them alone, and then together",
 	floor: "go test",
 	measure: inUnchanged(func(u *unchanged) sample {
 		return sample{ours: u.run("distkit", "simulate", "-seed=1", "./small").cpu, floor: u.run("go", "test", "-count=1", "./small").cpu}
