@@ -29,8 +29,10 @@ import (
 // This file finds out what a failure needs, and words that.
 
 const (
-	// shrinkTime is how long it may take to find out which variations a failure needs. A project can have many flaky tests.
-	shrinkTime = 5 * time.Second
+	// shrinkTime is how long it may take an idle machine to find out which variations a failure needs. A project can have many flaky
+	// tests. A busy machine gets up to maxSlowdown times as long, so that it explains them as well.
+	shrinkTime  = 5 * time.Second
+	maxSlowdown = 20
 	// narrowingCost is the CPU time in which a subtest has to fail by itself, for its replay to run only that.
 	narrowingCost = 2 * time.Second
 )
@@ -274,9 +276,15 @@ func (s *search) fewestVariations(ctx context.Context, o occurrence) shrunk {
 		return resultOf(t, run)
 	}}
 	first := resultOf(least.PlainTrial, o.run)
-	best := shrink.Variations(ctx, seeds.Stage{Searcher: searcher}, seeds.Outcome{Result: first, Judgment: judge.Trial(first, nil)}, shrinkTime, func(shrink.Result) {})
+	budget := time.Duration(float64(shrinkTime) * s.slowdown())
+	best := shrink.Variations(ctx, seeds.Stage{Searcher: searcher}, seeds.Outcome{Result: first, Judgment: judge.Trial(first, nil)}, budget, func(shrink.Result) {})
 	least.Plan, least.yielded, least.proven = best.Plan, best.Yielded, best.Needs
 	return least
+}
+
+// slowdown returns how many times longer than their CPU time the trials of the run have taken, from 1 to maxSlowdown.
+func (r *run) slowdown() float64 {
+	return min(max(float64(r.trialTime.Load())/float64(r.trialCPU.Load()+1), 1), maxSlowdown)
 }
 
 // listOf names the first few of some tests.

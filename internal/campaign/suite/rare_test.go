@@ -2,7 +2,9 @@ package suite
 
 import (
 	"cmp"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/distkit/dist/internal/campaign/policy"
@@ -88,4 +90,29 @@ func TestLimitHidesNoFailureThatNeedsARareKind(t *testing.T) {
 			t.Errorf("%s: got %+v, want %v", kind, d, want)
 		}
 	}
+}
+
+func TestBusyMachineProvesWhatAFailureNeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &run{Options: Options{With: []vary.Kind{vary.ReusedPort}, Progress: func(string) {}}}
+		r.simulatorOf = func(*Package, recipe, string) simulator {
+			return fakeSimulator(func(t sim.PlainTrial) sim.PlainRun {
+				time.Sleep(time.Second)
+				log := &transcript.Test{Name: "TestA", Verdict: transcript.Pass}
+				run := sim.PlainRun{Log: &transcript.Test{Acts: []transcript.Act{{Subtest: log}}}, CPU: 50 * time.Millisecond}
+				if run.Facts.Fingerprint = "1"; t.Plan.Vary[vary.ReusedPort] > 0 {
+					log.Verdict, run.Failures = transcript.Fail, []sim.PlainFailure{{Test: "TestA", How: sim.Check}}
+				}
+				return run
+			})
+		}
+		p := &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
+		s := r.newSearch(p, p.Tests[0])
+		if err := s.advance(t.Context(), 5, time.Time{}, 1); err != nil {
+			t.Fatal(err)
+		}
+		if causes := s.record("TestA").cases[0].finding.Text.Causes; !slices.Equal(causes, []string{"it needs a port that is handed out again"}) {
+			t.Errorf("got %q", causes)
+		}
+	})
 }

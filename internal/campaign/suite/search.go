@@ -186,10 +186,13 @@ func (s *search) rerun(ctx context.Context, a attempt, t sim.PlainTrial) (sim.Pl
 	if s.runs.Add(1) > sim.MaxCovered {
 		coverDir = ""
 	}
+	began := time.Now()
 	run, err := s.simulatorOf(s.pkg, a.whole(), coverDir).RunPlain(ctx, t)
 	if err != nil {
 		return run, err
 	}
+	s.trialTime.Add(int64(time.Since(began)))
+	s.trialCPU.Add(int64(run.CPU))
 	s.pkg.inputs.add(run.Inputs)
 	// What no test is to blame for belongs to the only one.
 	if run.Stop != nil {
