@@ -23,8 +23,9 @@ var raceEdits = map[string][]edit{
 		onEntry("racecallback(cmd uintptr, ctx unsafe.Pointer)", "simRaceNoteReport()"),
 		onEntry("RaceErrors() int", "if p := simGuest(); p != nil { return p.simRaceErrors() }"),
 		onEntry("racefini()", "if simEnabled { return }"),
-		// Timers must not order their goroutines.
-		before("if tsLocal.raceCtx == 0 {", "if bubble != nil { simRaceTimer(t, bubble) }"),
+		// Timers must not order their goroutines. They run with the identity of their bubble, which Go 1.27 no longer does by itself.
+		before("if tsLocal.raceCtx == 0 {", "if bubble != nil { tsLocal = &bubble.timers; simRaceTimer(t, bubble) }"),
+		after("gp.racectx = gp.m.p.ptr().timers.raceCtx", "; if bubble != nil { gp.racectx = bubble.timers.raceCtx }"),
 		// A lock in a package variable belongs to one node.
 		onEntry("raceacquireg(gp *g, addr unsafe.Pointer)", aliased),
 		onEntry("racereleaseg(gp *g, addr unsafe.Pointer)", aliased),
