@@ -535,6 +535,8 @@ func (a Args) Moment() string {
 	switch names := strings.Join(a.operations(), " or "); {
 	case strings.Count(a.Point, point.Or) > 2:
 		return "any of " + plural.Of(strings.Count(a.Point, point.Or)+1, "crash point")
+	case a.Point != "" && a.Files != "":
+		return nth + "operation on " + a.Files + " at " + strconv.Quote(a.Point)
 	case a.Point != "":
 		return nth + strconv.Quote(a.Point)
 	case names == "" && a.Files == "":

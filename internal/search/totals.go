@@ -129,8 +129,8 @@ func (t *Totals) Excuses() (lines string) {
 	return lines
 }
 
-// maxNever is the maximum number of never-hit points that the output names.
-const maxNever = 5
+// The output names at most maxNever never-hit points, and no further one after maxNeverBytes. A name with calls fills several lines.
+const maxNever, maxNeverBytes = 5, 400
 
 // pointsOf returns "41 of 46 hit; never: …" for some kinds of fault; "" if they have no points.
 func (t *Totals) pointsOf(kinds ...string) string {
@@ -149,8 +149,12 @@ func (t *Totals) pointsOf(kinds ...string) string {
 		}
 	}
 	text := fmt.Sprintf("%d of %d hit", total-len(never), total)
-	if len(never) > maxNever {
-		never = append(never[:maxNever], fmt.Sprintf("and %d more", len(never)-maxNever))
+	named := 0
+	for length := 0; named < min(len(never), maxNever) && length < maxNeverBytes; named++ {
+		length += len(never[named])
+	}
+	if named < len(never) {
+		never = append(never[:named], fmt.Sprintf("and %d more", len(never)-named))
 	}
 	switch {
 	case total == 0:

@@ -53,6 +53,7 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 		return j
 	}
 	j.Env = guestEnv(s.launch.Env, "failed")
+	j.NamesCode = !spec.NoCode
 	spec.Name = "trial"
 	spec.Discard = false
 	spec.Brief = false

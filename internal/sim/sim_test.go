@@ -3,10 +3,12 @@ package sim
 import (
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
@@ -58,6 +60,19 @@ func TestOrigin(t *testing.T) {
 		if _, ok := decodeOrigin(changed); ok {
 			t.Errorf("a plan with %s would be drawn again", name)
 		}
+	}
+}
+
+func TestOriginHoldsManyPointsWithCode(t *testing.T) {
+	spec := trial.Spec{Plan: faultplan.Plan{Seed: 7}, Points: make(point.Table)}
+	for i := range point.Max {
+		name := "write wal" + point.Code(slices.Repeat([]string{point.Call("storage.(*Engine).appendEntries", i)}, point.MaxCalls)...)
+		spec.Points.Pass(point.Working, fault.KillAt, name)
+	}
+	drawn := spec.Plan
+	drawn.Origin = encodeOrigin(spec, drawn)
+	if got, ok := decodeOrigin(drawn); !ok || !reflect.DeepEqual(got, spec) {
+		t.Errorf("an origin of %d bytes does not hold the spec", len(drawn.Origin))
 	}
 }
 

@@ -20,6 +20,7 @@ func init() {
 		Package: "github.com/distkit/dist/testdata/simulation",
 		Config:  "distributed.toml",
 		Tests: []requirement.Test{
+			{Name: "TestRareCode", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "supervisor", Nodes: 1}, {Name: "worker", Nodes: 1, Ports: []string{"ping"}}}}, Faults: true, Disks: true},
 			{Name: "TestOvertakenParcel", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}, SimulateOnly: true}, Faults: true, Simulated: true},
 			{Name: "TestParcelsDuringFaults", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestRelayedParcels", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http", "greeting", "closed"}, SimulateOnly: true}, Simulated: true},
@@ -79,9 +80,10 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "9791f5ddd3e63ab9",
+		Digest: "74a665571d043ede",
 	})
 	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
+	dist.RegisterFunc(answerPings)                                                             // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.askHostname", askHostname)       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.awaitLargeLock", awaitLargeLock) // undefined? run: go generate
 	dist.RegisterFunc(cacheVersions)                                                           // undefined? run: go generate
@@ -100,6 +102,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/simulation.get", get)                       // undefined? run: go generate
 	dist.RegisterFuncArg(getStuck)                                                             // undefined? run: go generate
 	dist.RegisterFunc(greet)                                                                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/testdata/simulation.hasJob", hasJob)                 // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.hasNoticed", hasNoticed)         // undefined? run: go generate
 	dist.RegisterFunc(heartbeat)                                                               // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.increment", increment)           // undefined? run: go generate
@@ -126,6 +129,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/simulation.startTime", startTime)           // undefined? run: go generate
 	dist.RegisterFunc(storeVersions)                                                           // undefined? run: go generate
 	dist.RegisterFunc(streamVersions)                                                          // undefined? run: go generate
+	dist.RegisterFunc(superviseWorker)                                                         // undefined? run: go generate
 	dist.RegisterFuncArg(tcpAwaitReply)                                                        // undefined? run: go generate
 	dist.RegisterFuncArg(tcpConnect)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.tcpDial", tcpDial)               // undefined? run: go generate

@@ -69,7 +69,8 @@ func (n *Namer) pattern(file string) string {
 // File returns the file pattern of a point. If several points are joined by Or, it uses the first.
 func File(point string) string {
 	first, _, _ := strings.Cut(point, Or)
-	operation, _, _ := strings.Cut(first, after)
+	operation, _ := split(first)
+	operation, _, _ = strings.Cut(operation, after)
 	_, file, _ := strings.Cut(operation, " ")
 	return file
 }

@@ -62,3 +62,77 @@ func TestPickCoversAll(t *testing.T) {
 		}
 	}
 }
+
+const (
+	ordinary = "write journal, after sync, in kv.commit #1, called by kv.tick #1"
+	renewal  = "write journal, after sync, in kv.commit #1, called by kv.renew #2, called by kv.tick #1"
+)
+
+func TestCodeOfAPoint(t *testing.T) {
+	got := "write journal, after sync" + Code(Call("example.com/kv.commit", 1), Call("example.com/kv.tick", 1))
+	if got != ordinary || File(got) != "journal" || File("sync wal"+Code("kv.f #1")) != "wal" {
+		t.Errorf("got %q, of the file %q", got, File(got))
+	}
+}
+
+func TestSelects(t *testing.T) {
+	const onARealDisk, noPoint = "write journal, after sync", ""
+	reached := []string{ordinary, renewal, onARealDisk, noPoint}
+	for points, want := range map[string][]string{
+		"write journal, after sync":   {ordinary, renewal, onARealDisk}, // as earlier releases have saved it
+		"write journal":               nil,
+		renewal:                       {renewal, onARealDisk},
+		ordinary:                      {ordinary, onARealDisk},
+		"sync journal" + Or + renewal: {renewal, onARealDisk},
+		"write journal, after sync, in kv.renew #2": {renewal, onARealDisk},
+		"write journal, after sync, in kv.renew #1": {onARealDisk},
+		"write journal, after sync, in kv.ren":      {onARealDisk},
+		"sync journal, in kv.renew #2":              nil,
+		"in kv.renew":                               {renewal, onARealDisk},
+	} {
+		got := slices.DeleteFunc(slices.Clone(reached), func(p string) bool { return !Selects(points, p) })
+		if !slices.Equal(got, want) {
+			t.Errorf("%q selects %q, want %q", points, got, want)
+		}
+	}
+}
+
+func TestSimplerPoints(t *testing.T) {
+	const write = "write journal, after sync"
+	for points, want := range map[string][]string{
+		ordinary:                   {write, write + ", in kv.commit #1", write + ", in kv.tick #1"},
+		ordinary + Or + renewal:    {write, ordinary, renewal},
+		write + ", in kv.renew #2": {write},
+		write:                      nil,
+		"in kv.renew":              nil,
+	} {
+		if got := Simpler(points); !slices.Equal(got, want) {
+			t.Errorf("%q: got %q, want %q", points, got, want)
+		}
+	}
+}
+
+// Rare code passes its points in a sequence, and a trigger fires at the first of them that it has.
+func TestPickRareSharesTheCrashes(t *testing.T) {
+	r, table := rand.New(rand.NewPCG(1, 2)), make(Table)
+	sequence := strings.Fields("a b c d")
+	table.Pass(Anywhere, "kill-at", "common", "never again", "a", "b", "c", "d")
+	if picked := table.PickRare(r, "kill-at"); picked != nil {
+		t.Errorf("before any crash, %q count as rare", picked)
+	}
+	table.Count(Anywhere, "kill-at", slices.Repeat([]string{"common"}, 100)...)
+	for range 40 {
+		picked := table.PickRare(r, "kill-at")
+		if slices.Contains(picked, "common") {
+			t.Fatalf("%q count as rare", picked)
+		}
+		if i := slices.IndexFunc(sequence, func(p string) bool { return slices.Contains(picked, p) }); i >= 0 {
+			table.Count(Anywhere, "kill-at", sequence[i])
+		}
+	}
+	for _, p := range sequence {
+		if n := table[Anywhere]["kill-at"][p]; n < 4 {
+			t.Errorf("%s has had %d of 40 crashes", p, n)
+		}
+	}
+}

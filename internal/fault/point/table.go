@@ -124,6 +124,24 @@ func (t Table) Pick(r *rand.Rand, s Situation, kind string, expected []string) [
 	return picked
 }
 
+// PickRare returns points at which a kind of fault has seldom crashed a node, for a trigger that has time to wait for them; nil
+// until it has crashed a node anywhere. Their limit is drawn from the lower counts. A fixed one would let the first point of a
+// sequence take all crashes, and the lowest may belong to points that never come again.
+func (t Table) PickRare(r *rand.Rand, kind string) []string {
+	hits := t[Anywhere][kind]
+	counts := slices.Sorted(maps.Values(hits))
+	if len(counts) == 0 {
+		return nil
+	}
+	most := counts[len(counts)-1]
+	low, _ := slices.BinarySearch(counts, (most+1)/2)
+	if low == 0 {
+		return nil
+	}
+	limit := counts[r.IntN(low)]
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(hits)), func(p string) bool { return hits[p] > limit })
+}
+
 // few is the minimum number of points that a trigger gets, if that many are available.
 const few = 8
 

@@ -83,6 +83,9 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 // each action that has not succeeded in this trial and is not listed in proven.
 func (x *Executor) Explore(space faultplan.Space, steps []faultplan.Step, proven []string) {
 	x.able, x.drawn, x.Replies = space.Kinds, true, space.Replies
+	if s, ok := faultplan.RareCrash(x.Seed, space, x.Points); ok && x.KnowsCode {
+		steps = append(steps, s)
+	}
 	if x.Restrict != nil {
 		for i := range steps {
 			steps[i] = x.Restrict(steps[i])

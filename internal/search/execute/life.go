@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/sys/sleep"
 )
 
 // This file takes one op through the life cycle of its kind.
@@ -45,7 +46,7 @@ func (x *Executor) inject(s *step, op fault.Op) (undo func(), ok bool) {
 		op, _ = x.apply(x.lasting, op)
 		unlock() // it may fire in a process that has yet to start
 		x.journal.update(func(r *Report) { r.Results[s.index].Armed = op.Args.Point == "" })
-		undo, ok = x.awaitFiring(m, op)
+		undo, ok = x.awaitFiring(s, m, op)
 		x.noteArmed(s, op, ok)
 		return undo, ok
 
@@ -135,13 +136,14 @@ func (x *Executor) reverse(m *member, op fault.Op) {
 }
 
 // awaitFiring waits for an armed op to terminate its node, or else disarms it.
-func (x *Executor) awaitFiring(m *member, op fault.Op) (undo func(), fired bool) {
-	x.armed(func(ctx context.Context) {
-		x.poll(x.paced(faultplan.ArmedFor), slowPoll, func() bool {
-			x.Lenient.Settle()
-			return !x.Lenient.IsActive(op.ID) || ctx.Err() != nil
+func (x *Executor) awaitFiring(s *step, m *member, op fault.Op) (undo func(), fired bool) {
+	if s.Throughout {
+		x.awaitThroughout(s, m, op)
+	} else {
+		x.armed(func(ctx context.Context) {
+			x.poll(x.paced(faultplan.ArmedFor), slowPoll, func() bool { return x.hasEnded(op) || ctx.Err() != nil })
 		})
-	})
+	}
 	// A start in progress may still reach the trigger: on a busy machine it outlasts the wait above.
 	x.poll(maxSlowness*faultplan.ArmedFor, slowPoll, func() bool { return !m.taken() || !x.Lenient.IsActive(op.ID) })
 	x.undo(op)
@@ -149,10 +151,29 @@ func (x *Executor) awaitFiring(m *member, op fault.Op) (undo func(), fired bool)
 	if _, fired := x.Lenient.Progress(op.ID); !fired {
 		return nothing, false
 	}
+	x.journal.reach(s.index)
 	m.lock()
 	defer m.unlock()
 	m.holds++
 	return func() { x.release(m, false) }, true
+}
+
+// awaitThroughout waits for an armed op for as long as any other, and then until the earlier steps have been undone. That may be a whole
+// trial, so it seldom looks, and asks the disks only if the node is down.
+func (x *Executor) awaitThroughout(s *step, m *member, op fault.Op) {
+	hasFired := func() bool { return !x.Lenient.IsActive(op.ID) || !x.Nodes.Running(m.name) && x.hasEnded(op) }
+	x.poll(x.paced(faultplan.ArmedFor), crashPoll, hasFired)
+	for i := range s.earlier {
+		for healed := s.earlier[i].healed; healed.Err() == nil && !hasFired(); {
+			sleep.For(healed, crashPoll)
+		}
+	}
+}
+
+// hasEnded reports whether an armed op has fired, or was disarmed.
+func (x *Executor) hasEnded(op fault.Op) bool {
+	x.Lenient.Settle()
+	return !x.Lenient.IsActive(op.ID)
 }
 
 // armed keeps the clients busy while await waits for a fault to fire, unless the trial is lean. The context of await ends when

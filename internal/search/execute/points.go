@@ -86,7 +86,9 @@ func (x *Executor) noteArmed(s *step, op fault.Op, fired bool) {
 		switch planned := &r.Steps[s.index]; {
 		case op.Args.Point == "":
 		case planned.Aim != "": // the first of the step's nodes to get here, which is a crashed node if any has crashed
-			r.Points.Count(s.Aim, op.Kind, spent...)
+			if s.Aim != point.Anywhere { // which counts only crashes
+				r.Points.Count(s.Aim, op.Kind, spent...)
+			}
 			planned.Aim, planned.Args.Point = "", spent[0]
 		case fired && !slices.Contains(strings.Split(planned.Args.Point, point.Or), at):
 			planned.Args.Point += point.Or + at

@@ -1,6 +1,7 @@
 package execute
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/distkit/dist/internal/fault"
@@ -29,5 +30,24 @@ func TestAimAtWhatIsLeft(t *testing.T) {
 		earlier.Count(point.Working, fault.Failpoint, "a", "c")
 		w.want("the next one", aim(1).Name, "b")
 		w.want("the points during an action", aim(2).Point, "create backup")
+	})
+}
+
+func TestArmedThroughout(t *testing.T) {
+	const outage = `{"kind": "kill", "nodes": ["a1"], "for": "5s"},`
+	const crash = `{"kind": "kill-at", "nodes": ["a2"], "throughout": true, "args": {"at": 1, "files": %q}}`
+	inWorld(t, func(w *world) {
+		r := w.explore(outage + fmt.Sprintf(crash, "idle"))
+		w.wantOps("kill restart@5s", "kill-at disk-heal@5s")
+		w.want("the steps of the plan, if the last has not fired", r.Reached, "1")
+	})
+	inWorld(t, func(w *world) {
+		r := w.explore(outage + fmt.Sprintf(crash, "log"))
+		w.wantOps("kill restart@5s", "kill-at restart@500ms")
+		w.want("the steps of the plan", r.Reached, "2")
+	})
+	inWorld(t, func(w *world) { // shrinking may leave it alone
+		w.replay(fmt.Sprintf(crash, "idle"))
+		w.wantOps("", "kill-at disk-heal@1s")
 	})
 }

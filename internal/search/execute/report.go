@@ -71,6 +71,10 @@ func (j *journal) add(steps []faultplan.Step) (first int) {
 	return first
 }
 
+func (j *journal) reach(step int) {
+	j.update(func(r *Report) { r.Reached = max(r.Reached, step+1) })
+}
+
 func (j *journal) miss(step int, why string) {
 	j.update(func(r *Report) { r.Results[step].Missed = why })
 }

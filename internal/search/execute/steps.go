@@ -14,8 +14,9 @@ import (
 // A step is a step of the plan that is being executed.
 type step struct {
 	faultplan.Step
-	index  int   // in the plan
-	across *step // the step that this one lasts across; may be nil
+	index   int    // in the plan
+	earlier []step // the steps before it that run with it
+	across  *step  // the step that this one lasts across; may be nil
 
 	// These contexts are canceled as the step progresses, so that other steps can wait for it.
 	triggered, injected, undoing, healed context.Context
@@ -28,7 +29,7 @@ func (x *Executor) run(planned []faultplan.Step) {
 	steps := make([]step, len(planned))
 	for i := range steps {
 		s := &steps[i]
-		s.Step, s.index = planned[i], first+i
+		s.Step, s.index, s.earlier = planned[i], first+i, steps[:i]
 		s.healed, s.heal = context.WithCancel(x.ctx)
 		s.undoing, s.undo = context.WithCancel(s.healed)
 		s.injected, s.inject = context.WithCancel(s.undoing)
@@ -44,7 +45,7 @@ func (x *Executor) run(planned []faultplan.Step) {
 			s := &steps[i]
 			defer s.heal()
 			x.sleep(time.Duration(s.At) - time.Since(began))
-			if x.awaitTrigger(s, steps[:i]) {
+			if x.awaitTrigger(s) {
 				x.execute(s)
 			} else {
 				x.journal.miss(s.index, "not reached")
@@ -59,7 +60,8 @@ func (x *Executor) run(planned []faultplan.Step) {
 }
 
 // awaitTrigger waits for a step's trigger, and reports whether the step may still begin then.
-func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
+func (x *Executor) awaitTrigger(s *step) bool {
+	earlier := s.earlier
 	if s.With && len(earlier) > 0 {
 		<-earlier[len(earlier)-1].triggered.Done()
 	}
@@ -75,8 +77,11 @@ func (x *Executor) awaitTrigger(s *step, earlier []step) bool {
 	if !x.mayBegin() || !isFirst && x.isTrafficSpent() {
 		return false
 	}
-	// The step counts as reached before it waits: the operations that it waits for may be what causes a crash.
-	x.journal.update(func(r *Report) { r.Reached = max(r.Reached, s.index+1) })
+	// The step counts as reached before it waits: the operations that it waits for may be what causes a crash. One that is armed
+	// throughout counts when it fires, so that it keeps no unreached step in the plan.
+	if !s.Throughout {
+		x.journal.reach(s.index)
+	}
 	x.expect(s.On, fastPoll)()
 	x.sleep(time.Duration(s.After))
 	s.trigger()
@@ -96,7 +101,7 @@ func (x *Executor) execute(s *step) {
 		x.endure(time.Duration(s.For))
 		return
 	}
-	if x.drawn {
+	if x.drawn && !s.Throughout {
 		x.aim(s)
 	}
 	nodes := x.resolve(s.Nodes)
@@ -163,8 +168,7 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 	for _, op := range ops {
 		wg.Go(func() {
 			until := x.expect(s.Until, slowPoll)
-			end := x.beginOutage(op)
-			undo, ok := x.inject(s, op)
+			undo, end, ok := x.injectOutage(s, op)
 			defer end(ok)
 			defer x.Clients.Refill()
 			defer undo()
@@ -192,6 +196,18 @@ func (x *Executor) injectAll(s *step, ops []fault.Op) {
 	default:
 		x.journal.miss(s.index, "skipped: its nodes were down or restarting")
 	}
+}
+
+// injectOutage is inject, and records the outage that may excuse the exits of other nodes. A step that is armed throughout must not
+// excuse any until it has fired.
+func (x *Executor) injectOutage(s *step, op fault.Op) (undo func(), end func(tookEffect bool), ok bool) {
+	if s.Throughout {
+		undo, ok = x.inject(s, op)
+		return undo, x.beginOutage(op), ok
+	}
+	end = x.beginOutage(op)
+	undo, ok = x.inject(s, op)
+	return undo, end, ok
 }
 
 // ops returns the ops that carry out a step on the given nodes; nil if there is nothing to do.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/search/faultplan"
 )
 
 func TestSeparates(t *testing.T) {
@@ -27,4 +28,16 @@ func TestSeparates(t *testing.T) {
 			t.Errorf("%+v: got %t", test.op, got)
 		}
 	}
+}
+
+func TestWaitingThroughoutExcusesNoExit(t *testing.T) {
+	inWorld(t, func(w *world) {
+		s := &step{Step: w.prepare(`{"kind": "kill-at", "nodes": ["a2"], "throughout": true, "args": {"at": 1, "files": "log"}}`)[0]}
+		w.x.journal.add([]faultplan.Step{s.Step})
+		w.x.grouped = true
+		isDeprived := func() bool { return w.x.outages.between("a1", "a2", 0) }
+		time.AfterFunc(firesAfter/2, func() { w.want("an outage before the crash", isDeprived(), "false") })
+		w.x.injectOutage(s, w.x.ops(s.Step, []string{"a2"}, nil)[0])
+		w.want("an outage after it", isDeprived(), "true")
+	})
 }

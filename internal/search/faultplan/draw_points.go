@@ -2,6 +2,8 @@ package faultplan
 
 import (
 	"cmp"
+	"math/rand/v2"
+	"strings"
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
@@ -11,6 +13,26 @@ import (
 // within it.
 
 var situations = []point.Situation{point.Working, point.Recovering, point.Electing, point.CatchingUp}
+
+// RareCrash returns a step to append to those of Draw, if the seed has one. It crashes nodes in code that runs only after some fault,
+// such as the expiry of a lease. The other steps wait too briefly for such a point, and at the wrong time.
+//
+// Only half of the trials have one, since some bugs need a node that never restarts. A plain go test has none, so its trials stay the same.
+func RareCrash(seed uint64, space Space, tried point.Table) (_ Step, ok bool) {
+	d := &drawer{Space: space, Rand: rand.New(rand.NewPCG(seed, 0))}
+	if theme := namedTheme(seed, space); theme == nil || !theme.broad || d.flip() {
+		return Step{}, false
+	}
+	kind := d.kind(fault.KillAt, fault.PowerOffAt)
+	rare := tried.PickRare(d.Rand, kind)
+	if rare == nil {
+		return Step{}, false
+	}
+	d.add(Step{Kind: kind, Aim: point.Anywhere, Nodes: []Target{All}, Args: fault.Args{Point: strings.Join(rare, point.Or), At: 1}, For: d.ms(20, 50)})
+	s := d.steps[0]
+	s.Then, s.Throughout = false, true
+	return s, true
+}
 
 // tour draws a trial that consists only of such episodes, and a final restart.
 func (d *drawer) tour() {

@@ -24,7 +24,7 @@ func lengthOf(steps []Step) (length Duration) {
 }
 
 // Excerpt returns steps[from:to] as a plan that begins when the whole one does. If those steps are part of a wave, they keep its
-// slow network.
+// slow network. A later step that is armed throughout stays too, since it overlaps them.
 func Excerpt(steps []Step, from, to int) []Step {
 	opening := from
 	for opening > 0 && !steps[opening].Healed && !steps[opening].isSlowNetwork() {
@@ -41,5 +41,10 @@ func Excerpt(steps []Step, from, to int) []Step {
 	first := &excerpt[0]
 	first.With, first.Then, first.Healed = false, false, false
 	first.At, first.On, first.After = steps[0].At, steps[0].On, steps[0].After
+	for _, s := range steps[to:] {
+		if s.Throughout {
+			excerpt = append(excerpt, s)
+		}
+	}
 	return excerpt
 }

@@ -39,6 +39,14 @@ func TestExcerpt(t *testing.T) {
 	}
 }
 
+func TestExcerptKeepsWhatIsArmedThroughout(t *testing.T) {
+	all := []Target{All}
+	pause, crash := Step{Then: true, Kind: fault.Pause, Nodes: all}, Step{Kind: fault.KillAt, Nodes: all, Throughout: true}
+	if got := Excerpt([]Step{pause, pause, pause, crash}, 1, 2); len(got) != 2 || !got[1].Throughout {
+		t.Errorf("got %v", got)
+	}
+}
+
 func TestRotate(t *testing.T) {
 	c := Cluster{Nodes: []string{"db-1", "db-2", "db-3", "api-1"}, Roles: []string{"leader"}}
 	s := Step{Nodes: []Target{"db-3", "not db-1", "db-1+1", "api-1"}, Peers: []Target{"leader+1", All, Client}}

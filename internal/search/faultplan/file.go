@@ -18,17 +18,20 @@ import (
 
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
 // Version is the newest version of the file format.
-const Version = 5
+const Version = 6
 
 // version returns the oldest version that has all the plan's fields. It is written in that one, which its checksum covers and
 // older releases read.
 func (p Plan) version() int {
 	switch {
+	case slices.ContainsFunc(p.Steps, isOfVersion6):
+		return 6
 	case len(p.Vary) > 0, len(p.Yields) > 0, p.Fingerprint != "", slices.ContainsFunc(p.Steps, isOfVersion5):
 		return 5
 	case p.Schedule != 0, p.Origin != "":
@@ -40,6 +43,8 @@ func (p Plan) version() int {
 func isOfVersion5(s Step) bool {
 	return s.Kind == Wait || slices.Contains(fault.Needing(fault.NeedProxy), s.Kind)
 }
+
+func isOfVersion6(s Step) bool { return s.Throughout || point.HasCode(s.Args.Point) }
 
 // Limits of a file.
 const (

@@ -88,7 +88,7 @@ func TestFileDamaged(t *testing.T) {
 		{sampleFile, "null", "p:1: not a plan"},
 		{sampleFile, "\xff\xfe{\x00", "p:1: not text in UTF-8"},
 		{sampleFile, sampleFile + sampleFile, "p:15: text after the end"},
-		{`"version": 3`, `"new": 0, "version": 6`, "p:2: the plan has version 6"},
+		{`"version": 3`, `"new": 0, "version": 7`, "p:2: the plan has version 7"},
 		{`"version": 3`, `"version": "1"`, `p:2: "version" is not a version`},
 		{`"version": 3,`, ``, `p:14: "version" is missing`},
 		{`"tries"`, `"trys"`, `p:5: unknown field "trys"`},

@@ -92,10 +92,11 @@ func (s *Step) move(to string) {
 	s.Sites = slices.Compact(s.Sites)
 }
 
-// unname replaces the step's crash point, which a fix may remove or rename, with a position.
+// unname replaces the step's crash point, which a fix may remove or rename, with a position. If shrinking has shown which function
+// matters, only its operations count.
 func (s *Step) unname(at int) {
 	if s.Args.Point != "" {
-		s.Args = fault.Args{Files: point.File(s.Args.Point), At: int64(at)}
+		s.Args = fault.Args{Files: point.File(s.Args.Point), Point: point.Function(s.Args.Point), At: int64(at)}
 	}
 }
 

@@ -41,6 +41,10 @@ type Step struct {
 	// that was hit instead, and a replay ignores Aim.
 	Aim point.Situation `json:"aim,omitempty"`
 
+	// Throughout keeps a crash at a file operation armed until all steps before this one have been undone. Those may be what makes a
+	// node run the code of its point.
+	Throughout bool `json:"throughout,omitempty"`
+
 	// The step is undone after it has waited for these three conditions, in order. A node that the step has terminated restarts
 	// then.
 	Across bool     `json:"across,omitempty"` // the next step is being undone; only for a preemption
@@ -138,6 +142,8 @@ func (s Step) Validate() error {
 		return fmt.Errorf(`%q can only lose replies: make it the only one of the "peers" of a sever, without "both"`, Client)
 	case s.Reorder && !fault.LifeOf(s.Kind).LosesPower:
 		return fmt.Errorf(`%s is not a power failure: remove "reorder"`, s.Kind)
+	case s.Throughout && s.Kind != fault.KillAt && s.Kind != fault.PowerOffAt:
+		return fmt.Errorf(`%s is not a crash at a file operation: remove "throughout"`, s.Kind)
 	case min(s.At, s.After, s.For) < 0 || max(s.At, s.After, s.For) > MaxTime:
 		return fmt.Errorf(`"at", "after" and "for" must be from 0s to %v`, MaxTime)
 	case min(s.On.Answers, s.Until.Answers) < 0:
@@ -207,7 +213,10 @@ func (s Step) Simpler() (steps []Step) {
 	try(s.IsOnMessages() && s.Args.Fraction > 0, func(s *Step) { s.Args.Fraction = 0 })
 	try(s.IsOnMessages() && !slices.Contains(s.Nodes, All), func(s *Step) { s.Nodes = []Target{All} })
 	try(s.Kind == fault.LostMessage && s.Args.Delay > 0, func(s *Step) { s.Args.Delay = 0 })
-	try(unarmed != "", func(s *Step) { s.Kind, s.Args = unarmed, fault.Args{} })
+	try(unarmed != "", func(s *Step) { s.Kind, s.Args, s.Throughout = unarmed, fault.Args{}, false })
+	for _, simpler := range point.Simpler(s.Args.Point) {
+		try(true, func(s *Step) { s.Args.Point = simpler })
+	}
 	try(s.Kind == fault.PowerOff && !s.Reorder, func(s *Step) { s.Kind = fault.Kill })
 	try(s.Reorder, func(s *Step) { s.Reorder = false })
 	try(s.Kind != fault.Preempt && s.Rounds > 1, func(s *Step) { s.Rounds = 0 })

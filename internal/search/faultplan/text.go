@@ -61,7 +61,13 @@ func (s Step) when() string {
 	case wait != "":
 		parts = append(parts, "after "+wait)
 	}
-	return cmp.Or(strings.Join(parts, ", "), "at 0s")
+	switch when := strings.Join(parts, ", "); {
+	case !s.Throughout:
+		return cmp.Or(when, "at 0s")
+	case when != "":
+		return when + " or later"
+	}
+	return "at any time"
 }
 
 // verbs has the phrase that precedes the targets, for the kinds whose name is not a suitable verb.

@@ -16,6 +16,7 @@ type Theme struct {
 	share shares
 	plain bool // a plain go test has it too; the others run only under DIST_EXPLORE, or if nothing else fits
 	lean  bool // see IsLean
+	broad bool // its faults may drive nodes into any code: see RareCrash
 	draw  func(*drawer)
 }
 
@@ -42,16 +43,16 @@ var Themes = []*Theme{Ordinary, races, Messages, damage, Storm, mixedStorm, defa
 
 var (
 	// Ordinary trials are quick, and find most shallow bugs.
-	Ordinary = &Theme{Name: "ordinary", share: shares{15, 35}, plain: true, fits: Space.hasHarmless, draw: (*drawer).ordinary}
+	Ordinary = &Theme{Name: "ordinary", share: shares{15, 35}, plain: true, broad: true, fits: Space.hasHarmless, draw: (*drawer).ordinary}
 
 	// Storm has many overlapping faults on a slow network.
-	Storm      = &Theme{Name: "storm", share: shares{22, 12}, fits: Space.hasStorms, lean: true, draw: (*drawer).storm}
-	mixedStorm = &Theme{Name: "mixed-storm", share: shares{13, 6}, fits: Space.hasStorms, lean: true, draw: (*drawer).mixedStorm}
+	Storm      = &Theme{Name: "storm", share: shares{22, 12}, fits: Space.hasStorms, lean: true, broad: true, draw: (*drawer).storm}
+	mixedStorm = &Theme{Name: "mixed-storm", share: shares{13, 6}, fits: Space.hasStorms, lean: true, broad: true, draw: (*drawer).mixedStorm}
 
 	// Messages aims at single messages.
-	Messages = &Theme{Name: "messages", share: shares{45, 5}, fits: Space.HasMessages, lean: true, draw: (*drawer).messages}
+	Messages = &Theme{Name: "messages", share: shares{45, 5}, fits: Space.HasMessages, lean: true, broad: true, draw: (*drawer).messages}
 
-	intricate = &Theme{Name: "intricate", share: shares{5, 25}, fits: Space.hasHarmless, draw: (*drawer).intricate}
+	intricate = &Theme{Name: "intricate", share: shares{5, 25}, fits: Space.hasHarmless, broad: true, draw: (*drawer).intricate}
 	tour      = &Theme{Name: "tour", share: shares{3, 14}, fits: Space.hasCrashPoints, lean: true, draw: (*drawer).tour}
 	longLag   = &Theme{Name: "long-lag", share: shares{1, 3}, fits: Space.hasReplicas, draw: (*drawer).longLag}
 
@@ -88,8 +89,8 @@ func (t *Theme) Seed(seed uint64) uint64 {
 // ThemeOf returns the theme of a seed's trial: the one that the seed names, if that fits. Otherwise the seed picks one of the
 // plain themes that fit.
 func ThemeOf(seed uint64, space Space) *Theme {
-	if i := (seed&^leanBit)>>themeShift - 1; i < uint64(len(Themes)) && Themes[i].fits(space) {
-		return Themes[i]
+	if t := namedTheme(seed, space); t != nil {
+		return t
 	}
 	const salt = 40 // with it, the seeds of a plain go test pick each of the plain themes
 	plain := slices.DeleteFunc(slices.Clone(Themes), func(t *Theme) bool { return !t.plain || !t.fits(space) })
@@ -100,6 +101,14 @@ func ThemeOf(seed uint64, space Space) *Theme {
 		return Messages
 	}
 	return Ordinary // the test has only actions, or lost replies
+}
+
+// namedTheme returns the theme that a seed names, or nil if there is none that fits.
+func namedTheme(seed uint64, space Space) *Theme {
+	if i := (seed&^leanBit)>>themeShift - 1; i < uint64(len(Themes)) && Themes[i].fits(space) {
+		return Themes[i]
+	}
+	return nil
 }
 
 // IsLean reports whether the clients of a seed's trial do little. Operations take most of a trial's CPU time, and a deep bug needs

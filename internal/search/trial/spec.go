@@ -35,6 +35,8 @@ type Spec struct {
 	Without []vary.Kind  `json:",omitempty"` // what a simulation of an ordinary test leaves out, whatever the plan says
 	Shrunk  *vary.Shrunk `json:",omitempty"` // what that varies instead of what its seed draws; may be nil
 
+	NoCode bool `json:",omitempty"` // crash points have no calls in their names, as in the release that has saved this Spec
+
 	// What earlier trials have shown. A replay ignores it.
 	FileMisses map[string]int // by file pattern: how often steps have waited for it without a hit; 0 once a step has hit it
 	Points     point.Table    // the points that earlier trials have passed and hit

@@ -35,6 +35,7 @@ type Job struct {
 	Without      []vary.Kind       // of an ordinary test: vary.Pause or vary.SplitWrite
 	Plain        *Plain            // nil unless the ordinary tests are plain ones
 	Spec         json.RawMessage   // a trial.Spec
+	NamesCode    bool              // the names of crash points have the calls that have led to them
 	Sites        map[string][]byte // by linked program; see sitename.Describe
 	DefaultSites bool              // they are those of the main module, which the configuration has not asked for
 

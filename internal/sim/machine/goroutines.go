@@ -67,16 +67,22 @@ func userGoroutines(processes ...*kernel.Process) (all []userGoroutine) {
 var positions = make(map[uint64]position)
 
 func positionOf(g *goroutine) position {
-	hash := uint64(g.creator)
-	for _, pc := range g.callers {
-		hash = hash*0x9e3779b97f4a7c15 + uint64(pc)
-	}
+	hash := hashOf(g.creator, g.callers)
 	at, ok := positions[hash]
 	if !ok {
 		at = locate(expand(g.callers), framesAt(g.creator))
 		positions[hash] = at
 	}
 	return at
+}
+
+// hashOf identifies a stack by its return addresses, and by the go statement, unless that is 0.
+func hashOf(creator uintptr, callers []uintptr) uint64 {
+	hash := uint64(creator)
+	for _, pc := range callers {
+		hash = hash*0x9e3779b97f4a7c15 + uint64(pc)
+	}
+	return hash
 }
 
 func expand(callers []uintptr) (all []stack.Frame) {

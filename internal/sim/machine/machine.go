@@ -85,6 +85,9 @@ func write(v any) {
 func run() (r job.Report) {
 	Kernel = kernel.New(sched.New(driver{}, Job.Seed, Job.Epoch), bypass)
 	Kernel.Denied = noteDenial
+	if Job.NamesCode {
+		Kernel.FS.Code = new(places).code
+	}
 	Kernel.FS.Install(job.TempDir, syscall.S_IFDIR|0o777, nil)
 	Kernel.FS.Install(Job.Args[0], syscall.S_IFREG|0o755, Job.Sites[job.TestProgram])
 	testLog = Kernel.FS.Install(testLogName, syscall.S_IFREG|0o600, nil)

@@ -109,6 +109,9 @@ func withLeaks(f func())
 //go:noescape
 func aside(f func())
 
+//go:linkname fastCallers runtime.simCallers
+func fastCallers(callers []uintptr) int
+
 //go:linkname setBeforeExit runtime.simSetBeforeExit
 func setBeforeExit(f func(b *body, status int))
 

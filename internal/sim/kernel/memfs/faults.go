@@ -134,6 +134,9 @@ func (d *Disk) pass(c *Caller, r request) string {
 	}
 	verb, _, _ := strings.Cut(r.verb, " ")
 	name := c.points.Name(verb, r.names[0], cmp.Or(r.names[1:]...))
+	if d.fs.Code != nil {
+		name += d.fs.Code()
+	}
 	if len(d.points) < point.Max {
 		d.points[name] = true
 	}

@@ -27,6 +27,8 @@ type FS struct {
 	View // without any mounts
 	// Real has the machine's files that have been looked up or read so far. A name may occur twice.
 	Real []RealFile
+	// Code returns the point.Code of the calling goroutine, for the name of a crash point. It may be nil.
+	Code func() string
 
 	queue       *sched.Queue
 	bypass      func(func())
