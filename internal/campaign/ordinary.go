@@ -59,7 +59,7 @@ func (c *Campaign) explainSeed(ctx context.Context, f *Failure) {
 		return
 	}
 	stage := c.stageOf(f)
-	best := shrink.Variations(ctx, stage, f.Trial, c.shrinkBudget(f), c.reporter(stage, f))
+	best := shrink.Variations(ctx, stage, f.Trial, c.shrinkBudget(f), time.Now, c.reporter(stage, f))
 	f.Plan, f.Needs, f.Yielded = best.Plan, best.Needs, best.Yielded
 	f.NeedsPause = len(f.Plan.Vary) == 1 && f.Plan.Vary[vary.Yield] > 0 && passesWithoutPauses(ctx, stage, f)
 }

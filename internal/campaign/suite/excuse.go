@@ -91,7 +91,7 @@ func (e *experiment) getsPast(t sim.PlainTrial, at time.Duration) bool {
 func (e *experiment) passesWithout(t sim.PlainTrial, part, of vary.Kind) bool {
 	t.Without = append(slices.Clip(t.Without), part)
 	tries := otherSchedules
-	if e.failure.run.CPU > shrinkTime/otherSchedules {
+	if e.failure.run.CPU > shrinkingCost/otherSchedules {
 		tries = 3
 	}
 	for range tries {

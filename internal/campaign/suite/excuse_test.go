@@ -32,23 +32,11 @@ func (fakeSimulator) ExplainPlain(context.Context, sim.PlainTrial, sim.PlainFail
 	return nil
 }
 
-// outcomeOf searches a made-up test with so many seeds.
-func outcomeOf(t *testing.T, seeds int, fails func(fakeTrial) bool) policy.Outcome {
-	r := &run{Options: Options{Progress: func(string) {}}}
-	run := func(t sim.PlainTrial) sim.PlainRun {
-		f := fakeTrial{seed: t.Plan.Seed, isOwnSchedule: t.Plan.Schedule == 0, yields: t.Plan.Vary[vary.Yield] > 0, shortReads: t.Plan.Vary[vary.ShortRead] > 0}
-		f.pauses, f.splits = f.yields && !slices.Contains(t.Without, vary.Pause), f.shortReads && !slices.Contains(t.Without, vary.SplitWrite)
-		log := &transcript.Test{Name: "TestA", Verdict: transcript.Pass}
-		run := sim.PlainRun{Log: &transcript.Test{Acts: []transcript.Act{{Subtest: log}}}}
-		if t.Timing != nil && f.pauses {
-			f.slack, run.Spans = t.Timing.Slack, []job.Span{{Place: "a_test.go:1", Paused: time.Millisecond}}
-		}
-		if fails(f) {
-			log.Verdict, run.Failures = transcript.Fail, []sim.PlainFailure{{Test: "TestA", How: sim.Check}}
-		}
-		return run
-	}
-	r.simulatorOf = func(*Package, recipe, string) simulator { return fakeSimulator(run) }
+// searchFake runs the whole search of TestA, a made-up test, with so many seeds.
+func searchFake(t *testing.T, seeds int, with []vary.Kind, fake fakeSimulator) (*search, policy.Decision) {
+	t.Helper()
+	r := &run{Options: Options{With: with, Progress: func(string) {}}}
+	r.simulatorOf = func(*Package, recipe, string) simulator { return fake }
 	p := &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
 	s := r.newSearch(p, p.Tests[0])
 	if err := s.advance(t.Context(), seeds, time.Time{}, 1); err != nil {
@@ -56,7 +44,33 @@ func outcomeOf(t *testing.T, seeds int, fails func(fakeTrial) bool) policy.Outco
 	} else if err := s.conclude(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	return p.Tests[0].unit("TestA").decide().Outcome
+	return s, p.Tests[0].unit("TestA").decide()
+}
+
+// fakeRun returns a run of TestA, whose one check may have failed.
+func fakeRun(fails bool) sim.PlainRun {
+	log := &transcript.Test{Name: "TestA", Verdict: transcript.Pass}
+	run := sim.PlainRun{Log: &transcript.Test{Acts: []transcript.Act{{Subtest: log}}}}
+	if fails {
+		log.Verdict, run.Failures = transcript.Fail, []sim.PlainFailure{{Test: "TestA", How: sim.Check}}
+	}
+	return run
+}
+
+// outcomeOf searches a test that sleeps, with so many seeds.
+func outcomeOf(t *testing.T, seeds int, fails func(fakeTrial) bool) policy.Outcome {
+	_, d := searchFake(t, seeds, nil, func(t sim.PlainTrial) sim.PlainRun {
+		f := fakeTrial{seed: t.Plan.Seed, isOwnSchedule: t.Plan.Schedule == 0, yields: t.Plan.Vary[vary.Yield] > 0, shortReads: t.Plan.Vary[vary.ShortRead] > 0}
+		f.pauses, f.splits = f.yields && !slices.Contains(t.Without, vary.Pause), f.shortReads && !slices.Contains(t.Without, vary.SplitWrite)
+		var spans []job.Span
+		if t.Timing != nil && f.pauses {
+			f.slack, spans = t.Timing.Slack, []job.Span{{Place: "a_test.go:1", Paused: time.Millisecond}}
+		}
+		run := fakeRun(fails(f))
+		run.Spans = spans
+		return run
+	})
+	return d.Outcome
 }
 
 func TestExcusesNeedEvidence(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/campaign/known"
@@ -29,10 +30,8 @@ import (
 // This file finds out what a failure needs, and words that.
 
 const (
-	// shrinkTime is how long it may take an idle machine to find out which variations a failure needs. A project can have many flaky
-	// tests. A busy machine gets up to maxSlowdown times as long, so that it explains them as well.
-	shrinkTime  = 5 * time.Second
-	maxSlowdown = 20
+	// shrinkingCost is the CPU time for finding out which variations a failure needs. A project can have many flaky tests.
+	shrinkingCost = 5 * time.Second
 	// narrowingCost is the CPU time in which a subtest has to fail by itself, for its replay to run only that.
 	narrowingCost = 2 * time.Second
 )
@@ -102,9 +101,10 @@ func (s *search) investigate(ctx context.Context, c *failureCase) (err error) {
 
 // singleYields shrinks a trial to the yields that its failure needs, and records it. It does nothing the second time.
 func (s *search) singleYields(ctx context.Context, o occurrence, least shrunk) shrunk {
-	if least.why != nil {
+	if least.isExplained {
 		return least
 	}
+	least.isExplained = true
 	why := s.simulatorOf(s.pkg, o.whole(), "").ExplainPlain(ctx, least.PlainTrial, o.PlainFailure, s.Verbose)
 	if why == nil {
 		return least
@@ -244,6 +244,8 @@ type shrunk struct {
 	yielded []vary.Yielded
 	proven  []vary.Kind  // without which it has passed
 	why     *cause.Cause // nil before singleYields, and if the failure has not repeated
+
+	isExplained bool // singleYields has run
 }
 
 // fewestVariations shrinks the trial of a failure.
@@ -266,6 +268,8 @@ func (s *search) fewestVariations(ctx context.Context, o occurrence) shrunk {
 		}
 		return r
 	}
+	var cpu atomic.Int64 // so that a busy machine explains a failure as well as an idle one
+	clock := func() time.Time { return time.Unix(0, cpu.Load()) }
 	searcher := &seeds.Searcher{Parallel: 1, Runner: func(ctx context.Context, spec trial.Spec, _ func(trial.Phase)) trial.Result {
 		t := sim.PlainTrial{Plan: spec.Plan, Without: least.Without}
 		t.Plan.Schedule += uint64(spec.Try)
@@ -273,18 +277,13 @@ func (s *search) fewestVariations(ctx context.Context, o occurrence) shrunk {
 		if err != nil {
 			return trial.Result{Plan: t.Plan, Aborted: true}
 		}
+		cpu.Add(int64(run.CPU))
 		return resultOf(t, run)
 	}}
 	first := resultOf(least.PlainTrial, o.run)
-	budget := time.Duration(float64(shrinkTime) * s.slowdown())
-	best := shrink.Variations(ctx, seeds.Stage{Searcher: searcher}, seeds.Outcome{Result: first, Judgment: judge.Trial(first, nil)}, budget, func(shrink.Result) {})
+	best := shrink.Variations(ctx, seeds.Stage{Searcher: searcher}, seeds.Outcome{Result: first, Judgment: judge.Trial(first, nil)}, shrinkingCost, clock, func(shrink.Result) {})
 	least.Plan, least.yielded, least.proven = best.Plan, best.Yielded, best.Needs
 	return least
-}
-
-// slowdown returns how many times longer than their CPU time the trials of the run have taken, from 1 to maxSlowdown.
-func (r *run) slowdown() float64 {
-	return min(max(float64(r.trialTime.Load())/float64(r.trialCPU.Load()+1), 1), maxSlowdown)
 }
 
 // listOf names the first few of some tests.

@@ -186,13 +186,10 @@ func (s *search) rerun(ctx context.Context, a attempt, t sim.PlainTrial) (sim.Pl
 	if s.runs.Add(1) > sim.MaxCovered {
 		coverDir = ""
 	}
-	began := time.Now()
 	run, err := s.simulatorOf(s.pkg, a.whole(), coverDir).RunPlain(ctx, t)
 	if err != nil {
 		return run, err
 	}
-	s.trialTime.Add(int64(time.Since(began)))
-	s.trialCPU.Add(int64(run.CPU))
 	s.pkg.inputs.add(run.Inputs)
 	// What no test is to blame for belongs to the only one.
 	if run.Stop != nil {
@@ -289,12 +286,7 @@ func (s *search) noteStop(a attempt, stop *sim.Stop) *attempt {
 		again = s.omitting(a, name)
 	}
 	if again == nil {
-		// Seeds can still show a flake in what comes before the limit, if reaching that is quick.
-		mayShowMore := name == s.base.top && !s.isTogether() && !stop.NeedsNodes && !a.run.Facts.Unvaried && a.run.CPU < usualCost/seeds.PlainTrials
-		if mayShowMore && s.For > 0 && s.seeds >= constantSeeds && s.shown.run.Stop != nil { // no trial gets further, so the time is better spent on real Go
-			mayShowMore = false
-		}
-		name, s.isOver = s.base.top, s.isOver || !mayShowMore
+		name, s.isOver = s.base.top, s.isOver || !s.mayShowMore(a, stop)
 	} else if !slices.Contains(s.omitted, name) {
 		s.omitted = append(s.omitted, name)
 	}
@@ -302,6 +294,17 @@ func (s *search) noteStop(a attempt, stop *sim.Stop) *attempt {
 		r.stop, r.needsNodes = &limit{stop.Text, stop.Details, a.whole()}, stop.NeedsNodes
 	}
 	return again
+}
+
+// mayShowMore reports whether other seeds can still show a flake in what comes before a limit, and are quick to get there.
+func (s *search) mayShowMore(a attempt, stop *sim.Stop) bool {
+	isOwn := stop.Test == s.base.top && !s.isTogether() && !stop.NeedsNodes
+	isCheap := a.run.CPU < usualCost/seeds.PlainTrials
+	if !isOwn || !isCheap || a.run.Facts.Unvaried {
+		return false
+	}
+	noneGetsFurther := s.For > 0 && s.seeds >= constantSeeds && s.shown.run.Stop != nil // so the time is better spent on real Go
+	return !noneGetsFurther
 }
 
 // keep remembers what the output needs of a trial.

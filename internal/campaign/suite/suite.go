@@ -88,8 +88,6 @@ type run struct {
 	hasFailure    atomic.Bool
 	tests, judged atomic.Int64 // that may be simulated, and those that have had their first seeds
 	trials        atomic.Int64
-
-	trialTime, trialCPU atomic.Int64 // the sums of all trials so far, in nanoseconds
 }
 
 // A simulator is what a search needs of a sim.Simulator.

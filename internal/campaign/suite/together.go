@@ -143,7 +143,7 @@ func (s *search) fewestTests(ctx context.Context, o occurrence) (_ occurrence, o
 			hasBegun[t.Name], others = true, append(others, t.Name)
 		}
 	}
-	budget := max(shrinkTime, 20*o.run.CPU)
+	budget := max(shrinkingCost, 20*o.run.CPU)
 	failsWith := func(tests []string) (bool, error) {
 		c := o.recipe
 		if victim != "" {
@@ -156,7 +156,7 @@ func (s *search) fewestTests(ctx context.Context, o occurrence) (_ occurrence, o
 		c = c.omitting(s.limitedIn(tests, o.omitted))
 		next, cost := seedsFrom(c.seed), time.Duration(0)
 		// A race needs luck, which is cheap with few tests. A replay has only its seed.
-		for tries := 0; budget > 0 && (tries < 2 || tries < 10 && cost < shrinkTime/25); tries++ {
+		for tries := 0; budget > 0 && (tries < 2 || tries < 10 && cost < shrinkingCost/25); tries++ {
 			a, err := s.attempt(ctx, c.withSeed(next()), nil)
 			if err != nil {
 				return false, err

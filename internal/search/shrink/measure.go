@@ -59,8 +59,10 @@ func Measure(ctx context.Context, s search.Stage, failure search.Outcome, progre
 }
 
 // Variations only finds out which variations a simulated failure without steps needs. A budget of 0 stands for that of a plain go test.
-func Variations(ctx context.Context, s search.Stage, failure search.Outcome, budget time.Duration, progress func(best Result)) Result {
+// now is the clock on which the budget runs out.
+func Variations(ctx context.Context, s search.Stage, failure search.Outcome, budget time.Duration, now func() time.Time, progress func(best Result)) Result {
 	k := newShrinker(s, failure, progress)
+	k.now = now
 	k.measureVariations(ctx, cmp.Or(budget, variationTime))
 	k.discardLosers(nil)
 	c := k.shortest() // the plan is not saved, so it may fail rarely
@@ -69,7 +71,7 @@ func Variations(ctx context.Context, s search.Stage, failure search.Outcome, bud
 
 // measureVariations finds out what the leader has to vary. Without that, the output could not explain a failure that has no steps.
 func (k *shrinker) measureVariations(ctx context.Context, budget time.Duration) {
-	percent := schedule(time.Now().Add(budget))
+	percent := k.schedule(k.now().Add(budget))
 	try := func(r round) { k.try(ctx, r) }
 	k.deleteVariations(try, k.leader(), percent(50))
 	k.deleteYields(try, percent(60), percent(80))

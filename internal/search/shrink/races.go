@@ -22,13 +22,13 @@ import (
 //
 // searched is the number of trials that it took to find the race.
 func (k *shrinker) attemptRepeatedly(ctx context.Context, until time.Time, searched int) {
-	lastStart := schedule(until)(70)
+	lastStart := k.schedule(until)(70)
 	for attempts := 1; ; attempts++ {
 		a := raceAttempt{shrinker: k, number: attempts, patience: max(minPatience, searched), lastStart: lastStart}
 		try := func(r round) { k.try(ctx, a.untilStalled(r)) }
 		k.attempt(try, until)
 		k.measureLeader(try, until)
-		if k.isSatisfied(attempts) || time.Now().After(lastStart) || ctx.Err() != nil {
+		if k.isSatisfied(attempts) || k.now().After(lastStart) || ctx.Err() != nil {
 			return
 		}
 		unfinished := a.stalled()
@@ -84,7 +84,7 @@ type raceAttempt struct {
 
 // stalled reports whether a new starting point is more promising than more candidates from the current one.
 func (a *raceAttempt) stalled() bool {
-	if a.passes < a.patience || !time.Now().Before(a.lastStart) {
+	if a.passes < a.patience || !a.shrinker.now().Before(a.lastStart) {
 		return false
 	}
 	k := a.shrinker
@@ -120,7 +120,7 @@ func (k *shrinker) findAgain(ctx context.Context, until time.Time) (found bool) 
 			theme = faultplan.RacesIn(k.failure.Space)
 		}
 		plan := faultplan.Plan{Seed: theme.Seed(search.NewSeed(k.rand.Uint64()))}
-		return trial.Spec{Plan: plan, Brief: !k.failure.Waited, Discard: true, Proven: k.failure.Space.Actions}, time.Now().Before(until)
+		return trial.Spec{Plan: plan, Brief: !k.failure.Waited, Discard: true, Proven: k.failure.Space.Actions}, k.now().Before(until)
 	}, func(_ trial.Spec, o search.Outcome) bool {
 		found = k.recognize(o) && (len(sitesOf(o.Plan.Steps)) > 0 || !k.wantsPreemption())
 		if found {

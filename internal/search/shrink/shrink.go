@@ -112,10 +112,12 @@ type shrinker struct {
 	broad      bool            // see Result
 
 	budget time.Duration
+	now    func() time.Time // the clock of the budget
 }
 
 func newShrinker(s search.Stage, failure search.Outcome, progress func(best Result)) *shrinker {
 	k := &shrinker{searcher: s, failure: failure, rand: rand.New(rand.NewPCG(failure.Plan.Seed, 1)), byKey: make(map[string]*candidate)}
+	k.now = time.Now
 	k.searcher.Progress = func([]trial.Phase) { progress(k.result(k.leader(), false)) }
 	k.startFrom(failure)
 	k.original = k.start
@@ -195,14 +197,14 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 	}
 	ctx, cancel := context.WithTimeout(ctx, budget)
 	defer cancel()
-	began := time.Now()
+	began := k.now()
 	share := budget
 	searched := k.searcher.Started()
 	if k.failure.TimedOut {
 		share = budget * 2 / 3 // the rest is for failsAlone
 	}
 	k.budget = share
-	percent := schedule(began.Add(share))
+	percent := k.schedule(began.Add(share))
 	try := func(r round) { k.try(ctx, r) }
 
 	try(round{until: percent(15), next: func() *candidate {
@@ -252,7 +254,7 @@ func (k *shrinker) discardLosers(winner *candidate) {
 
 // attempt deletes parts of the starting point, and lets the resulting candidates compete.
 func (k *shrinker) attempt(try trier, until time.Time) {
-	percent := schedule(until)
+	percent := k.schedule(until)
 	k.start = k.deleteVariations(try, k.start, percent(25))
 	if k.start.plan.Vary[vary.Yield] > 0 {
 		k.deleteFaults(try, percent(55))
@@ -265,7 +267,7 @@ func (k *shrinker) attempt(try trier, until time.Time) {
 
 // deleteFaults finds candidates with fewer steps than the starting point, and fewer sites in them.
 func (k *shrinker) deleteFaults(try trier, until time.Time) {
-	percent := schedule(until)
+	percent := k.schedule(until)
 	if steps := k.start.plan.Steps; len(sitesOf(steps)) > 1 {
 		// Each deletion makes the next easier: trials get shorter, and fewer goroutines are in the way.
 		k.deleteEpisodes(try, percent(30), percent(60))
@@ -277,8 +279,8 @@ func (k *shrinker) deleteFaults(try trier, until time.Time) {
 }
 
 // schedule returns a function that gives the time at which a percentage of the period from now until end has passed.
-func schedule(end time.Time) func(percent time.Duration) time.Time {
-	now := time.Now()
+func (k *shrinker) schedule(end time.Time) func(percent time.Duration) time.Time {
+	now := k.now()
 	return func(percent time.Duration) time.Time { return now.Add(end.Sub(now) * percent / 100) }
 }
 
@@ -303,7 +305,7 @@ type trier func(round)
 // try runs a round. Only a failure that resembles the original counts as a failure.
 func (k *shrinker) try(ctx context.Context, r round) {
 	k.searcher.Each(ctx, r.alone, func() (trial.Spec, bool) {
-		if !time.Now().Before(r.until) {
+		if !k.now().Before(r.until) {
 			return trial.Spec{}, false
 		}
 		c := r.next()
@@ -362,7 +364,7 @@ func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until,
 	d := newReducer(k.rand, g, groups, from.failures, from.runs)
 	proposed := make(map[*candidate][]subset) // several if the plan has equal steps
 	try(round{until: latest, next: func() *candidate {
-		if d.current.size() <= g.few && time.Now().After(until) {
+		if d.current.size() <= g.few && k.now().After(until) {
 			return nil
 		}
 		kept, ok := d.propose()
@@ -404,7 +406,7 @@ func keepSteps(steps []faultplan.Step, keep func(i int) bool) (kept []faultplan.
 // compete runs the candidates that may be the best, by Thompson sampling: a short plan may have failed by rare luck. It also
 // tries variants of those candidates with simpler steps.
 func (k *shrinker) compete(try trier, latest time.Time) {
-	try(round{until: time.Now().Add(min(k.budget/6, time.Until(latest))), next: func() *candidate {
+	try(round{until: k.now().Add(min(k.budget/6, latest.Sub(k.now()))), next: func() *candidate {
 		const draws = 8 // a single draw would end the round while a better candidate is still likely
 		for range draws {
 			c := k.best(func(c *candidate) float64 { return k.beta(c.failures, c.runs-c.failures+1) })

@@ -122,14 +122,19 @@ func calmness(p faultplan.Plan) float64 {
 	return factor
 }
 
-// needs returns the variations of a candidate without which no run has failed, although several should have at its rate.
+// needs returns the variations of a candidate without which no run has failed, although several should have at its rate. A pass
+// counts only if the run had all other variations: any of those could have been what it lacked.
 func (k *shrinker) needs(winner *candidate) (needed []vary.Kind) {
 	const several = 2
 	for _, row := range winner.plan.Vary.Rows() {
 		failures, runs := 0, 0
 		for _, c := range k.candidates {
-			if c.plan.Vary[row.Kind] == 0 && c.plan.Seed == winner.plan.Seed {
-				failures += c.failures
+			if c.plan.Vary[row.Kind] != 0 || c.plan.Seed != winner.plan.Seed {
+				continue
+			}
+			failures += c.failures
+			lacksAnother := func(other vary.Row) bool { return other.Kind != row.Kind && c.plan.Vary[other.Kind] == 0 }
+			if !slices.ContainsFunc(winner.plan.Vary.Rows(), lacksAnother) {
 				runs += c.runs
 			}
 		}

@@ -71,3 +71,19 @@ func TestFailureThatNeverRepeatsNeedsNothingForCertain(t *testing.T) {
 		t.Errorf("it is said to need %v", r.Needs)
 	}
 }
+
+// A calm trial that passes shows that some variation is needed, but not which.
+func TestCalmPassesProveNoSingleVariation(t *testing.T) {
+	plan := faultplan.Plan{Seed: 1, Vary: vary.Odds{vary.Yield: 4, vary.ShortRead: 4}}
+	k := &shrinker{byKey: make(map[string]*candidate)}
+	winner := k.candidate(plan)
+	winner.failures, winner.runs = 5, 5
+	k.candidate(plan.Calm()).runs = 20
+	if needs := k.needs(winner); needs != nil {
+		t.Errorf("it is said to need %v", needs)
+	}
+	k.candidate(plan.Without(vary.Yield)).runs = 5
+	if needs := k.needs(winner); !slices.Equal(needs, []vary.Kind{vary.Yield}) {
+		t.Errorf("it is said to need %v, want the yields", needs)
+	}
+}
