@@ -140,6 +140,24 @@ func TestInProcessRacesInOneProcess(t *testing.T) {
 	}
 }
 
+// With its data in a cache, a request makes only its write. A mutex keeps two of those apart, so there is no pair to release.
+func TestInProcessPassesOneWriteUnderAMutex(t *testing.T) {
+	testenv.NeedExtended(t)
+	url := startTallies(t)
+	service := appService(t, url, url, setOnce(), field())
+	r := transcribe(t)
+	service.Interleavings(r, locked(onDB(addOne)), locked(onDB(addOne)), dbHas(2))
+	r.want(false, `(?s)2 prevented by a lock.*no failure found: 4 orders of the two requests, in one process`)
+
+	read := locked(func(ctx context.Context, a *app, id string) error {
+		_, err := a.db().send(ctx, "GET", id)
+		return err
+	})
+	r = transcribe(t)
+	service.Interleavings(r, read, read, dbHas(0))
+	r.want(true, `nothing could be interleaved: each request makes one exchange, and they only read`)
+}
+
 // Numeric keys and TLS hide the id.
 func TestInProcessNoticesSharingWithoutTheID(t *testing.T) {
 	testenv.NeedExtended(t)

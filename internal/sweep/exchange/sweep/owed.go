@@ -245,6 +245,8 @@ func (v *interleaver) lackOfOrders() error {
 		return finding.Finding{Kind: finding.Unknown}.Mark(err)
 	case v.overlap, v.pairs > 0:
 		return nil
+	case v.prevented > 0 && v.changesData: // a lock keeps two single writes apart, and the orders have shown that
+		return nil
 	case v.untried != nil:
 		return nothingInterleaved("no order could be forced: each request has to do the same for each new id")
 	case slices.ContainsFunc(v.profile.Exchanges, v.leavesOut):
