@@ -262,3 +262,20 @@ func TestWorkerOfAnotherCopyDoesTheJob(t *testing.T) {
 		expect.Failure(t, "the job is lost", func(t testing.TB) { one.Exchanges(t, enqueue, isDone, only) })
 	})
 }
+
+func TestRetryOfAWriteThatMatchesNoRow(t *testing.T) {
+	needSweep(t)
+	request := func(ctx context.Context, c client, id string) error { return c.(sqlClient).exec(ctx, guarded, id) }
+	read := func(ctx context.Context, c client, id string) error {
+		_, err := c.(sqlClient).query(ctx, booked, id)
+		return err
+	}
+	for driver, s := range drivers {
+		t.Run(driver, func(t *testing.T) {
+			service, only := s.admin.service(t, s), explore.Only("lost-reply")
+			wantGaps(t, "rows", func(t testing.TB) { service.Exchanges(t, request, bookedAtMostOnce, only) })
+			wantGaps(t, "", func(t testing.TB) { service.Before(setToZero).Exchanges(t, request, countIs(1), only) })
+			wantGaps(t, "", func(t testing.TB) { service.Exchanges(t, read, bookedAtMostOnce, only) })
+		})
+	}
+}

@@ -217,6 +217,11 @@ var (
 		Missed: "In `Exchanges` or `Interleavings`, writes to PostgreSQL or MySQL are never committed, as under a test helper that rolls everything back.",
 		Remedy: "let the service commit, without a transaction of the test around it; each run has a new id, so nothing has to be rolled back",
 	}
+	Rows = &Kind{
+		Name: "rows", Advisory: true,
+		Missed: "In `Exchanges`, none of the request's writes to PostgreSQL or MySQL matches a row.",
+		Remedy: "create the data that the request changes in Before",
+	}
 	Conflict = &Kind{
 		Name: "conflict", Advisory: true,
 		Missed: "In `Interleavings`, neither request changes any data, or the two have no server in common.",
@@ -329,7 +334,7 @@ var Table = []*Kind{
 	Begun, Action, Method,
 	Option, Search, Plan, Step, Schedule, Simulation, Faked, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,
 	Request, Node, Dial, Lease, Release, Loss, Size,
-	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Takeover, Redelivery, Encrypted, Opaque, Commit, Conflict, ID,
+	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Takeover, Redelivery, Encrypted, Opaque, Commit, Rows, Conflict, ID,
 	Limit, Retries, Way, Order, Together, Overlap, Sender, Shared, Stray, Late, Transport, Unswept,
 	Tear, Subsector, Recovery, Verify, Ack, DiskError, Restart,
 }

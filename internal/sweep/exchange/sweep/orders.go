@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/session/account"
-	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/order"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -21,10 +20,9 @@ import (
 // An interleaver is a sweep whose runs are the orders of two requests.
 type interleaver struct {
 	*sweep
-	profile     *order.Profile
-	locks       order.Locks
-	serialTook  time.Duration // the longer of the two serial orders
-	changesData bool          // a serial run may have done that
+	profile    *order.Profile
+	locks      order.Locks
+	serialTook time.Duration // the longer of the two serial orders
 
 	ran       int  // orders, the serial ones included
 	prevented int  // those of them in which a request had to wait for the other
@@ -97,7 +95,6 @@ func (v *interleaver) recordSerial(ctx context.Context) error {
 	var samples []order.Sample
 	for _, r := range runs {
 		samples = append(samples, order.Sample{Trace: r.trace, Recording: r.recording})
-		v.changesData = v.changesData || slices.ContainsFunc(r.recording.Exchanges, func(e *exchange.Exchange) bool { return e.IsWork() && e.MayChangeData() })
 	}
 	if v.profile, err = order.NewProfile(samples); err != nil {
 		return err

@@ -27,6 +27,9 @@ func (s *sweep) owed() owed.List {
 	}
 	list = append(list, s.owedTraffic(s.script.Blurred)...)
 	list = append(list, owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"))
+	if s.missesRows && !s.changesData { // a request that only reads is worth a sweep too
+		list = append(list, owed.Rows.Unmet("", "the request's writes match no row, so no fault could lose or repeat a change"))
+	}
 	for _, t := range s.script.Turns {
 		if limit := t.Limit(slices.ContainsFunc(s.Ways, exchange.Way.IsRefusal)); limit != "" && !s.leavesOut(t.Exchange) {
 			list = append(list, owed.Limit.Unmet(fmt.Sprint(s.numberOf(t)), fmt.Sprintf("exchange %d (%s) %s", s.numberOf(t), t.Label(), limit)))
