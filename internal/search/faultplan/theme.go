@@ -54,7 +54,7 @@ var (
 
 	intricate = &Theme{Name: "intricate", share: shares{5, 25}, fits: Space.hasHarmless, broad: true, draw: (*drawer).intricate}
 	tour      = &Theme{Name: "tour", share: shares{3, 14}, fits: Space.hasCrashPoints, lean: true, draw: (*drawer).tour}
-	longLag   = &Theme{Name: "long-lag", share: shares{1, 3}, fits: Space.hasReplicas, draw: (*drawer).longLag}
+	longLag   = &Theme{Name: "long-lag", share: shares{1, 7}, fits: Space.hasReplicas, draw: (*drawer).longLag}
 
 	// Preemptions have trials of their own: mixed into other episodes, they find only a tenth as much.
 	races        = &Theme{Name: "races", share: shares{100, 100}, plain: true, fits: Space.hasOwnSites, draw: (*drawer).races}
