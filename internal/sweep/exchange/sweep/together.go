@@ -23,7 +23,8 @@ type volley struct {
 
 // minIdleCPUs is how many CPUs have to be idle, on average, for a pair's passes to count. With fewer, the server's two threads queue
 // for one CPU, and each write may be over before the other begins. That does not show in the traffic, where both are in flight.
-const minIdleCPUs = 1
+// The sweep and its server themselves keep a little more than one CPU busy, so an idle machine with two has less than one left.
+const minIdleCPUs = 0.5
 
 // measureIdle is a variable for the tests, which cannot choose the machine's load.
 var measureIdle = load.MeasureIdle

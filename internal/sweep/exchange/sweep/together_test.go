@@ -140,8 +140,8 @@ func TestPairOnABusyMachineIsAGap(t *testing.T) {
 		idle        float64
 		atomic, gap bool
 	}{
-		"busy":                           {idle: 0.9, gap: true},
-		"idle":                           {idle: 1.5},
+		"busy":                           {idle: 0.3, gap: true},
+		"idle":                           {idle: 0.7}, // as on two CPUs
 		"the server runs one write only": {atomic: true},
 	} {
 		simulate(t, c, name, idempotent, func(t *testing.T, s *service) {
