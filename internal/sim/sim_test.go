@@ -1,9 +1,10 @@
 package sim
 
 import (
+	"fmt"
+	"os"
 	"reflect"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -66,13 +67,23 @@ func TestOrigin(t *testing.T) {
 func TestOriginHoldsManyPointsWithCode(t *testing.T) {
 	spec := trial.Spec{Plan: faultplan.Plan{Seed: 7}, Points: make(point.Table)}
 	for i := range point.Max {
-		name := "write wal" + point.Code(slices.Repeat([]string{point.Call("storage.(*Engine).appendEntries", i)}, point.MaxCalls)...)
+		name := fmt.Sprint("write wal, in storage.write #", i, strings.Repeat(", called by storage.(*Engine).appendEntries #1", 11))
 		spec.Points.Pass(point.Working, fault.KillAt, name)
 	}
 	drawn := spec.Plan
 	drawn.Origin = encodeOrigin(spec, drawn)
 	if got, ok := decodeOrigin(drawn); !ok || !reflect.DeepEqual(got, spec) {
 		t.Errorf("an origin of %d bytes does not hold the spec", len(drawn.Origin))
+	}
+}
+
+func TestReleasedOriginHasNoCode(t *testing.T) {
+	saved, err := faultplan.Read(os.DirFS("../../testdata/released/cbb45583"), "search/testdata/dist/TestStorm/62e75381.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if spec, ok := decodeOrigin(saved.Plan); !ok || !spec.NoCode || spec.Plan.Seed != saved.Seed {
+		t.Errorf("got %+v, %t", spec, ok)
 	}
 }
 

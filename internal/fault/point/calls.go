@@ -19,16 +19,52 @@ const (
 	number   = " #"
 )
 
-// MaxCalls is how many calls a name has at most. Below an application's own code, a storage library takes about five.
-const MaxCalls = 12
+// maxCalls is how many calls a name has at most. Below an application's own code, a storage library takes about five.
+const maxCalls = 12
 
-// Call names a function's nth call of one callee, from 1. It has no line, so that it survives edits.
-func Call(function string, nth int) string {
-	return function[strings.LastIndexByte(function, '/')+1:] + number + strconv.Itoa(nth)
+// A Frame is a call on the stack of a file operation.
+type Frame struct {
+	Function string // with the path of its package
+	Line     int
+	IsUser   bool // it is of the user's code or its libraries, and not of Go or dist
 }
 
-// Code returns the suffix of a point's name for some calls, the innermost first; "" for none.
-func Code(calls ...string) string {
+// A Coder names the calls of one trial. The zero Coder is ready for use.
+type Coder struct {
+	// lines has the lines at which one function has called another. A name has no line, so that it survives edits. It has an index
+	// into these instead, which are in the order of their first use, because a binary does not say which calls a function has.
+	lines map[edge][]int
+}
+
+type edge struct{ caller, callee string }
+
+// Code returns the suffix of a point's name for a stack, the innermost frame first; "" if none is the user's. A recursion counts
+// once, or each depth would be a new point.
+func (c *Coder) Code(frames []Frame) string {
+	var calls []string
+	for i := 1; i < len(frames) && len(calls) < maxCalls; i++ {
+		f := frames[i]
+		isRecursion := slices.ContainsFunc(frames[:i], func(inner Frame) bool { return inner.Function == f.Function })
+		if f.IsUser && !isRecursion {
+			name := f.Function[strings.LastIndexByte(f.Function, '/')+1:]
+			calls = append(calls, name+number+strconv.Itoa(c.nth(edge{f.Function, frames[i-1].Function}, f.Line)))
+		}
+	}
+	return codeOf(calls...)
+}
+
+// nth numbers the lines of an edge from 1.
+func (c *Coder) nth(e edge, line int) int {
+	if c.lines == nil {
+		c.lines = make(map[edge][]int)
+	}
+	if !slices.Contains(c.lines[e], line) {
+		c.lines[e] = append(c.lines[e], line)
+	}
+	return 1 + slices.Index(c.lines[e], line)
+}
+
+func codeOf(calls ...string) string {
 	if len(calls) == 0 {
 		return ""
 	}
@@ -111,7 +147,7 @@ func Simpler(points string) (simpler []string) {
 	}
 	if operation, calls := split(points); strings.Contains(calls, calledBy) {
 		for call := range strings.SplitSeq(calls, calledBy) {
-			simpler = append(simpler, operation+Code(call))
+			simpler = append(simpler, operation+codeOf(call))
 		}
 	}
 	return simpler

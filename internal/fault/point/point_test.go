@@ -68,10 +68,26 @@ const (
 	renewal  = "write journal, after sync, in kv.commit #1, called by kv.renew #2, called by kv.tick #1"
 )
 
-func TestCodeOfAPoint(t *testing.T) {
-	got := "write journal, after sync" + Code(Call("example.com/kv.commit", 1), Call("example.com/kv.tick", 1))
-	if got != ordinary || File(got) != "journal" || File("sync wal"+Code("kv.f #1")) != "wal" {
-		t.Errorf("got %q, of the file %q", got, File(got))
+func TestCoder(t *testing.T) {
+	write, once := Frame{Function: "os.(*File).Write"}, Frame{Function: "sync.(*Once).Do"}
+	at := func(function string, line int) Frame { return Frame{"example.com/kv." + function, line, true} }
+	var c Coder
+	for _, test := range []struct {
+		stack []Frame
+		want  string
+	}{
+		{[]Frame{write, once}, ""},
+		{[]Frame{write, at("commit", 5), once, at("tick", 20)}, ", in kv.commit #1, called by kv.tick #1"},
+		{[]Frame{write, at("commit", 5), at("renew", 31)}, ", in kv.commit #1, called by kv.renew #1"},
+		{[]Frame{write, at("commit", 5), at("renew", 32)}, ", in kv.commit #1, called by kv.renew #2"},
+		{[]Frame{write, at("commit", 5), at("renew", 31)}, ", in kv.commit #1, called by kv.renew #1"},
+		{[]Frame{write, at("renew", 33)}, ", in kv.renew #1"}, // a call of another function moves no number
+		{[]Frame{write, at("spill", 40), at("spill", 41), at("spill", 41), at("tick", 21)}, ", in kv.spill #1, called by kv.tick #1"},
+	} {
+		got := c.Code(test.stack)
+		if got != test.want || File("write wal"+got) != "wal" {
+			t.Errorf("%v: got %q, of the file %q; want %q", test.stack, got, File("write wal"+got), test.want)
+		}
 	}
 }
 

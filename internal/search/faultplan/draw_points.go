@@ -31,6 +31,7 @@ func RareCrash(seed uint64, space Space, tried point.Table) (_ Step, ok bool) {
 	d.add(Step{Kind: kind, Aim: point.Anywhere, Nodes: []Target{All}, Args: fault.Args{Point: strings.Join(rare, point.Or), At: 1}, For: d.ms(20, 50)})
 	s := d.steps[0]
 	s.Then, s.Throughout = false, true
+	s.Reorder = false // the disk would reorder for all other steps, even if this one never fired and left the plan
 	return s, true
 }
 

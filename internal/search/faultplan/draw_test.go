@@ -349,3 +349,34 @@ func TestStormsBreakNoLinkFromANodeToItself(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichTrialsWaitForRareCode(t *testing.T) {
+	space := spaceOf("a b c", "", fault.Kill, fault.PowerOffAt, fault.DiskReorder, fault.FlipBits)
+	space.Virtual = true
+	tried := make(point.Table)
+	tried.Pass(point.Anywhere, fault.PowerOffAt, "write wal, in kv.renew #2")
+	tried.Count(point.Anywhere, fault.PowerOffAt, "write wal, in kv.put #1")
+	count := func(seedOf func(uint64) uint64) (n int) {
+		for seed := range uint64(100) {
+			s, ok := RareCrash(seedOf(seed), space, tried)
+			if !ok {
+				continue
+			}
+			n++
+			const want = `at any time: power off all nodes at the 1st "write wal, in kv.renew #2", for `
+			if err := s.Validate(); err != nil || !strings.HasPrefix(s.String(), want) {
+				t.Errorf("%v: %v", s, err)
+			}
+		}
+		return n
+	}
+	if n := count(Storm.Seed); n < 35 || n > 65 {
+		t.Errorf("%d of 100 storms wait, want about half", n)
+	}
+	if n := count(damage.Seed); n > 0 {
+		t.Errorf("%d trials with damage may crash the nodes that they have to spare", n)
+	}
+	if n := count(func(seed uint64) uint64 { return seed }); n > 0 {
+		t.Errorf("%d trials of a plain go test have changed", n)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"testing/fstest"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/vary"
 )
 
@@ -68,6 +69,12 @@ func TestFileVersions(t *testing.T) {
 	want.Fingerprint = "0123"
 	if !strings.Contains(string(want.Format()), `"version": 5`) {
 		t.Error("a release without variations would not ask for an upgrade")
+	}
+	for _, s := range []Step{{Throughout: true, Args: fault.Args{At: 1}}, {Args: fault.Args{At: 1, Point: "write wal, in kv.renew #2"}}} {
+		s.Kind, s.Nodes = fault.KillAt, []Target{All}
+		if want.Steps[0] = s; !strings.Contains(string(want.Format()), `"version": 6`) {
+			t.Errorf("an older release would not ask for an upgrade to replay %v", s)
+		}
 	}
 	want.Checksum = want.Sum()
 	got, err := Parse("p", want.Format())

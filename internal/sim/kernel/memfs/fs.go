@@ -27,7 +27,7 @@ type FS struct {
 	View // without any mounts
 	// Real has the machine's files that have been looked up or read so far. A name may occur twice.
 	Real []RealFile
-	// Code returns the point.Code of the calling goroutine, for the name of a crash point. It may be nil.
+	// Code returns the suffix that the name of a crash point gets for the calling goroutine: see point.Coder. It may be nil.
 	Code func() string
 
 	queue       *sched.Queue
