@@ -109,7 +109,7 @@ func selectsCalls(wanted, calls string) bool {
 	if wanted == "" || calls == "" || wanted == calls {
 		return true
 	}
-	if !strings.Contains(calls, wanted) { // a drawn step has hundreds of points, and each file operation gets here
+	if strings.Contains(wanted, calledBy) {
 		return false
 	}
 	for call := range strings.SplitSeq(calls, calledBy) {

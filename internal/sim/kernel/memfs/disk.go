@@ -36,6 +36,7 @@ type Disk struct {
 
 	faults   []diskproto.Fault
 	replaced sched.Signal // when faults is
+	passedBy []passing    // see awaits
 	hits     map[int]int64
 	crashes  []diskproto.Crash // since the last request
 	points   map[string]bool   // since they were last asked for
