@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -152,6 +153,15 @@ func TestRelease(t *testing.T) {
 		w.sh(t, "shop", `PATH="$PWD/../bin:$PATH" distkit simulate -for=1m ./... || echo "status $?"`,
 			"a ticket was sold twice", "it needs a goroutine that yields", "replay: distkit simulate", "status 1")
 		w.sh(t, "shop", "cmp go.mod ../shop.mod; test ! -e go.sum")
+
+		if runtime.GOARCH != "amd64" {
+			return // only that has the race detector in simulation
+		}
+		if err := os.CopyFS(filepath.Join(w.dir, "racy"), os.DirFS("testdata/racy")); err != nil {
+			t.Fatal(err)
+		}
+		w.sh(t, "racy", `go mod init example.com/racy; PATH="$PWD/../bin:$PATH" distkit simulate -race ./... || echo "status $?"`,
+			"TestUnlocked", "data race", "replay: distkit simulate", "-race", "1 passed", "status 1")
 	})
 
 	t.Run("sweep without tools", func(t *testing.T) {
