@@ -161,7 +161,7 @@ func TestRelease(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.sh(t, "racy", `go mod init example.com/racy; PATH="$PWD/../bin:$PATH" distkit simulate -race ./... || echo "status $?"`,
-			"TestUnlocked", "data race", "replay: distkit simulate", "-race", "1 passed", "status 1")
+			"TestUnlocked", "data race", "replay: distkit simulate", "found a failure in 1 test: 2 tests simulated", "status 1")
 	})
 
 	t.Run("sweep without tools", func(t *testing.T) {
