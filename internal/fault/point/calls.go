@@ -105,6 +105,33 @@ func Selects(points, reached string) bool {
 	return false
 }
 
+// A Memo remembers results of Selects. A trigger may wait for hundreds of points, and a node passes the same few again and again.
+// The zero Memo is ready for use.
+type Memo struct {
+	// It has no map: in the simulated kernel that would draw a random number of the process, and so change saved trials.
+	results []selection
+}
+
+type selection struct {
+	points, reached string
+	isSelected      bool
+}
+
+// Selects returns the result of the function Selects.
+func (m *Memo) Selects(points, reached string) bool {
+	for _, s := range m.results {
+		if s.reached == reached && s.points == points {
+			return s.isSelected
+		}
+	}
+	if len(m.results) == Max { // most are of earlier triggers
+		m.results = nil
+	}
+	s := selection{points, reached, Selects(points, reached)}
+	m.results = append(m.results, s)
+	return s.isSelected
+}
+
 func selectsCalls(wanted, calls string) bool {
 	if wanted == "" || calls == "" || wanted == calls {
 		return true

@@ -3,6 +3,7 @@ package point
 import (
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -94,6 +95,7 @@ func TestCoder(t *testing.T) {
 func TestSelects(t *testing.T) {
 	const onARealDisk, noPoint = "write journal, after sync", ""
 	reached := []string{ordinary, renewal, onARealDisk, noPoint}
+	var memo Memo
 	for points, want := range map[string][]string{
 		"write journal, after sync":   {ordinary, renewal, onARealDisk}, // as earlier releases have saved it
 		"write journal":               nil,
@@ -106,9 +108,21 @@ func TestSelects(t *testing.T) {
 		"sync journal, in kv.renew #2":              nil,
 		"in kv.renew":                               {renewal, onARealDisk},
 	} {
-		got := slices.DeleteFunc(slices.Clone(reached), func(p string) bool { return !Selects(points, p) })
-		if !slices.Equal(got, want) {
-			t.Errorf("%q selects %q, want %q", points, got, want)
+		for i, selects := range []func(points, reached string) bool{Selects, memo.Selects, memo.Selects} {
+			got := slices.DeleteFunc(slices.Clone(reached), func(p string) bool { return !selects(points, p) })
+			if !slices.Equal(got, want) {
+				t.Errorf("call %d: %q selects %q, want %q", i, points, got, want)
+			}
+		}
+	}
+}
+
+func TestMemoIsBounded(t *testing.T) {
+	var memo Memo
+	for i := range 2 * Max {
+		p := "write " + strconv.Itoa(i)
+		if !memo.Selects(p, p) || len(memo.results) > Max {
+			t.Fatalf("%q does not select itself, or %d results exceed the limit", p, len(memo.results))
 		}
 	}
 }

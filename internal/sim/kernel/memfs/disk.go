@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/disk/diskproto"
 	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
@@ -36,7 +37,7 @@ type Disk struct {
 
 	faults   []diskproto.Fault
 	replaced sched.Signal // when faults is
-	passedBy []passing    // see awaits
+	memo     point.Memo
 	hits     map[int]int64
 	crashes  []diskproto.Crash // since the last request
 	points   map[string]bool   // since they were last asked for

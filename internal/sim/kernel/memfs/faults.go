@@ -45,15 +45,11 @@ func (r request) String() string {
 const errKilled = syscall.EINTR
 
 func (d *Disk) setFaults(faults []diskproto.Fault) {
-	var unchanged []int
 	for _, f := range faults {
-		if slices.Contains(d.faults, f) {
-			unchanged = append(unchanged, f.ID)
-		} else {
+		if !slices.Contains(d.faults, f) {
 			delete(d.hits, f.ID)
 		}
 	}
-	d.passedBy = slices.DeleteFunc(d.passedBy, func(p passing) bool { return !slices.Contains(unchanged, p.trigger) })
 	d.faults = append([]diskproto.Fault(nil), faults...)
 	d.replaced.Broadcast()
 }
@@ -151,7 +147,8 @@ func (d *Disk) pass(c *Caller, r request) string {
 func (d *Disk) trigger(c *Caller, r request) (fired bool) {
 	var counting []int
 	for _, f := range d.faults {
-		if f.At == 0 || !d.awaits(f, r) {
+		isElsewhere := f.Point != "" && !d.memo.Selects(f.Point, r.point) // selects would say so too, but slowly
+		if f.At == 0 || isElsewhere || !d.selects(f, r) {
 			continue
 		}
 		if d.hits[f.ID]+1 == f.At { // the operation does not happen, so no other trigger counts it
@@ -165,29 +162,6 @@ func (d *Disk) trigger(c *Caller, r request) (fired bool) {
 		d.hits[id]++
 	}
 	return false
-}
-
-// A passing is a crash point for which a trigger does not wait.
-type passing struct {
-	trigger int
-	point   string
-}
-
-// awaits is selects, for a trigger. That may wait for hundreds of points, and a node passes the same few again and again. They are
-// remembered without a map, which would draw a random number of the process, and so change saved trials.
-func (d *Disk) awaits(f diskproto.Fault, r request) bool {
-	if f.Point == "" || r.point == "" || f.Files != "" {
-		return d.selects(f, r)
-	}
-	p := passing{f.ID, r.point}
-	if slices.Contains(d.passedBy, p) {
-		return false
-	}
-	awaits := d.selects(f, r)
-	if !awaits && len(d.passedBy) < point.Max {
-		d.passedBy = append(d.passedBy, p)
-	}
-	return awaits
 }
 
 func (d *Disk) fire(c *Caller, f diskproto.Fault, r request) {
