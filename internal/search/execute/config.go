@@ -26,7 +26,6 @@ type Config struct {
 	Replies    bool           // replies to the test's clients may be lost
 	Lease      time.Duration  // see faultplan.Space
 	Virtual    bool           // see faultplan.Space
-	KnowsCode  bool           // the names of crash points have calls, so a drawn trial may wait for rare code
 	Halted     func() bool    // reports whether no more steps may begin; may be nil
 
 	Strict  *fault.Injector // its errors fail the trial

@@ -83,7 +83,7 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 // each action that has not succeeded in this trial and is not listed in proven.
 func (x *Executor) Explore(space faultplan.Space, steps []faultplan.Step, proven []string) {
 	x.able, x.drawn, x.Replies = space.Kinds, true, space.Replies
-	if s, ok := faultplan.RareCrash(x.Seed, space, x.Points); ok && x.KnowsCode {
+	if s, ok := faultplan.RareCrash(x.Seed, space, x.Points); ok {
 		steps = append(steps, s)
 	}
 	if x.Restrict != nil {

@@ -78,7 +78,7 @@ func (x *Executor) awaitTrigger(s *step) bool {
 		return false
 	}
 	// The step counts as reached before it waits: the operations that it waits for may be what causes a crash. One that is armed
-	// throughout counts when it fires, so that it keeps no unreached step in the plan.
+	// throughout counts only if it fires: it begins with the trial, and would keep all earlier steps in every plan.
 	if !s.Throughout {
 		x.journal.reach(s.index)
 	}

@@ -24,11 +24,11 @@ func RareCrash(seed uint64, space Space, tried point.Table) (_ Step, ok bool) {
 		return Step{}, false
 	}
 	kind := d.kind(fault.KillAt, fault.PowerOffAt)
-	rare := tried.PickRare(d.Rand, kind)
-	if rare == nil {
+	rare := strings.Join(tried.PickRare(d.Rand, kind), point.Or)
+	if !point.HasCode(rare) { // as with real processes, and with the origins of earlier releases
 		return Step{}, false
 	}
-	d.add(Step{Kind: kind, Aim: point.Anywhere, Nodes: []Target{All}, Args: fault.Args{Point: strings.Join(rare, point.Or), At: 1}, For: d.ms(20, 50)})
+	d.add(Step{Kind: kind, Aim: point.Anywhere, Nodes: []Target{All}, Args: fault.Args{Point: rare, At: 1}, For: d.ms(20, 50)})
 	s := d.steps[0]
 	s.Then, s.Throughout = false, true
 	s.Reorder = false // the disk would reorder for all other steps, even if this one never fired and left the plan

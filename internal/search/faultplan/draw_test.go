@@ -379,4 +379,10 @@ func TestWhichTrialsWaitForRareCode(t *testing.T) {
 	if n := count(func(seed uint64) uint64 { return seed }); n > 0 {
 		t.Errorf("%d trials of a plain go test have changed", n)
 	}
+	tried = make(point.Table)
+	tried.Pass(point.Anywhere, fault.PowerOffAt, "sync wal")
+	tried.Count(point.Anywhere, fault.PowerOffAt, "write wal")
+	if n := count(Storm.Seed); n > 0 {
+		t.Errorf("%d storms wait for points that name no code", n)
+	}
 }

@@ -29,7 +29,7 @@ func (t *Trial) newExecutor(tb testing.TB, c *dist.Cluster, o FaultOptions) (*ex
 		Nodes: nodes{t.exits, byName}, Clients: clients{t.scope.Pace, &t.scope.Tally}, Test: reporter{t, tb, t.Caller()},
 	}
 	if s := t.test.Simulation; s != nil {
-		config.Virtual, config.Halted, config.KnowsCode = true, s.HasForked, !t.spec.NoCode
+		config.Virtual, config.Halted = true, s.HasForked
 	} else if o.Lease > faultplan.MaxLease {
 		config.Lease = 0
 	}
