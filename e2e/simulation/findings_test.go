@@ -59,6 +59,10 @@ func TestAddressesDoNotOrderMaps(t *testing.T) {
 	newProject(t, searches).run("TestPointersAsKeys", "DIST_SIMULATE=twice", 0, `5 trials`)
 }
 
+func TestAddressesDoNotOrderTimers(t *testing.T) {
+	newProject(t, searches).run("TestTimersDueTogether", "", 0, `5 trials`)
+}
+
 func TestCollectorClearsNoWeakPointer(t *testing.T) {
 	newProject(t, searches).run("TestWeakPointers", "", 0, `5 trials`)
 }

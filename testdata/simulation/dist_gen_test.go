@@ -63,6 +63,7 @@ func init() {
 			{Name: "TestOwnProcess", Requirement: requirement.Requirement{Nodes: 2, Program: "server", Simulate: true}},
 			{Name: "TestVirtualDay", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestPointersAsKeys", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestTimersDueTogether", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestWeakPointers", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestEscape", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestCommand", Requirement: requirement.Requirement{Nodes: 1, Program: "shell"}},
@@ -80,7 +81,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "74a665571d043ede",
+		Digest: "f943950d8032df23",
 	})
 	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
 	dist.RegisterFunc(answerPings)                                                             // undefined? run: go generate
@@ -115,6 +116,7 @@ func init() {
 	dist.RegisterFunc(orderOfPointers)                                                         // undefined? run: go generate
 	dist.RegisterFunc(publishVersions)                                                         // undefined? run: go generate
 	dist.RegisterFuncArg(put)                                                                  // undefined? run: go generate
+	dist.RegisterFunc(raceTimers)                                                              // undefined? run: go generate
 	dist.RegisterFunc(reciteScripts)                                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/simulation.refuseLogin", refuseLogin)       // undefined? run: go generate
 	dist.RegisterFunc(relayParcels)                                                            // undefined? run: go generate

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto"
 	"crypto/md5"
+	"errors"
 	"flag"
 	"fmt"
 	"hash/crc32"
@@ -145,6 +146,35 @@ func orderOfPointers(context.Context) error {
 func TestPointersAsKeys(t *testing.T) {
 	explore.Run(t, func(t *explore.T) {
 		if err := dist.Require(t).Do(t.Context(), orderOfPointers); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// raceTimers selects among two timers that are due together. The later one gets the memory of earlier timers, and so a lower address.
+func raceTimers(context.Context) error {
+	earlier := make([]*time.Timer, 200)
+	for i := range earlier {
+		earlier[i] = time.NewTimer(time.Hour)
+	}
+	first := time.After(time.Minute)
+	clear(earlier)
+	for range 200 {
+		hoard = [][]byte{make([]byte, 1<<20)}
+	}
+	second := time.After(time.Minute)
+	select {
+	case <-first:
+		return nil
+	case <-second:
+		return errors.New("the second timer has fired first")
+	}
+}
+
+//dist:nodes=1 simulate
+func TestTimersDueTogether(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		if err := dist.Require(t).Do(t.Context(), raceTimers); err != nil {
 			t.Error(err)
 		}
 	})

@@ -144,6 +144,10 @@ var randomEdits = []edit{
 	replace("j := cheaprandn(uint32(norder", "j := simSelectOrder(uint32(norder"),
 	// Timers that are due together would fire in an order that depends on the thread.
 	replace("t.rand = cheaprand()", "t.rand = t.simRank()"),
+	// A select would queue its timers in the order of their addresses, which would then decide their ranks.
+	after("\tisSending atomic.Int32", "; simNumber uint32"),
+	after("c.timer = &t.timer", "; sim.channels++; t.simNumber = sim.channels"),
+	onEntry("(c *hchan) sortkey() uintptr", "if c.timer != nil { return uintptr(c.timer.simNumber) }"),
 	// Addresses must not decide the order of a map: see sim_identity.go.
 	replace("func typehash(t *_type, p unsafe.Pointer, h uintptr) uintptr {\n\tif ",
 		"func typehash(t *_type, p unsafe.Pointer, h uintptr) uintptr { if simIsPointer(t) { return simHashPointer(p, h) }\n\tif !t.Pointers() && "),
