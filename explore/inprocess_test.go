@@ -444,7 +444,7 @@ func TestInProcessNoticesRequestsThatCannotConflict(t *testing.T) {
 	explore.InProcess(t, func(ctx context.Context, via func(string) string) (*tallyClient, error) {
 		return newTallyClient(ctx, via(startTallies(t))), nil
 	}).Interleavings(r, getAndPut, getAndPut, anything)
-	r.want(false, `the two requests have no server in common.*\[conflict\]`)
+	r.want(false, `neither request changes a server or a table that the other uses.*\[conflict\]`)
 }
 
 func TestInProcessWithoutASweepIsAGap(t *testing.T) {

@@ -279,3 +279,47 @@ func TestRetryOfAWriteThatMatchesNoRow(t *testing.T) {
 		})
 	}
 }
+
+// Many a middleware writes to its user's row, whatever becomes of the request.
+func TestWriteOfALoginIsNoEvidence(t *testing.T) {
+	needSweep(t)
+	for driver, s := range drivers {
+		t.Run(driver, func(t *testing.T) {
+			service, only := s.admin.service(t, s), explore.Only("lost-reply")
+			user := rand.Text()[:12]
+			if err := setToZero(t.Context(), s.admin.direct(t, s), user); err != nil {
+				t.Fatal(err)
+			}
+			request := func(ctx context.Context, c client, id string) error {
+				exec := c.(sqlClient).exec
+				if err := exec(ctx, `UPDATE counters SET n = n + 1 WHERE id = $1`, user); err != nil {
+					return err
+				}
+				return exec(ctx, guarded, id)
+			}
+			wantGaps(t, "rows", func(t testing.TB) { service.Exchanges(t, request, bookedAtMostOnce, only) })
+			wantGaps(t, "conflict", func(t testing.TB) { service.Interleavings(t, request, request, bookedAtMostOnce) })
+
+			withRow := service.Before(setToZero)
+			wantGaps(t, "", func(t testing.TB) { withRow.Exchanges(t, request, countIs(1), only) })
+			wantGaps(t, "", func(t testing.TB) { withRow.Interleavings(t, request, request, countIs(1)) })
+		})
+	}
+}
+
+func TestRequestsWithoutACommonTable(t *testing.T) {
+	needSweep(t)
+	count := statement{sql: guarded}.run
+	lookAndCount := func(ctx context.Context, c client, id string) error {
+		_, err := c.(sqlClient).query(ctx, booked, id)
+		return errors.Join(err, count(ctx, c, id))
+	}
+	for driver, s := range drivers {
+		t.Run(driver, func(t *testing.T) {
+			service := s.admin.service(t, s).Before(setToZero)
+			wantGaps(t, "conflict", func(t testing.TB) { service.Interleavings(t, bookUnlessBooked, count, bookedAtMostOnce) })
+			wantGaps(t, "", func(t testing.TB) { service.Interleavings(t, bookUnlessBooked, lookAndCount, bookedAtMostOnce) })
+			wantGaps(t, "", func(t testing.TB) { service.Interleavings(t, lookAndCount, bookUnlessBooked, bookedAtMostOnce) })
+		})
+	}
+}

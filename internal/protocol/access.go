@@ -2,7 +2,7 @@ package protocol
 
 import "slices"
 
-// This file decides which requests could race inside a server.
+// This file decides which requests use the same data, and could race inside a server.
 
 // An Access says what a request does to the server's data. The zero Access may do anything.
 type Access struct {
@@ -18,11 +18,16 @@ func (a Access) MayRace(b Access) bool {
 	if a.ReadOnly || b.ReadOnly || a.Atomic || b.Atomic {
 		return false
 	}
+	return a.Overlaps(b)
+}
+
+// Overlaps reports whether two requests to one server may use the same table.
+func (a Access) Overlaps(b Access) bool {
 	return a.Tables == nil || b.Tables == nil || slices.ContainsFunc(a.Tables, func(t string) bool { return slices.Contains(b.Tables, t) })
 }
 
-// and returns the Access of a request that has the statements of both.
-func (a Access) and(b Access) Access {
+// And returns the Access of a request that has the statements of both.
+func (a Access) And(b Access) Access {
 	both := Access{ReadOnly: a.ReadOnly && b.ReadOnly}
 	writesAnywhere := func(x Access) bool { return !x.ReadOnly && x.Tables == nil }
 	if writesAnywhere(a) || writesAnywhere(b) {
@@ -77,7 +82,9 @@ func mongoAccess(name, collection string) Access {
 	switch name {
 	case "insert", "update", "delete", "findAndModify":
 		return Access{Tables: []string{collection}}
-	case "find", "getMore", "count", "distinct", "killCursors", "commitTransaction", "abortTransaction", "saslStart", "saslContinue":
+	case "find", "count", "distinct":
+		return Access{ReadOnly: true, Tables: []string{collection}}
+	case "getMore", "killCursors", "commitTransaction", "abortTransaction", "saslStart", "saslContinue":
 		return readOnly
 	}
 	return Access{}

@@ -1,6 +1,10 @@
 package protocol
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/distkit/dist/internal/wire/mongo"
+)
 
 func TestWritesThatMayRace(t *testing.T) {
 	const claim = "INSERT INTO seats SELECT $1 WHERE NOT EXISTS (SELECT FROM shop.tickets)"
@@ -25,6 +29,20 @@ func TestWritesThatMayRace(t *testing.T) {
 			if got := converse(request).Of.Access.MayRace(converse(pgQuery(claim)).Of.Access); got != want {
 				t.Errorf("%q: got %v, want %v", request, got, want)
 			}
+		}
+	}
+}
+
+// A read that names no table adds none, so each of these reads has to name its own.
+func TestReadsNameTheirTables(t *testing.T) {
+	command := func(name string) string {
+		return string(mongo.Message(0, mongo.Document{{Name: name, Value: "seats"}}))
+	}
+	writeTo := func(table string) Access { return Access{Tables: []string{table}} }
+	for _, read := range []string{pgQuery("SELECT a FROM shop.Seats"), myQueryOf("SELECT 1 FROM b JOIN `seats`"), command("find"), command("count"), command("distinct")} {
+		used := converse(read).Of.Access.And(writeTo("orders"))
+		if !used.Overlaps(writeTo("seats")) || used.Overlaps(writeTo("users")) {
+			t.Errorf("%q and a write to orders use %q", read, used.Tables)
 		}
 	}
 }

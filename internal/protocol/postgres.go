@@ -166,7 +166,7 @@ func (p *postgres) read(b []byte, size int) *pgBatch {
 		}
 		execute := func(q query) {
 			note(&batch.executes, q)
-			batch.access = batch.access.and(q.access)
+			batch.access = batch.access.And(q.access)
 		}
 		switch batch.end {
 		case 'Q':

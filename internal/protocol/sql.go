@@ -49,7 +49,7 @@ func (r sqlReader) read(text string) (q query) {
 	q.access = readOnly
 	for _, s := range tokens.split() {
 		q.statements = append(q.statements, statement{r.roleOf(s), s[0].at})
-		q.access = q.access.and(s.access())
+		q.access = q.access.And(s.access())
 	}
 	if object := withoutLeadingComments(text); object != "" {
 		q.command = Command{Object: strings.Clone(object[:min(len(object), window)]), Outline: tokens.outline(text)}

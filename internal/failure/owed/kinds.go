@@ -219,13 +219,13 @@ var (
 	}
 	Rows = &Kind{
 		Name: "rows", Advisory: true,
-		Missed: "In `Exchanges`, none of the request's writes to PostgreSQL or MySQL matches a row.",
+		Missed: "In `Exchanges`, none of the request's writes to PostgreSQL or MySQL matches a row. Those before its first exchange with the id, such as a login's, do not count.",
 		Remedy: "create the data that the request changes in Before",
 	}
 	Conflict = &Kind{
 		Name: "conflict", Advisory: true,
-		Missed: "In `Interleavings`, neither request changes any data, or the two have no server in common.",
-		Remedy: "give both requests the same servers, and create the data that they change in Before",
+		Missed: "In `Interleavings`, neither request changes a server or a table that the other uses. Writes count as for `rows`.",
+		Remedy: "give both requests the same data, create it in Before, and have a request return an error if it is rejected",
 	}
 	ID = &Kind{
 		Name:   "id",

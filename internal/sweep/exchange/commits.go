@@ -93,9 +93,3 @@ func (w Write) String() string {
 	}
 	return w.Tables + " on " + w.Group
 }
-
-// MayChangeData reports whether the request is not known to have left the server's data as it was.
-func (e *Exchange) MayChangeData() bool { return !e.access.ReadOnly && !e.noRows }
-
-// MatchesNoRow reports whether the request is a write that has changed no row.
-func (e *Exchange) MatchesNoRow() bool { return !e.access.ReadOnly && e.noRows }

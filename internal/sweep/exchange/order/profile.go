@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/distkit/dist/internal/protocol"
 	"github.com/distkit/dist/internal/sweep/exchange"
 )
 
@@ -44,7 +45,7 @@ type habit struct {
 	usual     map[uint32]int // how often it sends each command, in the serial order that has more of them
 	parallel  bool           // it uses several connections at once
 	mayHaveID bool
-	groups    map[string]bool // of its servers
+	data      footprint
 }
 
 func (h habit) has(s *Step) bool { return h.usual[s.point.Command] > 0 }
@@ -85,7 +86,7 @@ func NewProfile(samples []Sample) (*Profile, error) {
 		}
 	}
 	for i := range p.habits {
-		p.habits[i].usual, p.habits[i].groups = make(map[uint32]int), make(map[string]bool)
+		p.habits[i].usual, p.habits[i].data.uses = make(map[uint32]int), make(map[string]protocol.Access)
 	}
 	for _, alike := range courses {
 		p.learn(alike)
@@ -103,16 +104,6 @@ func (p *Profile) Length(request int) (n int) {
 
 // MayHaveID reports whether an exchange of a request has the id, or cannot be read.
 func (p *Profile) MayHaveID(request int) bool { return p.habits[request].mayHaveID }
-
-// SharesServer reports whether some group of servers gets exchanges of both requests.
-func (p *Profile) SharesServer() bool {
-	for group := range p.habits[0].groups {
-		if p.habits[1].groups[group] {
-			return true
-		}
-	}
-	return false
-}
 
 // commandOf returns the Command of a Point for e.
 func (p *Profile) commandOf(e *exchange.Exchange) uint32 {
@@ -148,11 +139,11 @@ func (p *Profile) learn(alike []course) {
 			}
 			h.usual[command] = max(h.usual[command], usual[command])
 			h.mayHaveID = h.mayHaveID || s.MayHaveID()
-			h.groups[s.Group] = true
 			if s.Limit(false) != "" {
 				p.Folded = s.Exchange
 			}
 		}
+		h.data.add(c.steps)
 		paces = append(paces, c.pace())
 		c.steps = slices.DeleteFunc(c.steps, func(s *Step) bool { return p.background.mayInclude(s.Exchange) })
 		h.parallel = h.parallel || c.isParallel()

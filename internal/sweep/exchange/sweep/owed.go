@@ -27,8 +27,8 @@ func (s *sweep) owed() owed.List {
 	}
 	list = append(list, s.owedTraffic(s.script.Blurred)...)
 	list = append(list, owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"))
-	if s.missesRows && !s.changesData { // a request that only reads is worth a sweep too
-		list = append(list, owed.Rows.Unmet("", "the request's writes match no row, so no fault could lose or repeat a change"))
+	if s.missesRows { // a request that only reads is worth a sweep too
+		list = append(list, owed.Rows.Unmet("", "the request's writes for the id match no row, so no fault could lose or repeat a change"))
 	}
 	for _, t := range s.script.Turns {
 		if limit := t.Limit(slices.ContainsFunc(s.Ways, exchange.Way.IsRefusal)); limit != "" && !s.leavesOut(t.Exchange) {
@@ -206,10 +206,10 @@ func (v *interleaver) owedConflict() (list owed.List) {
 	if v.hasClashed() {
 		return nil
 	}
-	if !v.changesData {
-		list = append(list, owed.Conflict.Unmet("", "neither request changes any data: each only reads, or its writes match no row"))
-	} else if !v.profile.SharesServer() {
-		list = append(list, owed.Conflict.Unmet("", "the two requests have no server in common"))
+	if !v.profile.ChangesData() {
+		list = append(list, owed.Conflict.Unmet("", "neither request changes any data for the id: each only reads, or its writes match no row"))
+	} else if !v.profile.SharesData() {
+		list = append(list, owed.Conflict.Unmet("", "neither request changes a server or a table that the other uses"))
 	}
 	for _, e := range v.profile.Exchanges {
 		if e.IsEncrypted() {
@@ -248,7 +248,7 @@ func (v *interleaver) lackOfOrders() error {
 		return finding.Finding{Kind: finding.Unknown}.Mark(err)
 	case v.overlap, v.pairs > 0:
 		return nil
-	case v.prevented > 0 && v.changesData: // a lock keeps two single writes apart, and the orders have shown that
+	case v.prevented > 0 && v.profile.ChangesData(): // a lock keeps two single writes apart, and the orders have shown that
 		return nil
 	case v.untried != nil:
 		return nothingInterleaved("no order could be forced: each request has to do the same for each new id")

@@ -69,15 +69,7 @@ func (s *sweep) rehearse(ctx context.Context, warmUps, toRecord []rehearsal) (re
 		slowest = max(slowest, r.took())
 	}
 	s.late, s.uncommitted = s.lateWork(recorded), s.tap.NeverCommitted()
-	s.changesData, s.missesRows = hasWork(recorded, (*exchange.Exchange).MayChangeData), hasWork(recorded, (*exchange.Exchange).MatchesNoRow)
 	return recorded, slowest + slices.Max(checks[1:]), nil
-}
-
-// hasWork reports whether a node has made a request of some kind in one of the runs.
-func hasWork(runs []*run, isOfKind func(*exchange.Exchange) bool) bool {
-	return slices.ContainsFunc(runs, func(r *run) bool {
-		return slices.ContainsFunc(r.recording.Exchanges, func(e *exchange.Exchange) bool { return e.IsWork() && isOfKind(e) })
-	})
 }
 
 // warmUp calls runs, and finds out what the members share. If they do, the subject has changed, and is warmed up again.
@@ -144,7 +136,7 @@ func (s *sweep) record(ctx context.Context) error {
 	if s.script, err = exchange.NewScript(recorded); err != nil {
 		return err
 	}
-	s.latest = recorded[0]
+	s.latest, s.missesRows = recorded[0], exchange.MissesRows(recorded)
 	s.limits = limitsFor(usual, s.Lease, s.script.Linger)
 	if err := s.findUnseen(); err != nil {
 		return err

@@ -34,8 +34,7 @@ type results struct {
 	outlasted   *exchange.Turn // one whose retries have gone on for longer than they were refused; nil if there is none
 	takeovers   takeovers
 	uncommitted []exchange.Write // by the rehearsals
-	changesData bool             // a rehearsal may have done that
-	missesRows  bool             // a write of one has matched no row
+	missesRows  bool             // see exchange.MissesRows
 	standbys    []string         // the nodes that cannot serve alone
 	unproven    string           // why no node can be made to serve alone; "" if nothing is known to prevent that
 	failures    []*run
