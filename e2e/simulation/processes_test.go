@@ -114,6 +114,10 @@ func TestKillLeavesNoProcess(t *testing.T) {
 	}
 }
 
+func TestGoroutinesAreChargedOnlyForTheirOwnWork(t *testing.T) {
+	newProject(t, searches).run("TestShortGoroutines", "", 0, `5 trials`)
+}
+
 func TestLoopsThatPollLetOthersRun(t *testing.T) {
 	newProject(t, searches).run("TestPolling", "DIST_SIMULATE=twice DIST_EXPLORE=1ns", 0, `1 trial.*simulated`)
 }

@@ -64,6 +64,7 @@ func init() {
 			{Name: "TestVirtualDay", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestPointersAsKeys", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestTimersDueTogether", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
+			{Name: "TestShortGoroutines", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestWeakPointers", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestEscape", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}},
 			{Name: "TestCommand", Requirement: requirement.Requirement{Nodes: 1, Program: "shell"}},
@@ -81,7 +82,7 @@ func init() {
 			{Name: "TestDefaultSites", Requirement: requirement.Requirement{Nodes: 1, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestWithoutSites", Requirement: requirement.Requirement{Nodes: 1, Program: "unruly", Simulate: true}, Faults: true, Disks: true},
 		},
-		Digest: "f943950d8032df23",
+		Digest: "74ce1fc3432574d7",
 	})
 	dist.RegisterFunc(acceptParcels)                                                           // undefined? run: go generate
 	dist.RegisterFunc(answerPings)                                                             // undefined? run: go generate
@@ -141,6 +142,7 @@ func init() {
 	dist.RegisterFunc(tick)                                                                    // undefined? run: go generate
 	dist.RegisterFunc(useEachKindOfEvent)                                                      // undefined? run: go generate
 	dist.RegisterFunc(useOwnVariables)                                                         // undefined? run: go generate
+	dist.RegisterFunc(workInRelays)                                                            // undefined? run: go generate
 }
 
 // TestMain runs the tests, or runs this process as a node: each node is a copy of

@@ -180,6 +180,33 @@ func TestTimersDueTogether(t *testing.T) {
 	})
 }
 
+// workInRelays has one goroutine after another make fewer operations than are free. Go gives each the memory of the one before.
+func workInRelays(context.Context) error {
+	ch, took := make(chan int), make(chan time.Duration, 1)
+	for i := range 10 {
+		go func() {
+			began := time.Now()
+			for n := 0; n < 40_000 && len(ch) == 0; n++ {
+			}
+			d := time.Since(began) // a yield may precede the send
+			took <- d
+		}()
+		if d := <-took; d > 10*time.Microsecond {
+			return fmt.Errorf("goroutine %d was charged %v", i, d)
+		}
+	}
+	return nil
+}
+
+//dist:nodes=1 simulate
+func TestShortGoroutines(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		if err := dist.Require(t).Do(t.Context(), workInRelays); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // keepWeakPointer fills the heap several times over, which takes several collections.
 func keepWeakPointer(context.Context) error {
 	strong := &[8]int{42}
