@@ -633,10 +633,13 @@ func TestTestCache(t *testing.T) {
 	dir, list := module(t, files()), filepath.Join(t.TempDir(), "inputs")
 	write(t, dir, map[string]string{
 		"go.mod":  strings.Replace(goMod, "1.26", "1.26.0", 1),
-		"go.work": fmt.Sprintf("go 1.26.0\n\nuse %q\nuse .\nuse ../beside\n", root),
+		"go.work": fmt.Sprintf("go 1.26.0\n\nuse %q\nuse .\nuse ../beside\nuse ../touch\n", root),
 		// The go command knows of no file there.
 		"../beside/go.mod": "module example.com/beside\n\ngo 1.26\n", "../beside/beside.go": "package beside\n",
-		"store/beside.go": "package store\n\nimport _ \"example.com/beside\"\n",
+		// Only a module below dist's path may import its internal packages.
+		"../touch/go.mod":   "module github.com/distkit/dist/touch\n\ngo 1.26\n",
+		"../touch/touch.go": "package touch\n\nimport \"github.com/distkit/dist/internal/sys/inputs\"\n\nvar All = inputs.Touch\n",
+		"store/beside.go":   "package store\n\nimport _ \"example.com/beside\"\n",
 		"kv_test.go": fmt.Sprintf(`package kv
 
 import (
@@ -644,7 +647,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/touch"
 )
 
 func Test(t *testing.T) {
@@ -652,7 +655,7 @@ func Test(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	program.Touch(strings.Split(string(inputs), "\n"))
+	touch.All(strings.Split(string(inputs), "\n")...)
 }
 `, list),
 	})

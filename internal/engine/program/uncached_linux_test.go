@@ -40,18 +40,18 @@ func TestUncached(t *testing.T) {
 	}
 	dir := filepath.Join(t.TempDir(), "deep", "down")
 	write(t, dir, map[string]string{
-		"go.mod":  "module example.com/m\n\ngo 1.26.0\n",
+		"go.mod":  "module github.com/distkit/dist/uncached\n\ngo 1.26.0\n",
 		"go.work": fmt.Sprintf("go 1.26.0\n\nuse %q\nuse .\n", root),
 		"m_test.go": `package m
 
 import (
 	"testing"
 
-	"github.com/distkit/dist/runtime/program"
+	"github.com/distkit/dist/internal/sys/inputs"
 )
 
-func TestCached(*testing.T)   { program.Touch([]string{"/proc/self/none"}) }
-func TestUncached(*testing.T) { program.Touch([]string{program.Uncached}) }
+func TestCached(*testing.T)   { inputs.Touch("/proc/self/none") }
+func TestUncached(*testing.T) { inputs.Touch(inputs.Unknown) }
 `,
 	})
 	link := filepath.Join(t.TempDir(), "link")
