@@ -145,14 +145,6 @@ func TestPodsEnvironment(t *testing.T) {
 	})
 }
 
-// TestPodsOldEngine checks that an engine that would ignore a setting is refused.
-func TestPodsOldEngine(t *testing.T) {
-	testenv.NeedExtended(t)
-	t.Parallel()
-	inPods(t, NewRun(t, Suite, "LOCALPODS_OLD=1 DIST_KUBERNETES_SCHEDULE_TIMEOUT=5m", "-test.run=^TestTwo$")).Check(t, 1, `DIST-ENGINE-VERSION`, `too old for .*schedule_timeout`)
-	inPods(t, NewRun(t, Suite, "DIST_KUBERNETES_PATCH={}", "-test.run=^TestTwo$")).Check(t, 1, `too old for patch`)
-}
-
 func TestSearchInPods(t *testing.T) {
 	testenv.NeedExtended(t) // each scenario instruments and links the tests again
 	t.Parallel()

@@ -56,18 +56,8 @@ func open(ctx context.Context, _ string) (plugin.Backend, error) {
 	if err := ip(ctx, "link add pods type bridge"); err != nil {
 		return nil, err
 	}
-	p := &pods{ended: make(map[string]error)}
-	var backend plugin.Backend = current{p}
-	if os.Getenv("LOCALPODS_OLD") != "" {
-		backend = p
-	}
-	return backend, ip(ctx, "link set pods up")
+	return &pods{ended: make(map[string]error)}, ip(ctx, "link set pods up")
 }
-
-// current accepts resource requests, unlike the engines of earlier releases.
-type current struct{ *pods }
-
-func (current) HeedsScheduling() {}
 
 func ip(ctx context.Context, args string) error {
 	if out, err := exec.CommandContext(ctx, "ip", strings.Fields(args)...).CombinedOutput(); err != nil {

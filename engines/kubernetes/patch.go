@@ -12,9 +12,6 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// AppliesPatch tells package plugin that this engine applies the Patch of a PodRequest.
-func (*run) AppliesPatch() {}
-
 // patched applies a strategic merge patch in YAML or JSON, as kubectl patch does. An unknown field is an error, and so is a
 // change to the name, the namespace or the labels by which the engine finds its pods.
 func patched(pod *v1.Pod, patch string) (*v1.Pod, error) {

@@ -38,7 +38,6 @@ var ErrTooSmall = errors.New("range in [network] is too small")
 // It is safe for concurrent use.
 type Allocator struct {
 	mode   Mode
-	shared netip.Addr   // Ports: the address of all nodes
 	prefix netip.Prefix // PerNode: where blocks are taken from
 	ports  [2]int       // first and last
 
@@ -60,7 +59,7 @@ type block struct {
 // New returns an Allocator. addresses is "auto", "per-node" or "ports"; rang is
 // empty, a CIDR inside 127.0.0.0/8, or ports as "20000-21000".
 func New(addresses, rang string) (*Allocator, error) {
-	a := &Allocator{mode: Ports, shared: netip.AddrFrom4([4]byte{127, 0, 0, 1}), ports: [2]int{firstPort, lastPort}, prefix: netip.MustParsePrefix("127.0.0.0/8")}
+	a := &Allocator{mode: Ports, ports: [2]int{firstPort, lastPort}, prefix: netip.MustParsePrefix("127.0.0.0/8")}
 	if addresses == string(PerNode) || addresses != string(Ports) && perNodeByDefault && !isPorts(rang) {
 		a.mode = PerNode
 	}
@@ -79,13 +78,6 @@ func New(addresses, rang string) (*Allocator, error) {
 	}
 	a.next = a.ports[0] + rand.IntN(a.ports[1]-a.ports[0]+1)
 	return a, nil
-}
-
-// At returns an Allocator of ports at one address of this machine, for all nodes.
-func At(host netip.Addr) *Allocator {
-	a := &Allocator{mode: Ports, shared: host, ports: [2]int{firstPort, lastPort}}
-	a.next = firstPort + rand.IntN(lastPort-firstPort+1)
-	return a
 }
 
 func isPorts(rang string) bool {
@@ -125,7 +117,7 @@ func (a *Allocator) LeaseDerived(n int, names []string, derived map[string]Deriv
 	}
 	l := &Lease{a: a, holds: make(map[netip.AddrPort]io.Closer)}
 	for range n {
-		host := a.shared
+		host := netip.AddrFrom4([4]byte{127, 0, 0, 1})
 		if a.mode == PerNode && len(names) > 0 {
 			var err error
 			if host, err = a.host(); err != nil {

@@ -31,10 +31,6 @@ type containerNetwork struct {
 	nodes   []container // by index over all groups
 	exposed []string    // made-up names for ports that images expose and programs do not declare
 	relayed bool
-
-	// An engine without services has no relays. Links then listen at this machine's address in
-	// the containers' network, and dial the containers directly.
-	gateway *network.Lease
 }
 
 // A container is a node in a containerNetwork. Its addr is zero if the node is a process.
@@ -171,35 +167,17 @@ func (n *containerNetwork) source(node int, nodes backend.Nodes) netip.Addr {
 }
 
 // describe tells links about the containers among their nodes.
-func (n *containerNetwork) describe(nodes *backend.Nodes, derived map[string]network.DerivedPort) (err error) {
-	gateway, _ := netip.ParseAddr(n.joined.Gateway)
+func (n *containerNetwork) describe(nodes *backend.Nodes) {
 	nodes.Hosts = make(map[netip.Addr]int)
 	for i, c := range n.nodes {
 		if n.has(i) {
 			nodes.Hosts[c.addr], nodes.Hosts[n.source(i, *nodes)] = i, i
 		}
 	}
-	if !gateway.IsValid() {
-		return nil
-	}
-	if n.gateway, err = network.At(gateway).LeaseDerived(nodes.Count, nodes.Ports, derived); err != nil {
-		return err
-	}
-	local := nodes.Behind
-	nodes.Addr, nodes.Behind = n.gateway.Addr, func(node int, port string) string {
-		if n.has(node) {
-			return n.listen(node, port).String()
-		}
-		return local(node, port)
-	}
-	return nil
 }
 
 // wire configures the engine to resolve the nodes' names inside the containers, and to relay to links if there are any.
 func (n *containerNetwork) wire(ctx context.Context, r *lease.Request, linked *backend.Network, nodes backend.Nodes) error {
-	if n.joined.Gateway != "" {
-		return nil
-	}
 	n.relayed = linked != nil
 	w := plugin.Wiring{Relayed: n.relayed, Faults: n.relayed && r.Faults}
 	ends := make(map[netip.AddrPort]netip.AddrPort)
@@ -227,9 +205,4 @@ func (n *containerNetwork) wire(ctx context.Context, r *lease.Request, linked *b
 	return n.engine.Wire(ctx, w)
 }
 
-func (n *containerNetwork) leave() {
-	n.engine.Leave(n.joined)
-	if n.gateway != nil {
-		n.gateway.Release()
-	}
-}
+func (n *containerNetwork) leave() { n.engine.Leave(n.joined) }

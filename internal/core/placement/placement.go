@@ -99,9 +99,7 @@ func (p *Placement) connect(ctx context.Context, h *Host, c Cluster) error {
 		p.podEnv = func(env []string) []string { return PodEnvironment(env, *r.Pods) }
 	case p.containers != nil:
 		if linked {
-			if err := p.containers.describe(&nodes, derived); err != nil {
-				return engine.Unaddressed(failure.Prepare("find free ports for links to containers", "", err), r.Network.Range)
-			}
+			p.containers.describe(&nodes)
 			if err := p.link(nodes); err != nil {
 				return err
 			}
@@ -160,11 +158,8 @@ func (p *Placement) Faults() (network.Faults, error) {
 
 // addr returns the address at which others reach a port of a node.
 func (p *Placement) addr(node int, port string) string {
-	switch {
-	case p.network == nil:
+	if p.network == nil {
 		return p.listen(node, port)
-	case p.containers != nil && p.containers.gateway != nil:
-		return p.containers.gateway.Addr(node, port)
 	}
 	return p.addrs.Addr(node, port)
 }

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -33,9 +34,11 @@ func (p *pods) request() plugin.PodRequest {
 
 // PodRequest returns the request for a pod that must terminate at a deadline.
 func PodRequest(s config.Kubernetes, deadline time.Time) plugin.PodRequest {
+	defaults := config.Default().Kubernetes
 	return plugin.PodRequest{
 		Image: s.Image, Namespace: s.Namespace, CPU: s.CPU, Memory: s.Memory, Deadline: deadline.Unix(),
-		CPURequest: s.CPURequest, MemoryRequest: s.MemoryRequest, ScheduleTimeout: s.ScheduleTimeout, Patch: s.Patch,
+		CPURequest: cmp.Or(s.CPURequest, defaults.CPURequest), MemoryRequest: cmp.Or(s.MemoryRequest, defaults.MemoryRequest),
+		ScheduleTimeout: s.ScheduleTimeout, Patch: s.Patch,
 	}
 }
 

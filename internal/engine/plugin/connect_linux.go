@@ -106,7 +106,6 @@ func (e *Engine) connect(ctx context.Context, s Source) (*connection, error) {
 	}
 	stream.SetDeadline(time.Time{})
 	c.conn, c.log = wire.New(stream, c.handle), log.Name()
-	c.services, c.scheduling, c.patching = w.Services, w.Scheduling, w.Patching
 	go c.conn.Serve()
 	return c, nil
 }

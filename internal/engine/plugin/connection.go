@@ -21,8 +21,6 @@ type connection struct {
 
 	log string // the file with the program's standard error
 
-	services, scheduling, patching bool // see welcome
-
 	mu        sync.Mutex
 	processes map[uint64]*node
 	lost      error // set when the program is gone

@@ -1,4 +1,4 @@
-// Package plugin runs an engine as a separate program, and is meant for the authors of engines. An
+// Package plugin runs an engine as a separate program. An
 // engine that needs a large library, such as a Docker client, runs this way so that the test binary
 // links only this package.
 //
@@ -15,27 +15,19 @@
 //
 // # The protocol
 //
-// An engine written in Go calls [Main]. An engine in any other language implements the following
-// protocol.
+// An engine calls [Main], which implements its side. The two sides refuse each other unless they
+// have the same version of the protocol.
 //
 // Standard input is a Unix stream socket, used in both directions. Each side first sends a
 // handshake: a two-byte length (big endian), followed by JSON:
 //
-//	test    {"protocol": 1, "module": "v1.2.3", "run": "/tmp/dist-…"}
-//	engine  {"protocol": 1, "module": "v1.2.3", "refused": {"code": "…", "text": "…"}}
+//	test    {"protocol": 2, "module": "v1.2.3", "run": "/tmp/dist-…"}
+//	engine  {"protocol": 2, "module": "v1.2.3", "refused": {"code": "…", "text": "…"}}
 //
 // Frames follow, as package [github.com/distkit/dist/internal/wire] describes them. The test side
 // sends the requests whose names begin with "engine.", and the engine sends the requests that begin
-// with "test.". Their bodies are the structs in protocol.go, in CBOR, as maps keyed by field name.
-// Each response is a map with the key Value, and the key Problem if the request failed.
-//
-// A container engine that adds "services": true to its handshake must also answer the requests in
-// services.go. Other engines support no host names, image builds, resource limits or file access,
-// and their containers have to reach this machine at the Gateway of their network.
-//
-// A pod engine that adds "scheduling": true must honor the resource requests and the timeout of a
-// [PodRequest]. With other engines, dist rejects a configuration that changes any of those settings.
-// Likewise, "patching": true declares that the engine applies the request's patch.
+// with "test.". Their bodies are the structs in protocol.go and services.go, in CBOR, as maps keyed
+// by field name. Each response is a map with the key Value, and the key Problem if the request failed.
 //
 // Descriptor 3 is a second socket. The engine uses it to pass the streams of pods and connections
 // to containers, by SCM_RIGHTS, each with a message: four bytes of length (native endian) and the

@@ -164,11 +164,7 @@ func (e *Engine) say(s Saying) {
 
 // Join creates the network of a cluster, with addresses for its containers.
 func (e *Engine) Join(ctx context.Context, nodes int) (Network, error) {
-	c, err := e.open(ctx)
-	if err != nil {
-		return Network{}, err
-	}
-	return call[Network](ctx, c.conn, methodJoin, "make a network for containers", JoinRequest{nodes})
+	return request[Network](ctx, e, methodJoin, "make a network for containers", JoinRequest{nodes})
 }
 
 // Leave ends a Network.
@@ -181,17 +177,11 @@ func (e *Engine) Leave(n Network) {
 
 // Prepare implements engine.Engine.
 func (e *Engine) Prepare(ctx context.Context, d engine.Directory) error {
-	c, err := e.open(ctx)
-	if err == nil && len(d.Copy) > 0 {
-		err = c.require("copy files into a container")
+	op := "create the volumes of a container"
+	if d.Keep {
+		op = "add files to a container"
 	}
-	if err == nil {
-		method, op := methodPrepare, "create the volumes of a container"
-		if d.Keep { // a separate method, because an older engine would ignore a flag and remove the data
-			method, op = methodAddFiles, "add files to a container"
-		}
-		_, err = call[nothing](ctx, c.conn, method, op, Directory{d.Path, d.Image, d.Files, d.Copy, d.Owner})
-	}
+	_, err := request[nothing](ctx, e, methodPrepare, op, Directory{d.Path, d.Image, d.Files, d.Copy, d.Owner, d.Keep})
 	return err
 }
 
@@ -228,11 +218,6 @@ func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error)
 	r := Command{
 		Dir: c.Dir, Image: c.Container.Image, Path: c.Path, Args: c.Args, Env: c.Env, User: c.Container.User, Log: c.Log, Beside: c.Container.Beside,
 		Probe: c.Container.Probe, Stderr: c.Stderr, Memory: c.Container.Memory, CPUs: c.Container.CPUs,
-	}
-	if r.Stderr != "" || r.Memory > 0 || r.CPUs > 0 {
-		if err := conn.require("use Exec, memory or cpus with a container"); err != nil {
-			return nil, err
-		}
 	}
 	if c.Container.Addr.IsValid() {
 		r.Addr = c.Container.Addr.String()
@@ -365,3 +350,12 @@ func (n *node) Kill() error {
 func (n *node) Pause() error                  { return n.act("pause") }
 func (n *node) Resume() error                 { return n.act("resume") }
 func (n *node) Interrupt(signal string) error { return n.act(signal) }
+
+// request sends a request to the program, which it starts if there is none.
+func request[Out, In any](ctx context.Context, e *Engine, method, op string, in In) (out Out, err error) {
+	c, err := e.open(ctx)
+	if err != nil {
+		return out, err
+	}
+	return call[Out](ctx, c.conn, method, op, in)
+}

@@ -1,7 +1,6 @@
 package plugin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,31 +17,6 @@ type PodMaker struct {
 	Settings func() PodRequest // returns the fields of a request that configure the pod itself; a Path replaces this binary
 }
 
-// A scheduler is an engine of pods that honors CPURequest, MemoryRequest and ScheduleTimeout. It has to say so itself: the source
-// of an older engine may be built with this version of the package.
-type scheduler interface{ HeedsScheduling() }
-
-// A patcher is an engine of pods that applies Patch.
-type patcher interface{ AppliesPatch() }
-
-// The values that engines use if they do not implement scheduler.
-const (
-	fixedCPURequest      = "20m"
-	fixedMemoryRequest   = "32Mi"
-	fixedScheduleTimeout = 30 * time.Second
-)
-
-func (r PodRequest) withDefaults() PodRequest {
-	r.CPURequest = cmp.Or(r.CPURequest, fixedCPURequest)
-	r.MemoryRequest = cmp.Or(r.MemoryRequest, fixedMemoryRequest)
-	r.ScheduleTimeout = cmp.Or(r.ScheduleTimeout, fixedScheduleTimeout)
-	return r
-}
-
-func (r PodRequest) needsScheduler() bool {
-	return r.CPURequest != fixedCPURequest || r.MemoryRequest != fixedMemoryRequest || r.ScheduleTimeout != fixedScheduleTimeout
-}
-
 // podTime is how long it may take to create a pod and pull its image, on top of ScheduleTimeout.
 const podTime = 10 * time.Minute
 
@@ -53,13 +27,7 @@ func (m PodMaker) Pod(ctx context.Context, dir string) (away.Pod, error) {
 	if err != nil {
 		return away.Pod{}, err
 	}
-	r := m.Settings().withDefaults()
-	switch {
-	case r.needsScheduler() && !c.scheduling:
-		return away.Pod{}, failed(op, m.tooOldFor("cpu_request, memory_request and schedule_timeout"))
-	case r.Patch != "" && !c.patching:
-		return away.Pod{}, failed(op, m.tooOldFor("patch"))
-	}
+	r := m.Settings()
 	r.Dir, r.Env = dir, []string{away.EnvAgent + "=" + dir}
 	if r.Path == "" {
 		if r.Path, err = binary(); err != nil {
@@ -86,14 +54,6 @@ func (m PodMaker) Pod(ctx context.Context, dir string) (away.Pod, error) {
 		return away.Pod{}, err
 	}
 	return away.Pod{Name: made.Name, Stream: stream, Lost: func() string { return m.why(made.Name) }}, nil
-}
-
-func (m PodMaker) tooOldFor(keys string) *Problem {
-	return &Problem{
-		Code:    diagnostics.EngineVersion,
-		Text:    "the engine " + m.name + " is too old for " + keys + " in [kubernetes]",
-		Details: []string{"it comes from the module github.com/distkit/dist/engines/kubernetes, or from DIST_ENGINE_KUBERNETES"},
-	}
 }
 
 // whyTime is how long it may take to learn what has happened to a pod.

@@ -12,7 +12,7 @@ import (
 )
 
 // Protocol is the version of the protocol that this file defines.
-const Protocol = 1
+const Protocol = 2
 
 type (
 	greeting struct { // the test side's first message
@@ -24,26 +24,21 @@ type (
 		Protocol int      `json:"protocol"`
 		Module   string   `json:"module"`
 		Refused  *Problem `json:"refused,omitempty"`
-		Services bool     `json:"services,omitempty"` // the engine answers the requests of services.go, and honors the fields there
-
-		Scheduling bool `json:"scheduling,omitempty"` // the engine honors the resource requests and the timeout of a PodRequest
-		Patching   bool `json:"patching,omitempty"`   // the engine applies the Patch of a PodRequest
 	}
 )
 
 // Requests that the test side sends, each with the types of its body and its answer.
 const (
-	methodImage    = "engine.image"    // ImageRequest, Image
-	methodJoin     = "engine.join"     // JoinRequest, Network
-	methodLeave    = "engine.leave"    // LeaveRequest
-	methodPrepare  = "engine.prepare"  // Directory
-	methodAddFiles = "engine.addfiles" // Directory; removes nothing
-	methodDiscard  = "engine.discard"  // DiscardRequest
-	methodRun      = "engine.run"      // Command, Started
-	methodAct      = "engine.act"      // ActRequest, Acted
-	methodPod      = "engine.pod"      // PodRequest, Pod
-	methodWhy      = "engine.why"      // string, the name of a pod that is gone; string
-	methodClose    = "engine.close"    // answered once everything has been removed
+	methodImage   = "engine.image"   // ImageRequest, Image
+	methodJoin    = "engine.join"    // JoinRequest, Network
+	methodLeave   = "engine.leave"   // LeaveRequest
+	methodPrepare = "engine.prepare" // Directory
+	methodDiscard = "engine.discard" // DiscardRequest
+	methodRun     = "engine.run"     // Command, Started
+	methodAct     = "engine.act"     // ActRequest, Acted
+	methodPod     = "engine.pod"     // PodRequest, Pod
+	methodWhy     = "engine.why"     // string, the name of a pod that is gone; string
+	methodClose   = "engine.close"   // answered once everything has been removed
 )
 
 // Requests that the engine sends.
@@ -71,19 +66,19 @@ type (
 	JoinRequest struct{ Nodes int }
 	// A Network is where the containers of a cluster are.
 	Network struct {
-		Gateway string   // for an engine without services: the address at which the containers reach this machine
-		Nodes   []string // addresses for containers
-		Remote  bool     // this machine reaches the containers only through relays: see Wiring
+		Nodes  []string // addresses for containers
+		Remote bool     // this machine reaches the containers only through relays: see Wiring
 	}
 	// A LeaveRequest removes the network that has these addresses, with its containers.
 	LeaveRequest struct{ Nodes []string }
-	// A Directory is a node's own storage. Any previous contents are removed.
+	// A Directory is a node's own storage.
 	Directory struct {
 		Dir   string            // its path in the node, which also identifies the node
 		Image string            // the image's ID
 		Files map[string]string // contents by name, relative to Dir or absolute
 		Copy  map[string]string // from such a name to a file or directory on this machine
 		Owner string            // the user that owns the files; "": the image's default
+		Keep  bool              // the previous contents stay, and only the files that the node lacks are added
 	}
 	// A DiscardRequest removes a node's container and storage.
 	DiscardRequest struct{ Dir string }
@@ -123,13 +118,11 @@ type (
 		CPU       string // the pod's CPU limit: "2", "500m"
 		Memory    string // "1Gi"
 
-		// An engine honors these fields if it says "scheduling" in its first message. An older test binary does not send them;
-		// [Main] then fills in the values that used to be fixed.
 		CPURequest      string        // what the scheduler reserves for the pod: "20m"
 		MemoryRequest   string        // "32Mi"
 		ScheduleTimeout time.Duration // how long the pod may be unschedulable: 30 s
 
-		Patch string // a strategic merge patch for the pod, in YAML or JSON; only for an engine that says "patching"
+		Patch string // a strategic merge patch for the pod, in YAML or JSON
 	}
 	// A Pod is a pod that has begun to run the executable.
 	Pod struct {

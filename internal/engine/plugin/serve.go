@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"os/signal"
 	"sync"
 	"sync/atomic"
 	"syscall"
 
+	"github.com/distkit/dist/internal/sys/sockets"
 	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -41,6 +43,14 @@ type Containers interface {
 	Prepare(ctx context.Context, d Directory) error
 	Discard(ctx context.Context, dir string) error
 	Run(ctx context.Context, c Command) (Process, error)
+
+	Build(ctx context.Context, r BuildRequest, say func(string)) (Image, error)
+	Wire(ctx context.Context, w Wiring) error
+	Dial(ctx context.Context, addr netip.AddrPort) (net.Conn, error)
+	Sockets(ctx context.Context, container netip.Addr) ([]sockets.Entry, error)
+	ReadFile(ctx context.Context, r FileRequest) ([]byte, error) // fs.ErrNotExist if there is none
+	WriteFile(ctx context.Context, r FileRequest) error
+	Survey(ctx context.Context, remove bool) (Survey, error)
 }
 
 // A Process is a process that runs in a container.
@@ -91,9 +101,6 @@ func serve(stream net.Conn, name string, open func(context.Context, string) (Bac
 		w.Refused = problem(err)
 	} else {
 		s.backend = b
-		_, w.Services = b.(services)
-		_, w.Scheduling = b.(scheduler)
-		_, w.Patching = b.(patcher)
 	}
 	if err := wire.Greet(stream, w); err != nil || w.Refused != nil {
 		if s.backend != nil {
@@ -130,7 +137,7 @@ func (s *server) pods(ctx context.Context, b Pods, method string, body []byte) (
 			if err != nil {
 				return Pod{}, err
 			}
-			p, err := b.Pod(ctx, r.withDefaults(), stream)
+			p, err := b.Pod(ctx, r, stream)
 			if err != nil {
 				stream.Close()
 				pass.Close()
@@ -162,10 +169,6 @@ func (s *server) containers(ctx context.Context, b Containers, method string, bo
 		})
 	case methodPrepare:
 		return handle(ctx, body, func(ctx context.Context, d Directory) (nothing, error) { return nothing{}, b.Prepare(ctx, d) })
-	case methodAddFiles:
-		if b, ok := b.(fileAdder); ok {
-			return handle(ctx, body, func(ctx context.Context, d Directory) (nothing, error) { return nothing{}, b.AddFiles(ctx, d) })
-		}
 	case methodDiscard:
 		return handle(ctx, body, func(ctx context.Context, r DiscardRequest) (nothing, error) {
 			return nothing{}, b.Discard(ctx, r.Dir)
@@ -187,7 +190,7 @@ func (s *server) containers(ctx context.Context, b Containers, method string, bo
 	case methodClose:
 		return handle(ctx, body, func(context.Context, nothing) (nothing, error) { return nothing{}, b.Close() })
 	}
-	return s.services(ctx, method, body)
+	return s.services(ctx, b, method, body)
 }
 
 // sayer returns a function that sends progress messages with a number to the test side.
@@ -217,9 +220,4 @@ func (s *server) run(ctx context.Context, c Command) (Started, error) {
 // tell sends a message to the test side, which may be gone.
 func (s *server) tell(method string, v any) {
 	wire.Ask[nothing](context.Background(), s.conn, method, v)
-}
-
-// A fileAdder is a Backend that can give a prepared node the files that it lacks.
-type fileAdder interface {
-	AddFiles(context.Context, Directory) error
 }

@@ -14,10 +14,9 @@ import (
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/sys/mux"
 	"github.com/distkit/dist/internal/sys/sockets"
-	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// Requests that an engine of containers answers if its welcome says "services".
+// Requests for the images, networks and files of containers.
 const (
 	methodBuild     = "engine.build"     // BuildRequest, Image
 	methodWire      = "engine.wire"      // Wiring
@@ -80,47 +79,35 @@ type (
 	}
 )
 
-// services is the optional part of a [Containers] backend.
-type services interface {
-	Build(ctx context.Context, r BuildRequest, say func(string)) (Image, error)
-	Wire(ctx context.Context, w Wiring) error
-	Dial(ctx context.Context, addr netip.AddrPort) (net.Conn, error)
-	Sockets(ctx context.Context, container netip.Addr) ([]sockets.Entry, error)
-	ReadFile(ctx context.Context, r FileRequest) ([]byte, error) // fs.ErrNotExist if there is none
-	WriteFile(ctx context.Context, r FileRequest) error
-	Survey(ctx context.Context, remove bool) (Survey, error)
-}
-
-func (s *server) services(ctx context.Context, method string, body []byte) ([]byte, error) {
-	if b, ok := s.backend.(services); ok {
-		switch method {
-		case methodBuild:
-			return handle(ctx, body, func(ctx context.Context, r BuildRequest) (Image, error) { return b.Build(ctx, r, s.sayer(r.Say)) })
-		case methodWire:
-			return handle(ctx, body, func(ctx context.Context, w Wiring) (nothing, error) { return nothing{}, b.Wire(ctx, w) })
-		case methodDial:
-			return handle(ctx, body, s.dial)
-		case methodSockets:
-			return handle(ctx, body, b.Sockets)
-		case methodReadFile:
-			return handle(ctx, body, func(ctx context.Context, r FileRequest) (contents, error) {
-				data, err := b.ReadFile(ctx, r)
-				if errors.Is(err, fs.ErrNotExist) {
-					return contents{Missing: true}, nil
-				}
-				return contents{Data: data}, err
-			})
-		case methodWriteFile:
-			return handle(ctx, body, func(ctx context.Context, r FileRequest) (nothing, error) { return nothing{}, b.WriteFile(ctx, r) })
-		case methodSurvey:
-			return handle(ctx, body, b.Survey)
-		}
+// services answers the requests of this file.
+func (s *server) services(ctx context.Context, b Containers, method string, body []byte) ([]byte, error) {
+	switch method {
+	case methodBuild:
+		return handle(ctx, body, func(ctx context.Context, r BuildRequest) (Image, error) { return b.Build(ctx, r, s.sayer(r.Say)) })
+	case methodWire:
+		return handle(ctx, body, func(ctx context.Context, w Wiring) (nothing, error) { return nothing{}, b.Wire(ctx, w) })
+	case methodDial:
+		return handle(ctx, body, s.dial)
+	case methodSockets:
+		return handle(ctx, body, b.Sockets)
+	case methodReadFile:
+		return handle(ctx, body, func(ctx context.Context, r FileRequest) (contents, error) {
+			data, err := b.ReadFile(ctx, r)
+			if errors.Is(err, fs.ErrNotExist) {
+				return contents{Missing: true}, nil
+			}
+			return contents{Data: data}, err
+		})
+	case methodWriteFile:
+		return handle(ctx, body, func(ctx context.Context, r FileRequest) (nothing, error) { return nothing{}, b.WriteFile(ctx, r) })
+	case methodSurvey:
+		return handle(ctx, body, b.Survey)
 	}
 	return nil, fmt.Errorf("an engine of containers does not answer %q", method)
 }
 
 func (s *server) dial(ctx context.Context, addr netip.AddrPort) (dialed, error) {
-	conn, err := s.backend.(services).Dial(ctx, addr)
+	conn, err := s.backend.(Containers).Dial(ctx, addr)
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return dialed{Errno: int(errno)}, nil
 	}
@@ -137,37 +124,17 @@ func (s *server) dial(ctx context.Context, addr netip.AddrPort) (dialed, error) 
 	return d, s.pass(d.Stream, pass)
 }
 
-// require returns an error if the program has no services, which op needs.
-func (c *connection) require(op string) error {
-	if c.services {
-		return nil
-	}
-	return failed(op, &Problem{Code: diagnostics.EngineVersion, Text: "the engine's program is older than this version of dist, and cannot " + op})
-}
-
-// service sends one of the requests of this file.
-func service[Out, In any](ctx context.Context, e *Engine, method, op string, in In) (out Out, err error) {
-	c, err := e.open(ctx)
-	if err == nil {
-		err = c.require(op)
-	}
-	if err != nil {
-		return out, err
-	}
-	return call[Out](ctx, c.conn, method, op, in)
-}
-
 // Build returns the image of a Dockerfile. say and the error are as with [Engine.Image].
 func (e *Engine) Build(ctx context.Context, r BuildRequest, say func(string)) (Image, error) {
 	number, done := e.listen(say)
 	defer done()
 	r.Say = number
-	return service[Image](ctx, e, methodBuild, "build "+r.Dockerfile, r)
+	return request[Image](ctx, e, methodBuild, "build "+r.Dockerfile, r)
 }
 
 // Wire connects the nodes of a cluster whose containers have addresses from [Engine.Join].
 func (e *Engine) Wire(ctx context.Context, w Wiring) error {
-	_, err := service[nothing](ctx, e, methodWire, "connect the containers of a cluster", w)
+	_, err := request[nothing](ctx, e, methodWire, "connect the containers of a cluster", w)
 	return err
 }
 
@@ -234,7 +201,7 @@ func (e *Engine) Sockets(container netip.Addr) (all []sockets.Entry) {
 
 // ReadFile implements engine.FileEngine.
 func (e *Engine) ReadFile(ctx context.Context, d engine.Directory, name string) ([]byte, error) {
-	c, err := service[contents](ctx, e, methodReadFile, "read a file in a container", FileRequest{Dir: d.Path, Name: name})
+	c, err := request[contents](ctx, e, methodReadFile, "read a file in a container", FileRequest{Dir: d.Path, Name: name})
 	if c.Missing {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: syscall.ENOENT}
 	}
@@ -243,11 +210,11 @@ func (e *Engine) ReadFile(ctx context.Context, d engine.Directory, name string) 
 
 // WriteFile implements engine.FileEngine.
 func (e *Engine) WriteFile(ctx context.Context, d engine.Directory, name string, data []byte, perm fs.FileMode) error {
-	_, err := service[nothing](ctx, e, methodWriteFile, "write a file in a container", FileRequest{d.Path, name, data, perm})
+	_, err := request[nothing](ctx, e, methodWriteFile, "write a file in a container", FileRequest{d.Path, name, data, perm})
 	return err
 }
 
 // Survey describes the daemon and what dead runs have left there, and removes those leftovers if remove is set.
 func (e *Engine) Survey(ctx context.Context, remove bool) (Survey, error) {
-	return service[Survey](ctx, e, methodSurvey, "look for containers that are left over", remove)
+	return request[Survey](ctx, e, methodSurvey, "look for containers that are left over", remove)
 }
