@@ -2,7 +2,6 @@ package analyzer
 
 import (
 	"reflect"
-	"slices"
 
 	"golang.org/x/tools/go/analysis"
 )
@@ -36,9 +35,6 @@ func init() {
 	for _, f := range Findings {
 		enabled[f.Code] = Analyzer.Flags.Bool(string(f.Code), !f.Guess, "report: "+f.Title)
 	}
-	for _, code := range retired {
-		Analyzer.Flags.Bool(string(code), false, "does nothing: tests report it when they run")
-	}
 }
 
 // enabled has a flag for each finding: -dist.CODE=false switches it off, -dist.CODE
@@ -71,10 +67,8 @@ func report(pass *analysis.Pass, d analysis.Diagnostic) {
 	pass.Report(d)
 }
 
-// known reports whether there is, or was, a finding of this name.
-func known(name string) bool {
-	return enabled[Code(name)] != nil || slices.Contains(retired, Code(name))
-}
+// known reports whether there is a finding of this name.
+func known(name string) bool { return enabled[Code(name)] != nil }
 
 // isOn reports whether a finding of this name would be reported.
 func isOn(code Code) bool {

@@ -59,18 +59,6 @@ const (
 	StaleBootstrap = Code("stalebootstrap")
 )
 
-// Nothing is reported under these names any more: a test that runs says the same,
-// and knows it for certain.
-const (
-	EndedTest   = Code("endedtest")
-	SharedFault = Code("sharedfault")
-	ExitOnNode  = Code("exitonnode")
-	NoContext   = Code("nocontext")
-)
-
-// retired are the names whose flags are accepted, and do nothing.
-var retired = []Code{EndedTest, SharedFault, ExitOnNode, NoContext}
-
 // findings are what one of the three analyzers has to say.
 type findings []analysis.Diagnostic
 

@@ -1,7 +1,7 @@
 // Bench measures what this module costs, side by side with the least that the
 // same machine could do.
 //
-//	go run ./bench [-run regexp] [-rounds n] [-count n] [-package dir] [-program name@dir] [-race] [-json]
+//	go run ./bench [-run regexp] [-rounds n] [-count n] [-package dir] [-program name@dir] [-race]
 //	go run ./bench -run 'distgen|vet' -rounds 9
 //
 // # Values and floors

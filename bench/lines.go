@@ -14,7 +14,6 @@ import (
 // A sample is one round of one line, in nanoseconds or bytes.
 type sample struct {
 	ours, floor float64
-	p95         float64 // of ours, if the round has many operations; otherwise 0
 }
 
 // A line is one thing that is measured.
@@ -235,7 +234,7 @@ var lines = slices.Concat([]line{
 func one(j suite.Job) func(context.Context, *place, int) (sample, error) {
 	return inBinary(func(ctx context.Context, b *binary, _ int) (sample, error) {
 		s, err := b.do(ctx, j)
-		return sample{s.Ours, s.Floor, s.P95}, err
+		return sample{s.Ours, s.Floor}, err
 	})
 }
 
@@ -253,9 +252,6 @@ func apart(ours, floor suite.Job) func(context.Context, *place, int) (sample, er
 				return s, err
 			}
 			*to = got.Ours
-			if to == &s.ours {
-				s.p95 = got.P95
-			}
 		}
 		return s, nil
 	})

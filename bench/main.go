@@ -45,7 +45,6 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	count := flags.Int("count", 1, "measure and print all lines `n` times, for benchstat")
 	pkg := flags.String("package", "", "measure in the test binary of the package in this `directory` (default: the raft example)")
 	program := flags.String("program", "etcd@examples/etcd", "measure lease_kept with this `program@directory` of a distributed.toml")
-	asJSON := flags.Bool("json", false, "print one JSON object per line (deprecated: benchstat reads the default format)")
 	race := flags.Bool("race", false, "build the test binary with the race detector")
 	if err := flags.Parse(args); err != nil {
 		if err == flag.ErrHelp {
@@ -55,18 +54,16 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	}
 	re, err := regexp.Compile(*pattern)
 	if err != nil || flags.NArg() > 0 || *rounds < 1 || *count < 1 {
-		fmt.Fprintln(stderr, "usage: bench [-run regexp] [-rounds n] [-count n] [-package dir] [-program name@dir] [-race] [-json]")
+		fmt.Fprintln(stderr, "usage: bench [-run regexp] [-rounds n] [-count n] [-package dir] [-program name@dir] [-race]")
 		return errUsage
 	}
 	selected := slices.DeleteFunc(slices.Clone(lines), func(l line) bool { return !re.MatchString(l.name) })
 	if len(selected) == 0 {
 		return fmt.Errorf("no line matches %q", *pattern)
 	}
-	in := place{pkg: *pkg, race: *race, program: *program, json: *asJSON}
+	in := place{pkg: *pkg, race: *race, program: *program}
 	defer in.remove()
-	if !*asJSON {
-		fmt.Fprintf(stdout, "goos: %s\ngoarch: %s\n# %s, %d CPUs\n", runtime.GOOS, runtime.GOARCH, runtime.Version(), runtime.NumCPU())
-	}
+	fmt.Fprintf(stdout, "goos: %s\ngoarch: %s\n# %s, %d CPUs\n", runtime.GOOS, runtime.GOARCH, runtime.Version(), runtime.NumCPU())
 	for range *count {
 		if err := in.measure(ctx, selected, *rounds, stdout, stderr); err != nil {
 			return err
@@ -90,9 +87,7 @@ func (p *place) measure(ctx context.Context, selected []line, rounds int, stdout
 				samples = append(samples, s)
 			}
 		}
-		if len(samples) > 0 && p.json {
-			err = errors.Join(err, l.printJSON(stdout, samples))
-		} else if len(samples) > 0 {
+		if len(samples) > 0 {
 			l.print(stdout, samples)
 		}
 		var missing errMissing
@@ -139,7 +134,6 @@ func quantile(values []float64, q float64) float64 {
 type place struct {
 	pkg     string
 	race    bool
-	json    bool
 	program string // of kept: "name@directory"
 	kept    *kept
 	binary  *binary
@@ -188,7 +182,7 @@ func onDisk(j suite.Job) func(context.Context, *place, int) (sample, error) {
 			p.disks = b
 		}
 		s, err := p.disks.do(ctx, j)
-		return sample{s.Ours, s.Floor, s.P95}, err
+		return sample{s.Ours, s.Floor}, err
 	}
 }
 

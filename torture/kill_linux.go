@@ -56,8 +56,8 @@ func look(pid int, mark string) (v victim, ok bool) {
 		v.role = "program"
 	case base == "sleep":
 		v.role = "stray"
-	case base == "dist":
-		v.role = "dist"
+	case base == "distkit":
+		v.role = "distkit"
 	case base == "go":
 		v.role = "go"
 	case isNode:
@@ -67,7 +67,7 @@ func look(pid int, mark string) (v victim, ok bool) {
 	case strings.HasSuffix(base, ".test"):
 		v.role = "test"
 	}
-	if v.role == "test" || v.role == "go" || v.role == "dist" {
+	if v.role == "test" || v.role == "go" || v.role == "distkit" {
 		// Between fork and exec a child is its parent by all that can be seen, shares
 		// its memory, and had better not get a signal that nobody sends it.
 		if p, ok := host.Stat(pid); ok && slices.Equal(host.Arguments(p.PPID), args) {

@@ -42,7 +42,7 @@ func (b *binaries) file(name string) string { return filepath.Join(b.dir, name) 
 func (b *binaries) build(ctx context.Context, s schedule) error {
 	names := []string{"mix.test", "server", s.Package + ".test"}
 	if s.Form == "dist test" {
-		names = append(names, "dist")
+		names = append(names, "distkit")
 	}
 	for _, name := range names {
 		if b.built[name] {
@@ -55,7 +55,7 @@ func (b *binaries) build(ctx context.Context, s schedule) error {
 		if b.race && name != "server" {
 			args = append(args, "-race")
 		}
-		pkg := map[string]string{"mix.test": "./torture/mix", "ownmain.test": "./torture/ownmain", "server": "./testdata/programs/server", "dist": "./cmd/dist"}[name]
+		pkg := map[string]string{"mix.test": "./torture/mix", "ownmain.test": "./torture/ownmain", "server": "./testdata/programs/server", "distkit": "./cmd/distkit"}[name]
 		cmd := exec.CommandContext(ctx, "go", append(args, pkg)...)
 		cmd.Dir = b.module
 		if out, err := cmd.CombinedOutput(); err != nil {
@@ -128,7 +128,7 @@ func (w *world) command(ctx context.Context, s schedule) *exec.Cmd {
 	case "go test":
 		argv = append([]string{"go", "test"}, append(flags("-"), "./torture/"+s.Package)...)
 	case "dist test":
-		argv = append([]string{w.file("dist"), "test"}, append(flags("-"), "./torture/"+s.Package)...)
+		argv = append([]string{w.file("distkit"), "test"}, append(flags("-"), "./torture/"+s.Package)...)
 	default:
 		argv = append([]string{w.file(s.Package + ".test")}, flags("-test.")...)
 	}
@@ -298,7 +298,7 @@ func (w *world) judge(s schedule, runs []*run, ended map[string]bool) (wrong []s
 		o := parse(r.out.String())
 		outcomes = append(outcomes, o)
 		wrong = append(wrong, judge(s, o, r.err.String(), ended)...)
-		cut := ended["test"] || ended["go"] || ended["dist"]
+		cut := ended["test"] || ended["go"] || ended["distkit"]
 		exit, isExit := errors.AsType[*exec.ExitError](r.ended)
 		switch {
 		case r.ended == nil && len(o.failed) > 0:
@@ -326,7 +326,7 @@ func (w *world) judge(s schedule, runs []*run, ended map[string]bool) (wrong []s
 // reaper, so that the next one removes its files.
 func (w *world) after(ctx context.Context, s schedule, ended map[string]bool, early bool) (wrong []string) {
 	left := func() []string { return append(processesLeft(w.mark), filesLeft(w)...) }
-	if ended["dist"] || ended["go"] {
+	if ended["distkit"] || ended["go"] {
 		// They run to their end, and nobody waits for them.
 		if running := eventually(testTimeout, func() []string { return processesLeft(w.mark) }); len(running) > 0 {
 			return append(running, "though the command above has been killed")
@@ -334,7 +334,7 @@ func (w *world) after(ctx context.Context, s schedule, ended map[string]bool, ea
 	}
 	switch {
 	case ended["reaper"]:
-	case ended["dist"], early && (ended["test"] || ended["go"]):
+	case ended["distkit"], early && (ended["test"] || ended["go"]):
 		wrong = append(wrong, eventually(settles, func() []string { return processesLeft(w.mark) })...)
 	default:
 		wrong = append(wrong, eventually(settles, left)...)
@@ -350,8 +350,8 @@ func (w *world) after(ctx context.Context, s schedule, ended map[string]bool, ea
 	if err != nil || bytes.Contains(out, []byte("waiting:")) || bytes.Count(out, []byte("--- PASS")) != 3 {
 		wrong = append(wrong, fmt.Sprintf("the next run: %v\n%s", err, out))
 	}
-	if ended["dist"] {
-		cmd := exec.CommandContext(ctx, w.file("dist"), "clean")
+	if ended["distkit"] {
+		cmd := exec.CommandContext(ctx, w.file("distkit"), "clean")
 		cmd.Env, cmd.Dir = w.environ(s), w.module
 		if out, err := cmd.CombinedOutput(); err != nil {
 			wrong = append(wrong, fmt.Sprintf("dist clean: %v\n%s", err, out))

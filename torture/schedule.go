@@ -84,7 +84,7 @@ func plan(seed uint64, round int, only string) schedule {
 			victims = append(victims, "go", "go")
 		}
 		if s.Form == "dist test" {
-			victims = append(victims, "dist", "dist")
+			victims = append(victims, "distkit", "distkit")
 		}
 		for range 1 + r.IntN(3) {
 			s.Kills = append(s.Kills, kill{pick(r, victims...), pick(r, "KILL", "KILL", "TERM", "INT", "STOP"), moment(r, s), r.Uint64()})

@@ -60,7 +60,7 @@ func TestPlan(t *testing.T) {
 			seen[k.Victim], seen[k.Signal] = true, true
 		}
 	}
-	for _, want := range strings.Fields("none kill disk descriptors processes hog crowd binary mix ownmain test node program reaper go dist KILL TERM INT STOP") {
+	for _, want := range strings.Fields("none kill disk descriptors processes hog crowd binary mix ownmain test node program reaper go distkit KILL TERM INT STOP") {
 		if !seen[want] {
 			t.Errorf("no round has %s", want)
 		}

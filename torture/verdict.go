@@ -70,7 +70,7 @@ func judge(s schedule, o outcome, stderr string, ended map[string]bool) (wrong [
 	if ended["node"] || ended["program"] {
 		allowed = append(allowed, nodeKilled)
 	}
-	if ended["dist"] || ended["program"] {
+	if ended["distkit"] || ended["program"] {
 		allowed = append(allowed, ownerKilled)
 	}
 	for _, test := range slices.Sorted(maps.Keys(o.failed)) {

@@ -80,6 +80,5 @@ const (
 type Sample struct {
 	Ours  float64 `json:",omitempty"`
 	Floor float64 `json:",omitempty"`
-	P95   float64 `json:",omitempty"` // of ours, where one sample is the median of many
 	PIDs  []int   `json:",omitempty"` // of the nodes, from Hold
 }

@@ -248,7 +248,7 @@ func spoken(t *testing.T) {
 		}
 		all = append(all, times...)
 	}
-	emit(Sample{Ours: median(all[job.Calls:]), P95: p95(all[job.Calls:])})
+	emit(Sample{Ours: median(all[job.Calls:])})
 }
 
 // faults measures how long it takes until a network is parted, or whole again,
@@ -294,5 +294,5 @@ func faults(t *testing.T) {
 	if job.Kind == Heal {
 		cut = heal
 	}
-	emit(Sample{Ours: median(cut), P95: p95(cut), Floor: median(floor)})
+	emit(Sample{Ours: median(cut), Floor: median(floor)})
 }

@@ -119,7 +119,7 @@ func leases(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	emit(Sample{Ours: median(ours), P95: p95(ours), Floor: median(floor)})
+	emit(Sample{Ours: median(ours), Floor: median(floor)})
 }
 
 // stops measures the end of a lease, from the end of the test that has it.
@@ -161,5 +161,5 @@ func stops(t *testing.T) {
 		wg.Wait()
 		floor = append(floor, since(start))
 	}
-	emit(Sample{Ours: median(ours), P95: p95(ours), Floor: median(floor)})
+	emit(Sample{Ours: median(ours), Floor: median(floor)})
 }

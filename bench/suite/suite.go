@@ -249,13 +249,7 @@ func inTurns(t *testing.T, ours, floor func() ([]float64, error)) {
 			all[which] = append(all[which], times...)
 		}
 	}
-	emit(Sample{Ours: median(all[0]), P95: p95(all[0]), Floor: median(all[1])})
-}
-
-// p95 returns the 95th percentile of v, which it sorts.
-func p95(v []float64) float64 {
-	slices.Sort(v)
-	return v[len(v)*95/100]
+	emit(Sample{Ours: median(all[0]), Floor: median(all[1])})
 }
 
 // median sorts what it is given.

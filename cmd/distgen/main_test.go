@@ -9,9 +9,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/distkit/dist/cmd/internal/script"
 	"github.com/distkit/dist/generator"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/script"
 )
 
 func TestMain(m *testing.M) {

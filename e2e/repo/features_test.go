@@ -35,8 +35,8 @@ var features = []struct{ feature, pkg, test string }{
 	{"preemption, which finds races", "e2e", "TestKinds/links"},
 	{"distgen", "cmd/distgen", "generate.txtar"},
 	{"distvet", "cmd/distvet", "alone.txtar"},
-	{"distkit renders reports", "cmd/dist", "report.txtar"},
-	{"distkit manages clusters", "cmd/dist", "directory.txtar"},
+	{"distkit renders reports", "cmd/distkit", "report.txtar"},
+	{"distkit manages clusters", "cmd/distkit", "directory.txtar"},
 
 	// Simulated trials need a second build of the standard library, so only their kernel has quick tests.
 

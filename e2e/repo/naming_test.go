@@ -24,7 +24,7 @@ func TestDocumentsAndMessagesSayDistkit(t *testing.T) {
 	t.Chdir(root)
 	for text, want := range map[string]bool{
 		"run `go tool dist report`": true, `"dist %s: %v"`: true, `"\ndist up: waits"`: true,
-		"go tool distkit report": false, "dist reports it": false, "go run ./cmd/dist test": false,
+		"go tool distkit report": false, "dist reports it": false,
 	} {
 		if got := oldCommand.MatchString(text); got != want {
 			t.Errorf("oldCommand matches %q: %t, want %t", text, got, want)

@@ -67,7 +67,7 @@ func (in *Injector) seed(k *Kind, op *Op) (uint64, error) {
 			in.test = NewSeeds(seed, 0)
 		}
 		op.Seed = in.test.next(*op)
-		if op.Kind == Loss || op.Kind == PowerOff { // a DIST_SEED from an earlier release must still lose the same data
+		if op.Kind == Loss || op.Kind == PowerOff { // a DIST_SEED that a user has kept must go on losing the same data
 			in.numbered++
 			op.Seed = in.test.seed + in.numbered
 		}

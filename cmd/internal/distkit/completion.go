@@ -49,9 +49,9 @@ _dist() {
 		fi
 	done < <("${COMP_WORDS[0]}" ` + completing + ` "${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
 }
-complete -F _dist dist distkit
+complete -F _dist distkit
 `,
-	"zsh": `#compdef dist distkit
+	"zsh": `#compdef distkit
 _dist() {
 	local -a lines
 	lines=("${(@f)$("${words[1]}" ` + completing + ` "${(@)words[2,CURRENT]}" 2>/dev/null)}")
@@ -61,7 +61,7 @@ _dist() {
 	fi
 	compadd -- "${(@)lines:#}"
 }
-compdef _dist dist distkit
+compdef _dist distkit
 `,
 	"fish": `# fish completion for distkit
 function __dist_complete
@@ -74,7 +74,6 @@ function __dist_complete
 		end
 	end
 end
-complete -c dist -f -a '(__dist_complete)'
 complete -c distkit -f -a '(__dist_complete)'
 `,
 }

@@ -1,6 +1,5 @@
 // Package distkit implements the distkit command, which runs distributed tests and inspects their
-// clusters and results. It is built under two names: cmd/distkit, which go tool finds, and
-// cmd/dist.
+// clusters and results.
 //
 // Each subcommand has its own file. Information about tests comes from packages generator and
 // runtime/manager; this package makes no decisions about them.

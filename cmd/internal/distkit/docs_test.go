@@ -38,7 +38,7 @@ const preamble = `<!-- Generated from the help texts of the commands. DO NOT EDI
 # Commands
 
 Plain ` + "`go test`" + ` needs none of these commands. dist is not published yet: the [README](../../README.md#use-it-in-your-module) shows how to add them to your module from a checkout.
-To put ` + "`distkit`" + ` on your PATH, run ` + "`go install ./cmd/distkit`" + ` in the checkout. ` + "`cmd/dist`" + ` builds the same command under the name dist, but ` + "`go tool dist`" + ` runs Go's own tool of that name.
+To put ` + "`distkit`" + ` on your PATH, run ` + "`go install ./cmd/distkit`" + ` in the checkout.
 
 Flags can appear anywhere on the command line. The exit status is 0 on success, 1 if tests or checks failed, 2 for errors in usage or environment.
 All distkit commands below except ` + "`search`, `merge`, `preset`, `completion` and `help` take `-json`" + `, and then print JSON on standard output. Field names are stable, fields may be added, and empty fields are omitted.

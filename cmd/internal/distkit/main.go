@@ -184,9 +184,6 @@ func run(ctx context.Context, args []string, s streams) int {
 // asCalled puts into a text the name by which the user can call this command. In
 // texts that is "go tool distkit", which works wherever go.mod has the tool.
 func asCalled(text string) string {
-	if name := installedAs(); name != "" {
-		return strings.NewReplacer("go tool distkit", name, "distkit ", name+" ").Replace(text)
-	}
 	return strings.ReplaceAll(text, "go tool distkit", ownCommand())
 }
 

@@ -20,9 +20,9 @@ import (
 
 	"github.com/creack/pty"
 
-	"github.com/distkit/dist/cmd/internal/script"
 	"github.com/distkit/dist/generator"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/script"
 	"github.com/distkit/dist/runtime"
 )
 

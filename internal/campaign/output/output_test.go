@@ -26,7 +26,7 @@ import (
 	"github.com/distkit/dist/internal/sys/rerun"
 )
 
-// staleRead is how a workload reports an anomaly. The tutorial's test in cmd/dist checks the same with a real one.
+// staleRead is how a workload reports an anomaly. The tutorial's test in cmd/distkit checks the same with a real one.
 const staleRead = `a_test.go:18: workload: invalid (register, linearizable): stale read
   the value 5 was observed after 21 had replaced it, and nothing wrote it again
   1. client 2 on node-3, 0.000682s–0.028724s: write(1, 5)

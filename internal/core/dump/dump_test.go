@@ -23,9 +23,9 @@ example.com/helpers/wait.(*Leader).Until(0xc00001, {0x5a, 0x3})
 	/src/wait/leader.go:33 +0x18
 example.com/raft.startReplica({0x7f, 0xc0}, {{0x1, 0x2}})
 	/src/raft/raft_test.go:45 +0x18
-github.com/distkit/dist/runtime.Func[...].func1({0x1, 0x2})
+github.com/distkit/dist/internal/node/functions.Func[...].func1({0x1, 0x2})
 	/dist/runtime/table.go:55 +0x18
-github.com/distkit/dist/runtime.(*nodeSide).call(0xc0, {0x1, 0x2})
+github.com/distkit/dist/internal/node.(*nodeSide).call(0xc0, {0x1, 0x2})
 	/dist/runtime/node.go:120 +0x18
 github.com/distkit/dist/internal/wire.(*Conn).serve(0xc0)
 	/dist/internal/wire/conn.go:310 +0x18
@@ -43,9 +43,9 @@ time.Sleep(0x5)
 	/usr/local/go/src/runtime/time.go:300 +0x18
 raft.step(0x1)
 	/src/raft/b_test.go:7 +0x18
-github.com/distkit/dist/runtime.Func[...].func1(...)
+github.com/distkit/dist/internal/node/functions.Func[...].func1(...)
 	/dist/runtime/table.go:55
-github.com/distkit/dist/runtime.(*nodeSide).call(0xc0)
+github.com/distkit/dist/internal/node.(*nodeSide).call(0xc0)
 	/dist/runtime/node.go:120 +0x18
 
 goroutine 26 [semacquire]:
@@ -53,7 +53,7 @@ internal/poll.runtime_Semacquire(0xc0)
 	/usr/local/go/src/runtime/sema.go:71 +0x18
 example.com/raft.open.func2()
 	/src/raft/raft_test.go:70 +0x18
-github.com/distkit/dist/runtime.protect(0xc0)
+github.com/distkit/dist/internal/node.protect(0xc0)
 	/dist/runtime/local.go:200 +0x18
 github.com/distkit/dist/runtime.(*Local).end(0xc0)
 	/dist/runtime/local.go:190 +0x18
@@ -67,9 +67,9 @@ runtime.Goexit()
 	/usr/local/go/src/runtime/panic.go:694 +0x18
 raft.has(0x1)
 	/src/raft/b_test.go:9 +0x18
-github.com/distkit/dist/runtime.Func[...].func1(...)
+github.com/distkit/dist/internal/node/functions.Func[...].func1(...)
 	/dist/runtime/table.go:55
-github.com/distkit/dist/runtime.(*nodeSide).call(0xc0)
+github.com/distkit/dist/internal/node.(*nodeSide).call(0xc0)
 	/dist/runtime/node.go:120 +0x18
 
 goroutine 28 [sync.Mutex.Lock, 2 minutes]:

@@ -49,18 +49,11 @@ const (
 	guardPackage stack.Symbol = "catch"
 )
 
-// The same frames in the stacks of earlier releases. They name no current code, so they are untyped.
-const (
-	oldServingFrame = "runtime.(*nodeSide).call"
-	oldWrapperFrame = "runtime.Func[...]"
-	oldCleanupFrame = "runtime.protect"
-)
-
-func isServing(f stack.Frame) bool { return f.Is(servingFrame) || f.Is(oldServingFrame) }
-func isCleanup(f stack.Frame) bool { return f.Is(cleanupFrame) || f.Is(oldCleanupFrame) }
+func isServing(f stack.Frame) bool { return f.Is(servingFrame) }
+func isCleanup(f stack.Frame) bool { return f.Is(cleanupFrame) }
 
 func isWrapper(f stack.Frame) bool {
-	return f.Within(wrapperPackage) || f.Within(guardPackage) || f.Within(oldWrapperFrame)
+	return f.Within(wrapperPackage) || f.Within(guardPackage)
 }
 
 // testFrames returns the part of a goroutine's stack that belongs to the test: to a function

@@ -6,7 +6,7 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// Released packages have aliases of the types in this file, so their fields and JSON are permanent.
+// The JSON of the types in this file is what distkit ps -json prints, so its field names are permanent.
 
 // Info describes a cluster.
 type Info struct {

@@ -30,7 +30,6 @@ func (b *build) version(ctx context.Context) (*version, error) {
 	if path, _ := b.p.Source(); strings.HasPrefix(path, ".") {
 		return b.revision(ctx)
 	}
-	// The prefix rules out executables that earlier releases built without the module's directives.
 	return &version{id: "replace " + strings.Join(b.o.With, " "), fetch: b.getModule}, nil
 }
 

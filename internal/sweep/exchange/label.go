@@ -3,7 +3,6 @@ package exchange
 import (
 	"cmp"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,10 +24,10 @@ var patterns = sync.OnceValue(func() (p struct{ statement, line, command, handle
 })
 
 // Label describes the request in one short line of printable text, which tells it from the service's other commands.
-func (e *Exchange) Label() string { return e.labelWith(e.wording.String(), protocol.Conceal) }
+func (e *Exchange) Label() string { return e.labelWith(e.wording.String()) }
 
 // Name is like Label, but may be the same for different commands. Replay commands depend on it.
-func (e *Exchange) Name() string { return e.labelWith(e.label, protocol.Conceal) }
+func (e *Exchange) Name() string { return e.labelWith(e.label) }
 
 // A wording is the result of protocol.Wording.
 type wording struct {
@@ -65,14 +64,11 @@ func (t *Tap) word(commands []protocol.Command, id string) (w wording) {
 	return w
 }
 
-// LabelContains reports whether text is part of the label, or of one that earlier releases printed and tests may still name.
-func (e *Exchange) LabelContains(text string) bool {
-	labels := []string{e.Label(), e.Name(), e.labelWith(protocol.Shorten(e.commands), protocol.Redact)}
-	return slices.ContainsFunc(labels, func(label string) bool { return strings.Contains(label, text) })
-}
+// LabelContains reports whether text is part of the label.
+func (e *Exchange) LabelContains(text string) bool { return strings.Contains(e.Label(), text) }
 
-// labelWith completes the label of the request's commands. In an unknown protocol, it guesses those, and passes them to hide.
-func (e *Exchange) labelWith(label string, hide func(string) string) string {
+// labelWith completes the label of the request's commands. In an unknown protocol, it guesses those.
+func (e *Exchange) labelWith(label string) string {
 	fallback := plural.Of(e.Size, "byte")
 	switch {
 	case e.Size == 0:
@@ -85,7 +81,7 @@ func (e *Exchange) labelWith(label string, hide func(string) string) string {
 		fallback += " with " + idMark
 	}
 	if e.protocol == "" {
-		label = gist(e.text, hide)
+		label = gist(e.text, protocol.Conceal)
 	}
 	if label = cmp.Or(label, fallback); e.Pushed && e.Size > 0 {
 		return "waiting in " + label

@@ -52,11 +52,6 @@
 // nodes is not limited, and [Request.Warn] is told once in a process: tests are worth
 // more than the limit.
 //
-// # Several releases
-//
-// The first release kept a table in a file. Its test binaries and those of later releases
-// do not see each other: where both run at once, each kind has an allowance of its own.
-//
 // # Several users
 //
 // The files of other users cannot be believed, so each user has an allowance of

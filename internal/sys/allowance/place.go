@@ -27,8 +27,7 @@ func Place() (string, error) {
 	return machine, nil
 }
 
-// machinePrefix begins the name of each machine's directory. In the first release that
-// was only its first letter.
+// machinePrefix begins the name of each machine's directory.
 const machinePrefix = "machine-"
 
 // machineID tells this machine, as it runs now, from others that share the

@@ -42,10 +42,9 @@ func TestNext(t *testing.T) {
 //dist:ignore nearmiss an example
 func TestProse(t *testing.T) {}
 
-// Switched off, or gone.
+// Switched off.
 //
 //dist:ignore otherprocess nothing is reported unless somebody asks
-//dist:ignore exitonnode nothing is reported any more
 func TestOff(t *testing.T) {}
 
 //dist:ignore // want `ignore without the name of a finding: write //dist:ignore CODE reason`
