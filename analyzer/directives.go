@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 
+	"github.com/distkit/dist/internal/directive"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/requirement/directive"
 )
 
 // A statement is what the directives above one test, or above a package clause, say.

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 
-	"github.com/distkit/dist/requirement/directive"
+	"github.com/distkit/dist/internal/directive"
 )
 
 // A Code names one finding for good: it is the Category of the diagnostic, and

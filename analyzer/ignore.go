@@ -5,7 +5,7 @@ import (
 	"go/ast"
 	"go/token"
 
-	"github.com/distkit/dist/requirement/directive"
+	"github.com/distkit/dist/internal/directive"
 )
 
 // An ignore is a //dist:ignore comment, with the range of lines whose findings it suppresses. If

@@ -97,7 +97,7 @@ func TestUsage(t *testing.T) {
 		{[]string{"start_3"}, "usage: bench"},
 		{[]string{"-nonsense"}, "not defined"},
 		{[]string{"-run=nothing"}, `no line matches "nothing"`},
-		{[]string{"-package=suite"}, "no test file has a TestMain"},
+		{[]string{"-package=internal/inside"}, "no test file has a TestMain"},
 		{[]string{"-package=" + filepath.Join("no", "such")}, "no test file has a TestMain"},
 	} {
 		var stderr bytes.Buffer

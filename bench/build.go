@@ -3,16 +3,17 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 
-	"github.com/distkit/dist/bench/suite"
+	"github.com/distkit/dist/bench/internal/inside"
 )
 
-// A binary is a test binary with the suite in it.
+// A binary is a test binary with package inside in it.
 type binary struct {
 	pkg  string // import path
 	dir  string // the package's: where its tests work
@@ -32,17 +33,28 @@ var overlay = `package %s
 import (
 	"testing"
 
-	"github.com/distkit/dist/bench/suite"
+	"github.com/distkit/dist/bench/` + bridgeDir + `"
 	%s
 )
 
-func init() { suite.Init() }
+func init() { bridge.Init() }
 
-func ` + suite.Test + `(t *testing.T) { suite.Run(t) }
+func ` + inside.Test + `(t *testing.T) { bridge.Run(t) }
 `
 
+// The measured package may be in any module, which cannot import package inside. So the overlay also adds a package to this one.
+const (
+	bridgeDir = "bridge"
+	bridge    = `package bridge
+
+import "github.com/distkit/dist/bench/internal/inside"
+
+var Init, Run = inside.Init, inside.Run
+`
+)
+
 // build compiles the test binary of the package in dir, relative to the root
-// of this module, with the suite added to it, and other packages.
+// of this module, with package inside added to it, and other packages.
 func build(ctx context.Context, dir string, race bool, others ...string) (*binary, error) {
 	root, err := goList(ctx, ".", "{{.Module.Dir}}", "github.com/distkit/dist/bench")
 	if err != nil {
@@ -66,23 +78,26 @@ func build(ctx context.Context, dir string, race bool, others ...string) (*binar
 		return nil, err
 	}
 	b.path = filepath.Join(b.temp, filepath.Base(dir)+".test")
-	if err := b.compile(ctx, name, others); err != nil {
+	if err := b.compile(ctx, root, name, others); err != nil {
 		b.remove()
 		return nil, err
 	}
 	return b, nil
 }
 
-func (b *binary) compile(ctx context.Context, name string, others []string) error {
+func (b *binary) compile(ctx context.Context, root, name string, others []string) error {
 	imports := ""
 	for _, path := range others {
 		imports += fmt.Sprintf("_ %q\n", path)
 	}
-	source := filepath.Join(b.temp, overlaid)
-	if err := os.WriteFile(source, fmt.Appendf(nil, overlay, name, imports), 0o600); err != nil {
+	source, bridgeSource := filepath.Join(b.temp, overlaid), filepath.Join(b.temp, "bridge.go")
+	if err := errors.Join(os.WriteFile(source, fmt.Appendf(nil, overlay, name, imports), 0o600), os.WriteFile(bridgeSource, []byte(bridge), 0o600)); err != nil {
 		return err
 	}
-	replace, err := json.Marshal(map[string]map[string]string{"Replace": {filepath.Join(b.dir, overlaid): source}})
+	replace, err := json.Marshal(map[string]map[string]string{"Replace": {
+		filepath.Join(b.dir, overlaid):                       source,
+		filepath.Join(root, "bench", bridgeDir, "bridge.go"): bridgeSource,
+	}})
 	if err != nil {
 		return err
 	}

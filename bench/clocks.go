@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/distkit/dist/bench/suite"
+	"github.com/distkit/dist/bench/internal/inside"
 )
 
 var clockLines = []line{
@@ -15,7 +15,7 @@ var clockLines = []line{
 		name:    "clock_now",
 		doc:     "time.Now on a node whose clock has been stepped and runs fast, median",
 		floor:   "the same on a node without a clock fault",
-		measure: one(suite.Job{Kind: suite.Clocks, Nodes: 2, Calls: 1000}),
+		measure: one(inside.Job{Kind: inside.Clocks, Nodes: 2, Calls: 1000}),
 	},
 	{
 		name:    "clock_failover",

@@ -21,7 +21,7 @@
 // which says whether they differ by more than they vary.
 //
 // The test binary is that of the raft example, unless -package names another
-// directory with a bootstrap. An overlay compiles package suite into the test
+// directory with a bootstrap. An overlay compiles package inside into the test
 // binary, so nothing in the package changes, and nodes are as heavy as a user's.
 // Starts go through dist.Main and dist.Require, since that is what a user waits for.
 //

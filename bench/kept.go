@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"

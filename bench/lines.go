@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/bench/suite"
+	"github.com/distkit/dist/bench/internal/inside"
 )
 
 // A sample is one round of one line, in nanoseconds or bytes.
@@ -38,58 +38,58 @@ var lines = slices.Concat([]line{
 		name:    "call_64b",
 		doc:     "dist.Call with an argument and a result of 64 bytes, median",
 		floor:   "frames with ids over a socket pair to another process",
-		measure: one(suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 200}),
+		measure: one(inside.Job{Kind: inside.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 200}),
 	},
 	{
 		name:    "call_busy",
 		doc:     "dist.Call, 64 bytes, while another job spins 12 threads for each processor, median",
 		floor:   "frames with ids over a socket pair, under the same load",
-		measure: one(suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 200, Load: 12}),
+		measure: one(inside.Job{Kind: inside.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 200, Load: 12}),
 	},
 	{
 		name:    "call_after_pause",
 		doc:     "dist.Call, 64 bytes, after 5 ms without one, median",
 		floor:   "frames with ids over a socket pair, after the same pause",
-		measure: one(suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 8, Pause: 5 * time.Millisecond}),
+		measure: one(inside.Job{Kind: inside.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 8, Pause: 5 * time.Millisecond}),
 		rounds:  9,
 	},
 	{
 		name:    "call_1mib",
 		doc:     "dist.Call with an argument and a result of 1 MiB, median",
 		floor:   "frames with ids over a socket pair to another process",
-		measure: one(suite.Job{Kind: suite.Calls, Nodes: 1, Size: 1 << 20, Callers: 1, Calls: 10}),
+		measure: one(inside.Job{Kind: inside.Calls, Nodes: 1, Size: 1 << 20, Callers: 1, Calls: 10}),
 	},
 	{
 		name:    "call_64_callers",
 		doc:     "time per dist.Call, 64 bytes, by 64 goroutines at once",
 		floor:   "frames with ids over a socket pair, by 64 goroutines at once",
-		measure: one(suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 64, Calls: 50}),
+		measure: one(inside.Job{Kind: inside.Calls, Nodes: 1, Size: 64, Callers: 64, Calls: 50}),
 	},
 	{
 		name:    "event",
 		doc:     "an event of a call, recorded",
 		floor:   "a write of as many bytes to a file",
-		measure: one(suite.Job{Kind: suite.Events, Nodes: 1}),
+		measure: one(inside.Job{Kind: inside.Events, Nodes: 1}),
 	},
 	{
 		name:  "call_recorded",
 		doc:   "dist.Call, 64 bytes, while events are recorded, median",
 		floor: "the same while none are",
 		measure: apart(
-			suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 400},
-			suite.Job{Kind: suite.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 400, Unrecorded: true}),
+			inside.Job{Kind: inside.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 400},
+			inside.Job{Kind: inside.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 400, Unrecorded: true}),
 	},
 	{
 		name:    "lease_spare",
 		doc:     "dist.Require, 3 nodes, while 3 spares are ready",
 		floor:   "a call to each of 3 nodes at once",
-		measure: one(suite.Job{Kind: suite.Leases, Nodes: 3}),
+		measure: one(inside.Job{Kind: inside.Leases, Nodes: 3}),
 	},
 	{
 		name:    "lease_reused",
 		doc:     "dist.Require, 3 nodes, while 3 used ones are clean",
 		floor:   "a call to each of 3 nodes at once",
-		measure: one(suite.Job{Kind: suite.Leases, Nodes: 3, Reuse: true}),
+		measure: one(inside.Job{Kind: inside.Leases, Nodes: 3, Reuse: true}),
 	},
 	{
 		name:    "lease_kept",
@@ -102,31 +102,31 @@ var lines = slices.Concat([]line{
 		name:    "link_64b",
 		doc:     "round trip of 64 bytes between two nodes whose links can be cut, median",
 		floor:   "the same by way of a proxy that is io.Copy and nothing else",
-		measure: one(suite.Job{Kind: suite.Link, Nodes: 2, Size: 64, Calls: 200}),
+		measure: one(inside.Job{Kind: inside.Link, Nodes: 2, Size: 64, Calls: 200}),
 	},
 	{
 		name:    "link_1mib",
 		doc:     "1 MiB of a stream from one node to another by way of a link that can be cut, median",
 		floor:   "the same by way of a proxy that is io.Copy and nothing else",
-		measure: one(suite.Job{Kind: suite.Stream, Nodes: 2, Size: 1 << 20, Calls: 40}),
+		measure: one(inside.Job{Kind: inside.Stream, Nodes: 2, Size: 1 << 20, Calls: 40}),
 	},
 	{
 		name:    "udp_64b",
 		doc:     "round trip of a datagram of 64 bytes between two nodes whose links can be cut, median",
 		floor:   "the same by way of a proxy for that one client and nothing else",
-		measure: one(suite.Job{Kind: suite.Datagram, Nodes: 2, Size: 64, Calls: 200}),
+		measure: one(inside.Job{Kind: inside.Datagram, Nodes: 2, Size: 64, Calls: 200}),
 	},
 	{
 		name:    "cut",
 		doc:     "Cluster.Isolate of a node that is in the middle of a stream, median",
 		floor:   "a call to that node",
-		measure: one(suite.Job{Kind: suite.Cut, Nodes: 2}),
+		measure: one(inside.Job{Kind: inside.Cut, Nodes: 2}),
 	},
 	{
 		name:    "heal",
 		doc:     "Cluster.Heal of the same, until the stream flows again, median",
 		floor:   "a call to that node",
-		measure: one(suite.Job{Kind: suite.Heal, Nodes: 2}),
+		measure: one(inside.Job{Kind: inside.Heal, Nodes: 2}),
 	},
 	connected("links", 3), connected("links", 16), connected("links", 64),
 	connected("namespaces", 3), connected("namespaces", 16), connected("namespaces", 64),
@@ -134,58 +134,58 @@ var lines = slices.Concat([]line{
 		name:    "namespaces_64b",
 		doc:     "round trip of 64 bytes between two nodes in networks of their own, median",
 		floor:   "the same over the loopback interface, without networks that can have faults",
-		measure: against("namespaces", suite.Job{Kind: suite.Talk, Nodes: 2, Size: 64, Calls: 200}),
+		measure: against("namespaces", inside.Job{Kind: inside.Talk, Nodes: 2, Size: 64, Calls: 200}),
 	},
 	{
 		name:    "namespaces_1mib",
 		doc:     "1 MiB of a stream from one node to another in networks of their own, median",
 		floor:   "the same over the loopback interface, without networks that can have faults",
-		measure: against("namespaces", suite.Job{Kind: suite.Flow, Nodes: 2, Size: 1 << 20, Calls: 40}),
+		measure: against("namespaces", inside.Job{Kind: inside.Flow, Nodes: 2, Size: 1 << 20, Calls: 40}),
 	},
 	{
 		name:    "disk_write",
 		doc:     "64 MiB written by a node, in blocks of 1 MiB, and synced in the end, on a disk that can lose its power, median",
 		floor:   "the same on the machine's own disk",
-		measure: onDisk(suite.Job{Kind: suite.DiskWrite, Nodes: 1, Size: 1 << 20, Calls: 64}),
+		measure: onDisk(inside.Job{Kind: inside.DiskWrite, Nodes: 1, Size: 1 << 20, Calls: 64}),
 	},
 	{
 		name:    "disk_sync",
 		doc:     "4 KiB written by a node, and synced, on a disk that can lose its power, median",
 		floor:   "the same on the machine's own disk",
-		measure: onDisk(suite.Job{Kind: suite.DiskSync, Nodes: 1, Size: 4 << 10, Calls: 50}),
+		measure: onDisk(inside.Job{Kind: inside.DiskSync, Nodes: 1, Size: 4 << 10, Calls: 50}),
 	},
 	{
 		name:    "lost_reply",
 		doc:     "a run of explore.Exchanges that loses a reply, and the run that follows it, for a request of 5 synced writes, mean",
 		floor:   "the failed request, its retry and the check, without links",
-		measure: one(suite.Job{Kind: suite.LostReply, Nodes: 2, Calls: 5}),
+		measure: one(inside.Job{Kind: inside.LostReply, Nodes: 2, Calls: 5}),
 	},
 	{
 		name:    "order",
 		doc:     "an order of explore.Interleavings in which nothing blocks, for two requests of 6 calls, median",
 		floor:   "the two requests and the check, without links",
-		measure: one(suite.Job{Kind: suite.Order, Nodes: 3, Calls: 6}),
+		measure: one(inside.Job{Kind: inside.Order, Nodes: 3, Calls: 6}),
 		rounds:  9,
 	},
 	{
 		name:    "orders_locked",
 		doc:     "all of explore.Interleavings, for two requests of 6 calls that hold a lock from the second to the last",
 		floor:   "the same without the lock",
-		measure: one(suite.Job{Kind: suite.LockedOrders, Nodes: 3, Calls: 6, Unlocked: 1}),
+		measure: one(inside.Job{Kind: inside.LockedOrders, Nodes: 3, Calls: 6, Unlocked: 1}),
 		rounds:  3,
 	},
 	{
 		name:    "orders_one_lock",
 		doc:     "all of explore.Interleavings, for two requests of 10 calls that hold a lock from the first to the last",
 		floor:   "the same without the lock",
-		measure: one(suite.Job{Kind: suite.LockedOrders, Nodes: 3, Calls: 10}),
+		measure: one(inside.Job{Kind: inside.LockedOrders, Nodes: 3, Calls: 10}),
 		rounds:  3,
 	},
 	{
 		name:    "orders_in_process",
 		doc:     "all of Interleavings with explore.InProcess, for two requests of 6 calls",
 		floor:   "the same sweep on nodes",
-		measure: one(suite.Job{Kind: suite.InProcess, Nodes: 3, Calls: 6}),
+		measure: one(inside.Job{Kind: inside.InProcess, Nodes: 3, Calls: 6}),
 		rounds:  5,
 	},
 	crashState("crash_state", "64 KiB", 64<<10), crashState("crash_state_4mib", "4 MiB", 4<<20),
@@ -194,11 +194,11 @@ var lines = slices.Concat([]line{
 		doc:   "explore.Crashes of 1,000 synced and acknowledged writes to a store of 64 KiB",
 		floor: "the same of 100",
 		measure: func(ctx context.Context, p *place, round int) (sample, error) {
-			many, err := onDisk(suite.Job{Kind: suite.CrashSweep, Nodes: 1, Size: 64 << 10, Calls: 1000})(ctx, p, round)
+			many, err := onDisk(inside.Job{Kind: inside.CrashSweep, Nodes: 1, Size: 64 << 10, Calls: 1000})(ctx, p, round)
 			if err != nil {
 				return many, err
 			}
-			few, err := onDisk(suite.Job{Kind: suite.CrashSweep, Nodes: 1, Size: 64 << 10, Calls: 100})(ctx, p, round)
+			few, err := onDisk(inside.Job{Kind: inside.CrashSweep, Nodes: 1, Size: 64 << 10, Calls: 100})(ctx, p, round)
 			return sample{ours: many.ours, floor: few.ours}, err
 		},
 		rounds: 3,
@@ -207,7 +207,7 @@ var lines = slices.Concat([]line{
 		name:    "stop_3",
 		doc:     "the end of a lease of 3 nodes, from the end of its test",
 		floor:   "3 bare processes, told to exit, until they are reaped",
-		measure: one(suite.Job{Kind: suite.Stops, Nodes: 3}),
+		measure: one(inside.Job{Kind: inside.Stops, Nodes: 3}),
 	},
 }, trialLines, clockLines, reap, idle, checkerLines, mergeLines, []line{
 	{
@@ -231,7 +231,7 @@ var lines = slices.Concat([]line{
 })
 
 // one has a fresh process measure both.
-func one(j suite.Job) func(context.Context, *place, int) (sample, error) {
+func one(j inside.Job) func(context.Context, *place, int) (sample, error) {
 	return inBinary(func(ctx context.Context, b *binary, _ int) (sample, error) {
 		s, err := b.do(ctx, j)
 		return sample{s.Ours, s.Floor}, err
@@ -240,7 +240,7 @@ func one(j suite.Job) func(context.Context, *place, int) (sample, error) {
 
 // apart has a fresh process each measure ours and the floor: both times everything is
 // done for the first time.
-func apart(ours, floor suite.Job) func(context.Context, *place, int) (sample, error) {
+func apart(ours, floor inside.Job) func(context.Context, *place, int) (sample, error) {
 	return inBinary(func(ctx context.Context, b *binary, round int) (s sample, err error) {
 		for i := range 2 {
 			j, to := ours, &s.ours
@@ -260,15 +260,15 @@ func apart(ours, floor suite.Job) func(context.Context, *place, int) (sample, er
 // measureMixed measures a cluster of two kinds of node against its parts.
 func measureMixed(ctx context.Context, b *binary, round int) (s sample, err error) {
 	whole := func() error {
-		got, err := b.do(ctx, suite.Job{Kind: suite.Start, Nodes: 3, Servers: 3})
+		got, err := b.do(ctx, inside.Job{Kind: inside.Start, Nodes: 3, Servers: 3})
 		s.ours = got.Ours
 		return err
 	}
 	parts := func() error {
-		var got [2]suite.Sample
+		var got [2]inside.Sample
 		var errs [2]error
 		var wg sync.WaitGroup
-		for i, j := range []suite.Job{{Kind: suite.Start, Nodes: 3}, {Kind: suite.Start, Servers: 3}} {
+		for i, j := range []inside.Job{{Kind: inside.Start, Nodes: 3}, {Kind: inside.Start, Servers: 3}} {
 			wg.Go(func() { got[i], errs[i] = b.do(ctx, j) })
 		}
 		wg.Wait()
@@ -283,7 +283,7 @@ func measureMixed(ctx context.Context, b *binary, round int) (s sample, err erro
 
 // against measures a job in a network that can have faults by a backend, and in one
 // that cannot.
-func against(by string, j suite.Job) func(context.Context, *place, int) (sample, error) {
+func against(by string, j inside.Job) func(context.Context, *place, int) (sample, error) {
 	with := j
 	with.Faults = by
 	return apart(with, j)
@@ -295,7 +295,7 @@ func connected(by string, n int) line {
 		name:    fmt.Sprintf("start_%s_%d", by, n),
 		doc:     fmt.Sprintf("from the test process's TestMain until %d nodes in a network that can have faults, by %s, have answered a call", n, by),
 		floor:   "the same without the network",
-		measure: against(by, suite.Job{Kind: suite.Start, Nodes: n}),
+		measure: against(by, inside.Job{Kind: inside.Start, Nodes: n}),
 	}
 }
 
@@ -304,7 +304,7 @@ func crashState(name, sizeText string, size int) line {
 		name:    name,
 		doc:     "explore.Crashes of 200 writes to a store of " + sizeText + ", recording included, per state",
 		floor:   "a bare process that reads the store and exits, with all cores busy",
-		measure: onDisk(suite.Job{Kind: suite.CrashState, Nodes: 1, Size: size, Calls: 200}),
+		measure: onDisk(inside.Job{Kind: inside.CrashState, Nodes: 1, Size: size, Calls: 200}),
 		rounds:  5,
 	}
 }
@@ -314,7 +314,7 @@ func start(n int) line {
 		name:    fmt.Sprintf("start_%d", n),
 		doc:     fmt.Sprintf("from the test process's TestMain until %d node(s) have answered a call", n),
 		floor:   fmt.Sprintf("start %d bare process(es) of the same binary, until their TestMain has written a byte", n),
-		measure: apart(suite.Job{Kind: suite.Start, Nodes: n}, suite.Job{Kind: suite.StartBare, Nodes: n}),
+		measure: apart(inside.Job{Kind: inside.Start, Nodes: n}, inside.Job{Kind: inside.StartBare, Nodes: n}),
 	}
 	if n >= 64 {
 		l.rounds = 256 / n * 3 // each takes a while
@@ -327,6 +327,6 @@ func diagnose(n int) line {
 		name:    fmt.Sprintf("diagnose_%d", n),
 		doc:     fmt.Sprintf("from the test process's TestMain until the message is there why %d node(s) that exit at once do not start", n),
 		floor:   fmt.Sprintf("start %d bare process(es) of the same binary that exit at once, until reaped", n),
-		measure: apart(suite.Job{Kind: suite.Diagnose, Nodes: n}, suite.Job{Kind: suite.ExitBare, Nodes: n}),
+		measure: apart(inside.Job{Kind: inside.Diagnose, Nodes: n}, inside.Job{Kind: inside.ExitBare, Nodes: n}),
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/distkit/dist/bench/suite"
+	"github.com/distkit/dist/bench/internal/inside"
 )
 
 func main() {
@@ -172,7 +172,7 @@ func inBinary(measure func(context.Context, *binary, int) (sample, error)) func(
 }
 
 // onDisk has a line measured in a test binary whose nodes can have disks of their own.
-func onDisk(j suite.Job) func(context.Context, *place, int) (sample, error) {
+func onDisk(j inside.Job) func(context.Context, *place, int) (sample, error) {
 	return func(ctx context.Context, p *place, _ int) (sample, error) {
 		if p.disks == nil {
 			b, err := build(ctx, p.pkg, p.race, "github.com/distkit/dist/disk")

@@ -12,24 +12,24 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/distkit/dist/bench/suite"
+	"github.com/distkit/dist/bench/internal/inside"
 )
 
 // args are what go test gives a test binary that it runs.
 func (b *binary) args() []string {
-	return []string{b.path, "-test.paniconexit0", "-test.timeout=2m0s", "-test.run=^" + suite.Test + "$"}
+	return []string{b.path, "-test.paniconexit0", "-test.timeout=2m0s", "-test.run=^" + inside.Test + "$"}
 }
 
 // environ is this process's, with limits that let every line be measured
 // wherever this runs.
-func (b *binary) environ(j suite.Job) ([]string, error) {
+func (b *binary) environ(j inside.Job) ([]string, error) {
 	value, err := json.Marshal(j)
 	if err != nil {
 		return nil, err
 	}
 	// How long the pauses between tries are, and what others have on this
 	// machine, is no matter of how fast it is.
-	env := append(os.Environ(), "DIST_FALLBACK_RETRIES=0", "DIST_CLUSTER_MAX_NODES=256", "DIST_CI_MAX_NODES=256", "DIST_RESOURCES_MAX_NODES_ON_MACHINE=4096", suite.Env+"="+string(value))
+	env := append(os.Environ(), "DIST_FALLBACK_RETRIES=0", "DIST_CLUSTER_MAX_NODES=256", "DIST_CI_MAX_NODES=256", "DIST_RESOURCES_MAX_NODES_ON_MACHINE=4096", inside.Env+"="+string(value))
 	env = append(env, "DIST_ARTIFACTS_DIR="+filepath.Join(b.temp, "artifacts")) // of lines that fail on purpose, and of runs that are interrupted
 	if j.Unrecorded {
 		env = append(env, "DIST_ARTIFACTS_KEEP=never")
@@ -50,21 +50,21 @@ func (b *binary) environ(j suite.Job) ([]string, error) {
 // configuration writes a distributed.toml in which the test binary is a program, and returns its
 // name.
 func (b *binary) configuration() (string, error) {
-	value, err := json.Marshal(suite.Job{Kind: suite.Serve})
+	value, err := json.Marshal(inside.Job{Kind: inside.Serve})
 	if err != nil {
 		return "", err
 	}
 	file := filepath.Join(b.temp, "distributed.toml")
 	text := fmt.Sprintf("[program.%s]\ncommand = [%q]\nports = [\"main\"]\nready = { tcp = \"main\" }\nenv = { %s = %q, %s = '{{.Listen \"main\"}}' }\n",
-		suite.Program, b.path, suite.Env, value, suite.ServeEnv)
+		inside.Program, b.path, inside.Env, value, inside.ServeEnv)
 	return file, os.WriteFile(file, []byte(text), 0o600)
 }
 
 // do runs a job to its end, in a fresh process, and returns its sample.
-func (b *binary) do(ctx context.Context, j suite.Job) (suite.Sample, error) {
+func (b *binary) do(ctx context.Context, j inside.Job) (inside.Sample, error) {
 	p, s, err := b.begin(ctx, j)
 	if err != nil {
-		return suite.Sample{}, err
+		return inside.Sample{}, err
 	}
 	return s, p.wait()
 }
@@ -78,8 +78,8 @@ type measuring struct {
 }
 
 // begin starts a job and returns when it has given its sample.
-func (b *binary) begin(ctx context.Context, j suite.Job) (*measuring, suite.Sample, error) {
-	var s suite.Sample
+func (b *binary) begin(ctx context.Context, j inside.Job) (*measuring, inside.Sample, error) {
+	var s inside.Sample
 	env, err := b.environ(j)
 	if err != nil {
 		return nil, s, err
@@ -96,7 +96,7 @@ func (b *binary) begin(ctx context.Context, j suite.Job) (*measuring, suite.Samp
 	}
 	for {
 		text, err := m.stdout.ReadString('\n')
-		if value, ok := strings.CutPrefix(text, suite.Mark); ok {
+		if value, ok := strings.CutPrefix(text, inside.Mark); ok {
 			err := json.Unmarshal([]byte(value), &s)
 			return m, s, err
 		}

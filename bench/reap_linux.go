@@ -7,15 +7,15 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/bench/suite"
+	"github.com/distkit/dist/bench/internal/inside"
 	"github.com/distkit/dist/internal/sys/host"
 )
 
 var reap = []line{
-	reaping("reap_3", "3 nodes", 3, suite.Job{}, false),
-	reaping("reap_3_stopped", "3 nodes, which are stopped,", 3, suite.Job{}, true),
-	reaping("reap_3_parents", "3 nodes, and the child that each has,", 6, suite.Job{Parents: true}, false),
-	reaping("reap_100", "100 nodes", 100, suite.Job{}, false),
+	reaping("reap_3", "3 nodes", 3, inside.Job{}, false),
+	reaping("reap_3_stopped", "3 nodes, which are stopped,", 3, inside.Job{}, true),
+	reaping("reap_3_parents", "3 nodes, and the child that each has,", 6, inside.Job{Parents: true}, false),
+	reaping("reap_100", "100 nodes", 100, inside.Job{}, false),
 }
 
 // idle is what a node takes that does nothing.
@@ -27,8 +27,8 @@ var idle = []line{{
 }}
 
 // reaping measures how long processes outlive the test process.
-func reaping(name, what string, processes int, j suite.Job, stopped bool) line {
-	j.Kind, j.Nodes = suite.Hold, processes
+func reaping(name, what string, processes int, j inside.Job, stopped bool) line {
+	j.Kind, j.Nodes = inside.Hold, processes
 	if j.Parents {
 		j.Nodes = processes / 2
 	}
@@ -46,7 +46,7 @@ func reaping(name, what string, processes int, j suite.Job, stopped bool) line {
 	return l
 }
 
-func measureReap(ctx context.Context, b *binary, j suite.Job, stopped bool) (sample, error) {
+func measureReap(ctx context.Context, b *binary, j inside.Job, stopped bool) (sample, error) {
 	p, s, err := b.begin(ctx, j)
 	if err != nil {
 		return sample{}, err
@@ -64,7 +64,7 @@ func measureReap(ctx context.Context, b *binary, j suite.Job, stopped bool) (sam
 		return sample{}, err
 	}
 
-	bare, err := suite.StartBareProcesses(b.path, b.args(), len(s.PIDs))
+	bare, err := inside.StartBareProcesses(b.path, b.args(), len(s.PIDs))
 	if err != nil {
 		return sample{}, err
 	}
@@ -91,13 +91,13 @@ func measureReap(ctx context.Context, b *binary, j suite.Job, stopped bool) (sam
 // equally.
 func measureIdle(ctx context.Context, b *binary, _ int) (s sample, err error) {
 	const n = 8
-	p, held, err := b.begin(ctx, suite.Job{Kind: suite.Hold, Nodes: n})
+	p, held, err := b.begin(ctx, inside.Job{Kind: inside.Hold, Nodes: n})
 	if err != nil {
 		return s, err
 	}
 	defer p.wait()
 	defer p.cmd.Process.Kill()
-	bare, err := suite.StartBareProcesses(b.path, b.args(), n)
+	bare, err := inside.StartBareProcesses(b.path, b.args(), n)
 	if err != nil {
 		return s, err
 	}

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 )
 
 // commands maps the directory of a package to its *Binary.

@@ -17,8 +17,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -26,8 +26,8 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 
 	// The test cache does not see what the go command builds for tests.
+	_ "github.com/distkit/dist/internal/report"
 	_ "github.com/distkit/dist/nemesis"
-	_ "github.com/distkit/dist/report"
 )
 
 // released is a file that was written for an earlier release.

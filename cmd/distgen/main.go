@@ -15,7 +15,7 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/distkit/dist/analyzer"
-	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/internal/text/progress"
 )
 

@@ -14,7 +14,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/generator"
 )
 
 // go generate lists the files of all its packages before it runs the first command, and exits if

@@ -282,7 +282,7 @@ func (s *failing) Put(_ context.Context, key, value string) error {
 
 func serveThen(t *explore.T, then func() error) {
 	s, liveness := &failing{then: then}, patience
-	if testenv.Extended() { // the nodes must also be ready in that time, and torture/flakes.sh freezes them for up to 2 s
+	if testenv.Extended() { // the nodes must also be ready in that time, and e2e/torture/flakes.sh freezes them for up to 2 s
 		liveness = 5 * time.Second
 	}
 	w := workload.Register(t, dist.Require(t), func(*dist.Node) (workload.RegisterClient, error) { return s, nil },

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/sys/preset"
+	"github.com/distkit/dist/internal/config/preset"
 	"github.com/distkit/dist/internal/testenv/script"
 )
 

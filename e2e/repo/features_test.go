@@ -19,7 +19,7 @@ var features = []struct{ feature, pkg, test string }{
 	{"pause", "e2e/api", "TestPaused"},
 	{"partition", "e2e/api", "TestPartition"},
 	{"power off", "e2e", "TestKinds/links"},
-	{"disk faults", "disk/stores", "TestFullDisk"},
+	{"disk faults", "e2e/stores", "TestFullDisk"},
 	{"clock faults", "e2e", "TestKinds/links"},
 	{"any server as a node", "e2e", "TestProgramKilled"},
 	{"no node outlives kill -9", "e2e", "TestKillTestBinary"},

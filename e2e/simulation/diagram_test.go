@@ -12,7 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/traffic"
 	"github.com/distkit/dist/internal/fault/point"
-	"github.com/distkit/dist/report"
+	"github.com/distkit/dist/internal/report"
 )
 
 // artifactsOf returns the directory of the report that an output names.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/e2e"
-	"github.com/distkit/dist/report"
+	"github.com/distkit/dist/internal/report"
 )
 
 func wantText(t *testing.T, text []byte, want ...string) {

@@ -18,9 +18,9 @@ import (
 
 	"golang.org/x/tools/txtar"
 
-	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/testenv"

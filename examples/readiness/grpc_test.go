@@ -22,7 +22,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/engine/program"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

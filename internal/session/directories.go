@@ -3,7 +3,7 @@ package session
 import (
 	"os"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/workdir"
 )

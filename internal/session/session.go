@@ -12,7 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/config/preset"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/process"
@@ -24,7 +25,6 @@ import (
 	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/session/unused"
 	"github.com/distkit/dist/internal/sys/inputs"
-	"github.com/distkit/dist/internal/sys/preset"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/workdir"

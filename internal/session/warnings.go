@@ -5,7 +5,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sys/simulated"
 )

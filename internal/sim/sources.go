@@ -10,7 +10,7 @@ import (
 	"path"
 	"sync"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/engine/program"

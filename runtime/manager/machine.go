@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 )
 
 // These are high estimates of what one node takes. They limit the size of a single

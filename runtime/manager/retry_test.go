@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/secret"
 )

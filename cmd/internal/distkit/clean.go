@@ -5,7 +5,7 @@ import (
 	"flag"
 	"fmt"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 )
 
 const cleanHelp = `usage: go tool distkit clean [-n] [-json]

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/process"

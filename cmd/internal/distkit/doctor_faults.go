@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/network"
 	"github.com/distkit/dist/internal/network/links"

@@ -20,12 +20,12 @@ import (
 
 	"github.com/distkit/dist/analyzer"
 	"github.com/distkit/dist/cmd/internal/vettool"
-	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/config/preset"
+	"github.com/distkit/dist/internal/directive"
 	"github.com/distkit/dist/internal/engine/process"
-	"github.com/distkit/dist/internal/sys/preset"
+	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/internal/wire"
-	"github.com/distkit/dist/requirement/directive"
 )
 
 // Exit statuses, the same for every command.

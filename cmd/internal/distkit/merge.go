@@ -11,17 +11,17 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/source"
+	"github.com/distkit/dist/internal/report/kept"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/report/kept"
 )
 
 const mergeHelp = `usage: go tool distkit merge [-o dir] DIR...

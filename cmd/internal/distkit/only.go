@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/generator"
 )
 
 // A batch is packages that one go test can run the distributed tests of and no

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/requirement"
 )
 

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/generator"
-	"github.com/distkit/dist/internal/sys/preset"
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/config/preset"
+	"github.com/distkit/dist/internal/generator"
 	buildprogress "github.com/distkit/dist/internal/text/progress"
 	"github.com/distkit/dist/runtime/manager"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/requirement"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/distkit/dist/internal/sys/preset"
+	"github.com/distkit/dist/internal/config/preset"
 )
 
 const presetHelp = `usage: go tool distkit preset [NAME]

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime"

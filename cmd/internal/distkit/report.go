@@ -19,15 +19,15 @@ import (
 
 	"github.com/google/renameio/v2/maybe"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/traffic"
+	"github.com/distkit/dist/internal/report"
+	"github.com/distkit/dist/internal/report/kept"
 	"github.com/distkit/dist/internal/search/replay"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/report"
-	"github.com/distkit/dist/report/kept"
 )
 
 const reportHelp = `usage: go tool distkit report [flags] [run directory | package]
@@ -53,7 +53,7 @@ The other runs are listed, and -all renders them all.
   -o file   write the page to this file instead; - is standard output
   -open     show it in a browser, if there is a display
   -json     print what failed, and what led to it, as one JSON object; writes a
-            page only with -o. go doc github.com/distkit/dist/report has its fields
+            page only with -o. docs/reference/events.md has its fields
   -C dir    change to dir first: it decides which distributed.toml is read
 
 Examples:

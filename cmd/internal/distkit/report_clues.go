@@ -9,7 +9,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/traffic"
-	"github.com/distkit/dist/report"
+	"github.com/distkit/dist/internal/report"
 )
 
 // This file has what distkit report prints of a failure's messages, for those who have no browser at hand.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/traffic"
-	"github.com/distkit/dist/report"
+	"github.com/distkit/dist/internal/report"
 )
 
 func TestClues(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/report/kept"
+	"github.com/distkit/dist/internal/report/kept"
 )
 
 // A search leaves a run for each kept trial, and a later one for the package's other tests.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"

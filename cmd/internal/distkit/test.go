@@ -14,8 +14,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/distkit/dist/config"
-	"github.com/distkit/dist/generator"
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/inspect"
 	"github.com/distkit/dist/internal/sys/lockfile"

@@ -15,7 +15,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/sys/goflags"

@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/engine/away"
 	"github.com/distkit/dist/internal/engine/plugin"

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/campaign"
 	"github.com/distkit/dist/internal/campaign/policy"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/harness"

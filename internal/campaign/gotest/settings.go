@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/internal/campaign"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/session"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/witness"
 	"github.com/distkit/dist/internal/engine"

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/config"
 	_ "github.com/distkit/dist/disk" // the server of disks
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/coretest"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"

@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/node/nodeproto"
 )
 

@@ -5,7 +5,7 @@ package inject
 import (
 	"fmt"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/engine/logwatch"
 	"github.com/distkit/dist/internal/fault"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 )
 
 func TestEnvironment(t *testing.T) {

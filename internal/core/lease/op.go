@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/supervisor"
 	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/engine/program"

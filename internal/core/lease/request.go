@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/network/backend"
 	"github.com/distkit/dist/internal/node/nodeproto"

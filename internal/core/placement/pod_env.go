@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/text/secret"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 )
 
 func TestPodDeadline(t *testing.T) {

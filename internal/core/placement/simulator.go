@@ -1,7 +1,7 @@
 package placement
 
 import (
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/engine"

@@ -3,7 +3,7 @@ package pool
 import (
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/lease"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/core/pool"
 	"github.com/distkit/dist/internal/engine"

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/calls"
 	"github.com/distkit/dist/internal/core/dump"
 	"github.com/distkit/dist/internal/core/lease"

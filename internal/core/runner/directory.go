@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/nodefiles"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/failure"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/fault/preempt"

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/lease"
 	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/engine/program"

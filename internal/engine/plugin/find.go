@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/text/progress"

@@ -5,7 +5,7 @@ package program
 import (
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 )
 
 // BenchmarkBuild is a build that has nothing to do.

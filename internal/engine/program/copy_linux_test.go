@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

@@ -3,7 +3,7 @@ package program
 import (
 	"context"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 )
 

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/antithesis"

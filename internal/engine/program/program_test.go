@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/sys/host"

@@ -8,7 +8,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

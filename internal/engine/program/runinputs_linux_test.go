@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 )
 
 func TestRunInputs(t *testing.T) {

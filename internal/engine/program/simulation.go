@@ -18,7 +18,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/text/lazy"

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 )
 
 // This file builds the modules that dist carries as source, with the toolchain of the user's build.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 )
 
 func TestUnionIgnoresOrder(t *testing.T) {

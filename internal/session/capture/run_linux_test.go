@@ -12,16 +12,16 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/config"
 	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/report"
 	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/session/scope"
-	"github.com/distkit/dist/report"
 )
 
 //go:generate go run github.com/distkit/dist/cmd/distgen

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/runtime/diagnostics"

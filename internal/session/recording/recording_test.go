@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/session/scope"

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/inject"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/session/plans"

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/core/placement"
 	"github.com/distkit/dist/internal/disk/volume"
 	"github.com/distkit/dist/internal/engine"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 )
 
 // Releases are the releases of Go whose runtime the simulator is known to edit correctly. An edit may still apply to another

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/config"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/sys/envvar"
 	"github.com/distkit/dist/internal/testenv"
 )

@@ -1,0 +1,89 @@
+package config_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/config/preset"
+)
+
+func loadWithPresets(t *testing.T, text string, names ...string) *config.Config {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), config.FileName)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("DIST_CONFIG", file)
+	c, err := config.Load("", config.Presets(names...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestPresetsAreSections(t *testing.T) {
+	for _, name := range preset.Names() {
+		builtIn := loadWithPresets(t, "", name, "other")
+		if len(builtIn.Programs) != 1 || builtIn.Warnings != nil {
+			t.Errorf("%s: got the programs %v and the warnings %q", name, builtIn.Programs, builtIn.Warnings)
+		}
+		for _, text := range []string{string(preset.Text(name)), "[program." + name + "]\nlike = '" + name + "'"} {
+			if own := loadWithPresets(t, text); !reflect.DeepEqual(own.Programs, builtIn.Programs) {
+				t.Errorf("this differs from the preset:\n%s", text)
+			}
+		}
+	}
+}
+
+func TestOwnSectionWinsOverPreset(t *testing.T) {
+	t.Setenv("DIST_PROGRAM_NATS_URL", "tls://a")
+	c := loadWithPresets(t, `
+[program.redis]
+command = ["valkey-server"]
+[program.db]
+like = "postgres"
+args = ["--fsync=off"]
+[attach.etcd]
+nodes = [{ client = "a:1" }]
+`, preset.Names()...)
+	if p := c.Programs["redis"]; p.Ports != nil || c.Programs["etcd"] != nil {
+		t.Errorf("a preset was added to the file's own section: %+v", c.Programs)
+	}
+	if p := c.Programs["db"]; p.Command[0] != "postgres" || len(p.Args) != 1 || c.Programs["nats"].URL != "tls://a" {
+		t.Errorf("a change to a preset is lost: %+v", c.Programs)
+	}
+}
+
+func TestPostgresTakesAnInstalledLocale(t *testing.T) {
+	command := loadWithPresets(t, "", "postgres").Programs["postgres"].Init[0]
+	if _, err := exec.LookPath(command[0]); err != nil {
+		t.Skip(err)
+	}
+	const machine = `
+locale() { printf '%s\n' $INSTALLED; }
+initdb() {
+	for name in $INSTALLED; do
+		case "$* " in *"--lc-ctype=$name "*) echo $name; return; esac
+	done
+	return 1
+}
+`
+	for installed, want := range map[string]string{
+		"C de_DE.utf8 C.UTF-8": "C.UTF-8",
+		"C de_DE.utf8":         "de_DE.utf8",
+		"C":                    "C",
+		"":                     "", // initdb always fails
+	} {
+		cmd := exec.CommandContext(t.Context(), command[0], command[1], machine+command[2])
+		cmd.Env = append(os.Environ(), "INSTALLED="+installed)
+		out, err := cmd.Output()
+		if got := strings.TrimSpace(string(out)); got != want || (err != nil) != (want == "") {
+			t.Errorf("with the locales %q: got %q, %v, want %q", installed, got, err, want)
+		}
+	}
+}

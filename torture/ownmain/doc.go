@@ -1,2 +1,0 @@
-// Package ownmain is package mix with a TestMain of its own.
-package ownmain
