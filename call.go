@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/node/functions"
-	"github.com/distkit/dist/internal/session/call"
+	"github.com/distkit/dist/internal/cluster/node/functions"
+	"github.com/distkit/dist/internal/cluster/session/call"
+	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"
 )

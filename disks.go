@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
 )
@@ -217,7 +217,7 @@ func (d *Disk) Heal() error {
 //
 // For details, see [volume.Lost] or run
 //
-//	go doc github.com/distkit/dist/internal/disk/volume.Lost
+//	go doc github.com/distkit/dist/internal/cluster/disk/volume.Lost
 type Lost = volume.Lost
 
 // Lost returns what the last [Node.PowerOff] or [Trigger.PowerOff] rolled back. If that is always

@@ -4,7 +4,7 @@ import (
 	"context"
 	"regexp"
 
-	"github.com/distkit/dist/internal/engine/logwatch"
+	"github.com/distkit/dist/internal/cluster/engine/logwatch"
 	"github.com/distkit/dist/internal/failure/misuse"
 )
 

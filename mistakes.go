@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/distkit/dist/internal/cluster/session/call"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/session/call"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

@@ -3,10 +3,10 @@ package dist
 import (
 	"testing"
 
+	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/session/scope"
-	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime"
 )

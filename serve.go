@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/distkit/dist/internal/cluster/node/functions"
+	"github.com/distkit/dist/internal/cluster/session/call"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/node/functions"
-	"github.com/distkit/dist/internal/session/call"
 	"github.com/distkit/dist/internal/sys/private"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/tools/go/types/typeutil"
 
-	"github.com/distkit/dist/internal/wire"
-	"github.com/distkit/dist/internal/wire/protobuf"
+	"github.com/distkit/dist/internal/cluster/wire"
+	"github.com/distkit/dist/internal/cluster/wire/protobuf"
 )
 
 // checkCrossing reports a type of arguments or results whose values do not

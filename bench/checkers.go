@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/checktest"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/check/simulated"
 	"github.com/distkit/dist/internal/check/verdict"
 )
 
@@ -28,18 +28,18 @@ type subject struct {
 // which is the most expensive check.
 func database(level string, want check.Verdict) subject {
 	return subject{want: want, history: func(n int, seed uint64) *oplog.Log {
-		l := simulated.Store{Model: level, Clients: 10, Keys: 50, Seed: seed}.History(n)
+		l := checktest.Store{Model: level, Clients: 10, Keys: 50, Seed: seed}.History(n)
 		l.Model = "strict-serializable"
 		return l
 	}}
 }
 
 func streamHistory(n int, seed uint64) *oplog.Log {
-	return simulated.Stream{Model: check.NoGaps, Seed: seed}.History(n)
+	return checktest.Stream{Model: check.NoGaps, Seed: seed}.History(n)
 }
 
 func lockHistory(n int, seed uint64) *oplog.Log {
-	return simulated.Lock{Model: check.Leased, Seed: seed}.History(n)
+	return checktest.Lock{Model: check.Leased, Seed: seed}.History(n)
 }
 
 var checkerLines = slices.Concat(

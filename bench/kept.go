@@ -12,11 +12,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/engine/process"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/pool"
+	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/pool"
-	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/internal/engine/process"
 )
 
 // A kept is a program's cluster that is up, as after distkit up.

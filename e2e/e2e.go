@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/manager"

@@ -8,7 +8,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"github.com/distkit/dist/internal/network/namespaces"
+	"github.com/distkit/dist/internal/cluster/network/namespaces"
 	"github.com/distkit/dist/internal/testenv"
 )
 

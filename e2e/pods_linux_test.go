@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/internal/testenv/podstory"

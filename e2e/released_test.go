@@ -18,8 +18,8 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/shard"

@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/campaign/gotest"
-	"github.com/distkit/dist/internal/disk/record"
+	"github.com/distkit/dist/internal/cluster/disk/fileop"
+	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/sweep/crash/sweep"
+	"github.com/distkit/dist/internal/search/campaign/gotest"
+	"github.com/distkit/dist/internal/sweep/crash"
 )
 
 // Crashes checks that a store survives a crash at every point of a workload.
@@ -57,7 +57,7 @@ func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 	t.Helper()
 	runSweep(t, "Crashes", func(ctx context.Context) error {
 		t.Helper()
-		return sweep.Crashes(ctx, t, sweep.Store{Node: n, Fill: fill, Verify: verify})
+		return crash.Crashes(ctx, t, crash.Store{Node: n, Fill: fill, Verify: verify})
 	})
 }
 
@@ -83,11 +83,11 @@ func DiskErrors(t testing.TB, n *dist.Node, fill func(context.Context, struct{})
 	runSweep(t, "DiskErrors", func(ctx context.Context) error {
 		t.Helper()
 		o := collect(forDiskErrors, opts)
-		ways, err := selectWays(record.Ways, o, "disk error")
+		ways, err := selectWays(fileop.Ways, o, "disk error")
 		if err := cmp.Or(err, o.err); err != nil {
 			return err
 		}
-		return sweep.DiskErrors(ctx, t, sweep.Store{Node: n, Fill: fill, Verify: verify}, ways, func(applies func(record.Way) bool) owed.List {
+		return crash.DiskErrors(ctx, t, crash.Store{Node: n, Fill: fill, Verify: verify}, ways, func(applies func(fileop.Way) bool) owed.List {
 			return owedWays(o, applies, "no file operation can fail in that way")
 		})
 	})
@@ -114,5 +114,5 @@ func runSweep(t testing.TB, name string, run func(context.Context) error) {
 // Ack is ordered relative to the file operations, and safe for concurrent use. It does not sync anything.
 // Outside of these sweeps it does nothing, so that fill can be called on its own.
 func Ack(ctx context.Context, key string) {
-	sweep.Ack(key)
+	crash.Ack(key)
 }

@@ -23,10 +23,10 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
-	"github.com/distkit/dist/internal/disk/volume"
-	"github.com/distkit/dist/internal/engine/antithesis"
+	"github.com/distkit/dist/internal/cluster/disk/volume"
+	"github.com/distkit/dist/internal/cluster/engine/antithesis"
 	"github.com/distkit/dist/internal/failure/finding"
-	crashsweep "github.com/distkit/dist/internal/sweep/crash/sweep"
+	crashsweep "github.com/distkit/dist/internal/sweep/crash"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 )

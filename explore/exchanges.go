@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/sweep/exchange/sweep"
+	"github.com/distkit/dist/internal/sweep/exchange"
 )
 
 // Exchanges checks that a service keeps an invariant when any one exchange of a request is broken. An exchange is a
@@ -48,7 +48,7 @@ func Exchanges(t testing.TB, group *dist.Cluster,
 	opts ...Option,
 ) {
 	t.Helper()
-	sweepService(t, forExchanges, opts, onNodes(t, group, check, request), sweep.Run)
+	sweepService(t, forExchanges, opts, onNodes(t, group, check, request), exchange.Run)
 }
 
 // AllowErrors lets a request of [Exchanges] fail permanently, as when a service refuses to repeat a payment whose

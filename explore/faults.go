@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/execute"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/harness"
-	"github.com/distkit/dist/internal/session/account"
 )
 
 // Started calls f after each restart of a node, to start the node's server again. Programs and functions

@@ -11,9 +11,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/report"
-	"github.com/distkit/dist/internal/session/account"
 	"github.com/distkit/dist/internal/testenv"
 )
 

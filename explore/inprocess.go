@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/internal/session/account"
+	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/copies"
 	"github.com/distkit/dist/internal/sweep/exchange/nodes"
-	"github.com/distkit/dist/internal/sweep/exchange/sweep"
 	"github.com/distkit/dist/internal/sys/testflag"
 )
 
@@ -99,7 +99,7 @@ func (s Service[C]) Interleavings(t testing.TB,
 	opts ...Option,
 ) {
 	t.Helper()
-	sweepService(t, forInterleavings, opts, s.bind(t, check, first, second), sweep.Interleave)
+	sweepService(t, forInterleavings, opts, s.bind(t, check, first, second), exchange.Interleave)
 }
 
 // Exchanges is like the function [Exchanges]: it breaks each exchange of request in turn, retries the request with the same id, and
@@ -112,24 +112,24 @@ func (s Service[C]) Exchanges(t testing.TB,
 	opts ...Option,
 ) {
 	t.Helper()
-	sweepService(t, forExchanges, opts, s.bind(t, check, request), sweep.Run)
+	sweepService(t, forExchanges, opts, s.bind(t, check, request), exchange.Run)
 }
 
 func (s Service[C]) bind(t testing.TB, check func(context.Context, C, string, []error) error, requests ...func(context.Context, C, string) error) binder {
-	return func(o options, abort context.CancelCauseFunc) (sweep.Scenario, error) {
+	return func(o options, abort context.CancelCauseFunc) (exchange.Scenario, error) {
 		const needsNode = "the option %s takes a *dist.Node, and InProcess has none: %s"
 		if s.source == nil {
-			return sweep.Scenario{}, errors.New("the Service is the zero value: get it from InProcess")
+			return exchange.Scenario{}, errors.New("the Service is the zero value: get it from InProcess")
 		}
 		s.swept.Store(true)
 		switch {
 		case o.before != nil:
-			return sweep.Scenario{}, fmt.Errorf(needsNode, "Before", "use the method Before")
+			return exchange.Scenario{}, fmt.Errorf(needsNode, "Before", "use the method Before")
 		case o.started != nil:
-			return sweep.Scenario{}, fmt.Errorf(needsNode, "Started", "do that work in the function given to InProcess")
+			return exchange.Scenario{}, fmt.Errorf(needsNode, "Started", "do that work in the function given to InProcess")
 		}
 		set := s.source.Set(abort, nodes.HasLinks(t))
-		scenario := sweep.Scenario{Subject: set, Check: set.BindCheck(check), Before: set.BindBefore(s.before), ComparesWithOne: true}
+		scenario := exchange.Scenario{Subject: set, Check: set.BindCheck(check), Before: set.BindBefore(s.before), ComparesWithOne: true}
 		for _, request := range requests {
 			scenario.Requests = append(scenario.Requests, set.Bind(request))
 		}

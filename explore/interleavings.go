@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/sweep/exchange/sweep"
+	"github.com/distkit/dist/internal/sweep/exchange"
 )
 
 // Interleavings checks that a service keeps an invariant when two requests race, as two bookings do for the last seat. It runs
@@ -36,5 +36,5 @@ func Interleavings(t testing.TB, group *dist.Cluster,
 	opts ...Option,
 ) {
 	t.Helper()
-	sweepService(t, forInterleavings, opts, onNodes(t, group, check, first, second), sweep.Interleave)
+	sweepService(t, forInterleavings, opts, onNodes(t, group, check, first, second), exchange.Interleave)
 }

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/disk/crash"
-	"github.com/distkit/dist/internal/disk/record"
+	"github.com/distkit/dist/internal/cluster/disk/fileop"
+	"github.com/distkit/dist/internal/sweep/crash/crashstate"
 	"github.com/distkit/dist/internal/testenv"
 )
 
@@ -35,8 +35,8 @@ func runScript(ctx context.Context, s script) (struct{}, error) {
 	root := dist.Self(ctx).Dir()
 	check(os.Chdir(filepath.Join(root, s.Dir)))
 	if s.Record {
-		check(record.Start.Send(root))
-		defer func() { check(record.Stop.Send(root)) }()
+		check(fileop.Start.Send(root))
+		defer func() { check(fileop.Stop.Send(root)) }()
 	}
 	r := rand.New(rand.NewPCG(s.Seed, 0))
 	name := func() string { return []string{"a", "b", "d/c"}[r.IntN(3)] }
@@ -96,11 +96,11 @@ func TestAgainstLive(t *testing.T) {
 			n, ctx := nodeWith(t, ""), t.Context()
 			check(os.Mkdir(filepath.Join(n.Dir(), "model"), 0o700))
 			must(dist.Call(ctx, n, runScript, script{seed, "model", true}))
-			timeline, release, err := crash.Load(record.Path(n.Dir()), nil)
+			timeline, release, err := crashstate.Load(fileop.Path(n.Dir()), nil)
 			check(err)
 			defer release()
-			var operations []record.Op
-			for _, op := range must(record.Parse(must(os.ReadFile(record.Path(n.Dir()))))).Ops {
+			var operations []fileop.Op
+			for _, op := range must(fileop.Parse(must(os.ReadFile(fileop.Path(n.Dir()))))).Ops {
 				if !op.Joined {
 					operations = append(operations, op)
 				} else {
@@ -108,9 +108,9 @@ func TestAgainstLive(t *testing.T) {
 				}
 			}
 			for k := 1; k <= timeline.Operations; k++ {
-				model, arm := crash.Power, n.Disk().At(k).PowerOff
+				model, arm := crashstate.Power, n.Disk().At(k).PowerOff
 				if k > 1 && len(operations[k-2].Data) > 1 {
-					model, arm = crash.Kill, n.Disk().At(k).Kill
+					model, arm = crashstate.Kill, n.Disk().At(k).Kill
 				}
 				live, built := fmt.Sprint("live", k), filepath.Join(t.TempDir(), "built")
 				check(os.Mkdir(filepath.Join(n.Dir(), live), 0o700))
@@ -119,7 +119,7 @@ func TestAgainstLive(t *testing.T) {
 					t.Fatalf("the record has %d operations, and the node has outlived number %d", timeline.Operations, k)
 				}
 				must(n.Wait(ctx))
-				check(timeline.Tree(crash.State{Crash: crash.Crash{Point: k, Model: model}}).Write(built))
+				check(timeline.Tree(crashstate.State{Crash: crashstate.Crash{Point: k, Model: model}}).Write(built))
 				if got, want := listing(filepath.Join(built, "model")), listing(filepath.Join(n.Dir(), live)); got != want {
 					t.Errorf("model %v at operation %d has\n%sand the node has\n%s", model, k, got, want)
 				}

@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/distkit/dist/internal/campaign/gotest"
+	"github.com/distkit/dist/internal/search/campaign/gotest"
 )
 
 // Run searches for a trial in which body fails, shrinks it to the faults that matter, and saves it

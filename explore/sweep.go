@@ -6,26 +6,26 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/campaign/gotest"
+	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/search/campaign/gotest"
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/nodes"
-	"github.com/distkit/dist/internal/sweep/exchange/sweep"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // This file has what the sweeps of a service have in common.
 
 // A binder makes the scenario of a sweep for one kind of subject, as far as that does not depend on the options that all share.
 // abort ends the sweep with an error.
-type binder func(o options, abort context.CancelCauseFunc) (sweep.Scenario, error)
+type binder func(o options, abort context.CancelCauseFunc) (exchange.Scenario, error)
 
 var errNilFunction = errors.New("the group, request or check is nil")
 
 // sweepService performs the sweep of a function, and fails t if that reaches no verdict.
-func sweepService(t testing.TB, function string, opts []Option, bind binder, run func(context.Context, testing.TB, sweep.Scenario) error) {
+func sweepService(t testing.TB, function string, opts []Option, bind binder, run func(context.Context, testing.TB, exchange.Scenario) error) {
 	t.Helper()
 	ctx, stop := gotest.SweepContext(t)
 	defer stop()
@@ -48,13 +48,13 @@ func sweepService(t testing.TB, function string, opts []Option, bind binder, run
 }
 
 // onNodes returns the binder for a group of nodes.
-func onNodes(t testing.TB, group *dist.Cluster, check sweep.Check, requests ...func(context.Context, *dist.Node, string) error) binder {
-	return func(o options, _ context.CancelCauseFunc) (sweep.Scenario, error) {
+func onNodes(t testing.TB, group *dist.Cluster, check exchange.Check, requests ...func(context.Context, *dist.Node, string) error) binder {
+	return func(o options, _ context.CancelCauseFunc) (exchange.Scenario, error) {
 		if group == nil {
-			return sweep.Scenario{}, errNilFunction
+			return exchange.Scenario{}, errNilFunction
 		}
 		g := nodes.New(t, group)
-		s := sweep.Scenario{Subject: g, Check: check, Before: g.Bind(o.before), Started: g.BindStarted(o.started)}
+		s := exchange.Scenario{Subject: g, Check: check, Before: g.Bind(o.before), Started: g.BindStarted(o.started)}
 		for _, request := range requests {
 			s.Requests = append(s.Requests, g.Bind(request))
 		}
@@ -63,14 +63,14 @@ func onNodes(t testing.TB, group *dist.Cluster, check sweep.Check, requests ...f
 }
 
 // configure validates a scenario and applies the options to it.
-func configure(s *sweep.Scenario, o options) error {
+func configure(s *exchange.Scenario, o options) error {
 	switch {
 	case s.Requests[0] == nil || s.Check == nil:
 		return errNilFunction
 	case s.Requests[len(s.Requests)-1] == nil:
 		return errors.New("the second request is nil")
 	}
-	ways, err := selectWays(exchange.Ways, o, "way to break an exchange")
+	ways, err := selectWays(tap.Ways, o, "way to break an exchange")
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func configure(s *sweep.Scenario, o options) error {
 		return leaseError(o.lease)
 	}
 	s.Ways, s.Lease, s.AllowErrors, s.Except = ways, o.lease, o.allowErrors, o.except
-	s.OwedWays = func(applies func(exchange.Way) bool) owed.List {
+	s.OwedWays = func(applies func(tap.Way) bool) owed.List {
 		return owedWays(o, applies, "that way applies to none of the exchanges")
 	}
 	return o.err

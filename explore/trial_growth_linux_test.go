@@ -18,12 +18,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/testenv"

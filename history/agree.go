@@ -9,8 +9,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/clients"
+	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

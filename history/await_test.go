@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/session/eventually"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
 )
 
 // inFakeTime runs f in a synctest bubble, and compares its failures with want.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check/clients"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/session/eventually"
 )
 
 // This file requires evidence from a history before its trial may pass: the system must have served the clients.

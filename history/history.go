@@ -14,11 +14,11 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/failure/unattended"
-	"github.com/distkit/dist/internal/session/scope"
-	"github.com/distkit/dist/internal/session/simulation"
 )
 
 // A History records the operations of clients and their results. It is safe for concurrent use.

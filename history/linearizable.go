@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/session/eventually"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

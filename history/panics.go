@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/protect"
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/session/protect"
 )
 
 // panics collects the panics of clients and of functions on nodes, until Stop reports them as test failures. The

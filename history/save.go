@@ -7,8 +7,8 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/session/recording"
-	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/recording"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 )
 
 // A failure is a failed read or a refused write. The checks need only the number of failures.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime"
 )

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/nodeset"
 	"github.com/distkit/dist/internal/text/plural"

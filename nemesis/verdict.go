@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

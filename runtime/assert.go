@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/node"
-	"github.com/distkit/dist/internal/session/eventually"
+	"github.com/distkit/dist/internal/cluster/node"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
 )
 
 // T implements dist.T.

@@ -1,9 +1,9 @@
 // Package runtime executes plans. A test binary leads one of two lives, and
 // Main decides which: on the test side it runs the tests and leases clusters to
-// those that ask (internal/session); on the node side it answers calls (internal/node) and
+// those that ask (internal/cluster/session); on the node side it answers calls (internal/cluster/node) and
 // never runs a test.
 //
-// Both sides know the same table of functions (internal/node/functions), which the generated
+// Both sides know the same table of functions (internal/cluster/node/functions), which the generated
 // bootstrap fills through Load and Func. This package connects them with the test's
 // testing.TB; docs/contributing/architecture.md has the whole picture.
 //

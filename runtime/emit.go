@@ -6,9 +6,9 @@ import (
 	"iter"
 	"reflect"
 
-	"github.com/distkit/dist/internal/node"
-	"github.com/distkit/dist/internal/node/nodeproto"
-	"github.com/distkit/dist/internal/wire"
+	"github.com/distkit/dist/internal/cluster/node"
+	"github.com/distkit/dist/internal/cluster/node/nodeproto"
+	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/runtime/manager"
 )
 

@@ -3,10 +3,10 @@ package runtime
 import (
 	"context"
 
+	"github.com/distkit/dist/internal/cluster/node/functions"
+	"github.com/distkit/dist/internal/cluster/session/call"
+	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/failure/stack"
-	"github.com/distkit/dist/internal/node/functions"
-	"github.com/distkit/dist/internal/session/call"
-	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/manager"
 )
 

@@ -10,9 +10,9 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/distkit/dist/internal/cluster/node"
+	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/failure/misuse"
-	"github.com/distkit/dist/internal/node"
-	"github.com/distkit/dist/internal/node/nodeproto"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

@@ -6,8 +6,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/distkit/dist/internal/node"
-	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/cluster/node"
+	"github.com/distkit/dist/internal/cluster/session"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/requirement"

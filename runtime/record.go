@@ -3,7 +3,7 @@ package runtime
 import (
 	"time"
 
-	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 )
 
 // Schedule records the seed and the description of a schedule of faults.

@@ -1,8 +1,8 @@
 package runtime
 
 import (
-	"github.com/distkit/dist/internal/session"
-	"github.com/distkit/dist/internal/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session"
+	"github.com/distkit/dist/internal/cluster/session/recording/summary"
 )
 
 // EnvReport names the directory in which test binaries leave a Report each, for

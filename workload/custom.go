@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/session/protect"
+	"github.com/distkit/dist/internal/cluster/session/protect"
 )
 
 // A CustomClient is the adapter for a [Spec].

@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/requestkind"
+	"github.com/distkit/dist/internal/cluster/session/protect"
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/internal/session/protect"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/shellword"
 )

@@ -12,9 +12,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/history"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )

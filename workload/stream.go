@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 )
 
 // A StreamClient is the adapter for one totally ordered stream of events: the watch of a key-value store, a log, or

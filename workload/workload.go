@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
-	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/shellword"
 )

@@ -19,8 +19,8 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/verdict"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )

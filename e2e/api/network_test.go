@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/network/namespaces"
+	"github.com/distkit/dist/internal/cluster/network/namespaces"
 	"github.com/distkit/dist/internal/testenv"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/nemesis"

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/engine/plugin"
+	"github.com/distkit/dist/internal/cluster/engine/external"
 )
 
 // inside is the variable that is set in the child process, which has its own network namespace for pods.
@@ -28,7 +28,7 @@ func main() {
 		}
 		return
 	}
-	plugin.Main("localpods", open)
+	external.Main("localpods", open)
 }
 
 // enter runs this program again, in a user namespace where it may create networks.
@@ -44,7 +44,7 @@ func enter() error {
 	return c.Run()
 }
 
-// pods implements plugin.Pods.
+// pods implements external.Pods.
 type pods struct {
 	mu    sync.Mutex
 	count int
@@ -52,7 +52,7 @@ type pods struct {
 	all   []*exec.Cmd
 }
 
-func open(ctx context.Context, _ string) (plugin.Backend, error) {
+func open(ctx context.Context, _ string) (external.Backend, error) {
 	if err := ip(ctx, "link add pods type bridge"); err != nil {
 		return nil, err
 	}
@@ -73,8 +73,8 @@ const script = `read -r _ <&4; addr=$1 dir=$2; shift 2
 ip link set lo up && ip addr add "$addr/16" dev eth0 && ip link set eth0 up &&
 mount --make-rprivate / && mount -t proc proc /proc && mount -t tmpfs tmpfs "$dir" && exec /proc/self/fd/3 "$@" 4<&-`
 
-// Pod implements plugin.Pods.
-func (p *pods) Pod(ctx context.Context, r plugin.PodRequest, stream net.Conn) (plugin.Pod, error) {
+// Pod implements external.Pods.
+func (p *pods) Pod(ctx context.Context, r external.PodRequest, stream net.Conn) (external.Pod, error) {
 	p.mu.Lock()
 	p.count++
 	number := p.count
@@ -83,18 +83,18 @@ func (p *pods) Pod(ctx context.Context, r plugin.PodRequest, stream net.Conn) (p
 
 	program, err := os.Open(r.Path)
 	if err != nil {
-		return plugin.Pod{}, err
+		return external.Pod{}, err
 	}
 	defer program.Close()
 	wired, begin, err := os.Pipe()
 	if err != nil {
-		return plugin.Pod{}, err
+		return external.Pod{}, err
 	}
 	defer wired.Close()
 	defer begin.Close()
 	std, err := stream.(*net.UnixConn).File()
 	if err != nil {
-		return plugin.Pod{}, err
+		return external.Pod{}, err
 	}
 	defer std.Close()
 
@@ -104,7 +104,7 @@ func (p *pods) Pod(ctx context.Context, r plugin.PodRequest, stream net.Conn) (p
 	c.ExtraFiles = []*os.File{program, wired}
 	c.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID}
 	if err := c.Start(); err != nil {
-		return plugin.Pod{}, fmt.Errorf("start a pod: %w", err)
+		return external.Pod{}, fmt.Errorf("start a pod: %w", err)
 	}
 	p.mu.Lock()
 	p.all = append(p.all, c)
@@ -116,12 +116,12 @@ func (p *pods) Pod(ctx context.Context, r plugin.PodRequest, stream net.Conn) (p
 		p.mu.Unlock()
 		stream.Close()
 	}()
-	return plugin.Pod{Name: name}, errors.Join(
+	return external.Pod{Name: name}, errors.Join(
 		ip(ctx, fmt.Sprintf("link add pod%d master pods type veth peer name eth0 netns %d", number, c.Process.Pid)),
 		ip(ctx, fmt.Sprintf("link set pod%d up", number)))
 }
 
-// Why implements plugin.Pods.
+// Why implements external.Pods.
 func (p *pods) Why(ctx context.Context, pod string) string {
 	for ctx.Err() == nil {
 		p.mu.Lock()
@@ -135,7 +135,7 @@ func (p *pods) Why(ctx context.Context, pod string) string {
 	return "it runs"
 }
 
-// Close implements plugin.Backend.
+// Close implements external.Backend.
 func (p *pods) Close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

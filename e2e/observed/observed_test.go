@@ -263,7 +263,7 @@ func TestInspected(t *testing.T) {
 	e2e.NewRun(t, e2e.Observed, "OBSERVED_DIR="+dir, "-test.run=^TestInspected").Check(t, 0, `PASS`)
 	for _, name := range []string{"cpu", "heap", "goroutine", "block", "mutex"} {
 		out := unpacked(t, filepath.Join(dir, name))
-		if name == "cpu" && !strings.Contains(out, "observed.Spin") || name == "goroutine" && !strings.Contains(out, "dist/internal/node.Serve") {
+		if name == "cpu" && !strings.Contains(out, "observed.Spin") || name == "goroutine" && !strings.Contains(out, "dist/internal/cluster/node.Serve") {
 			t.Errorf("%s has not seen it:\n%s", name, out)
 		}
 	}

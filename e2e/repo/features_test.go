@@ -29,7 +29,7 @@ var features = []struct{ feature, pkg, test string }{
 	{"workloads check what clients saw", "workload", "TestCustom"},
 	{"explore.Run finds, shrinks and replays", "explore", "TestRunFindsShrinksAndReplays"},
 	{"explore.Exchanges", "explore", "TestExchangesReplay"},
-	{"explore.Interleavings", "internal/sweep/exchange/sweep", "TestRacesAreFound"},
+	{"explore.Interleavings", "internal/sweep/exchange", "TestRacesAreFound"},
 	{"explore.InProcess", "explore", "TestInProcessFindsARace"},
 	{"explore.Crashes", "explore", "TestReport"},
 	{"preemption, which finds races", "e2e", "TestKinds/links"},

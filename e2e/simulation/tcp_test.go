@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/distkit/dist/internal/network/namespaces"
+	"github.com/distkit/dist/internal/cluster/network/namespaces"
 )
 
 func TestTCPFailsAsOnLinux(t *testing.T) {

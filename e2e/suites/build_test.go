@@ -20,8 +20,8 @@ import (
 
 	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal"
+	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/testenv"
 )

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/campaign/suite"
+	"github.com/distkit/dist/internal/sim/suite"
 	"github.com/distkit/dist/internal/testenv"
 )
 

@@ -24,7 +24,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/e2e"
-	"github.com/distkit/dist/internal/campaign/suite"
+	"github.com/distkit/dist/internal/sim/suite"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/internal/text/transcript"
 )

@@ -19,7 +19,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/e2e"
-	"github.com/distkit/dist/internal/campaign/suite"
+	"github.com/distkit/dist/internal/sim/suite"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 

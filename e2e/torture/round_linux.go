@@ -354,7 +354,7 @@ func (w *world) after(ctx context.Context, s schedule, ended map[string]bool, ea
 		cmd := exec.CommandContext(ctx, w.file("distkit"), "clean")
 		cmd.Env, cmd.Dir = w.environ(s), w.module
 		if out, err := cmd.CombinedOutput(); err != nil {
-			wrong = append(wrong, fmt.Sprintf("dist clean: %v\n%s", err, out))
+			wrong = append(wrong, fmt.Sprintf("distkit clean: %v\n%s", err, out))
 		}
 	}
 	wrong = append(wrong, eventually(settles, left)...)

@@ -21,7 +21,7 @@ import (
 	"github.com/moby/moby/client"
 	"github.com/spf13/pflag"
 
-	"github.com/distkit/dist/internal/engine/plugin"
+	"github.com/distkit/dist/internal/cluster/engine/external"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -42,13 +42,13 @@ type candidate struct {
 const pingTimeout = 10 * time.Second
 
 // connect finds the daemon that the docker or podman command would use. Its error is a
-// [plugin.Problem] that says what was tried.
+// [external.Problem] that says what was tried.
 func connect(ctx context.Context) (daemon, error) {
 	all, err := candidates(config.LoadDefaultConfigFile(io.Discard))
 	if err != nil {
-		return daemon{}, &plugin.Problem{Code: diagnostics.EngineUnavailable, Text: err.Error()}
+		return daemon{}, &external.Problem{Code: diagnostics.EngineUnavailable, Text: err.Error()}
 	}
-	var failures plugin.DialFailures
+	var failures external.DialFailures
 	for _, c := range all {
 		d, err := c.connect(ctx)
 		if err == nil {
@@ -61,7 +61,7 @@ func connect(ctx context.Context) (daemon, error) {
 
 // candidates returns the one endpoint that the user has chosen, or else the standard sockets.
 func candidates(settings *configfile.ConfigFile) ([]candidate, error) {
-	for _, variable := range plugin.DaemonVariables {
+	for _, variable := range external.DaemonVariables {
 		if host := os.Getenv(variable); host != "" {
 			endpoint, err := hostEndpoint(host)
 			if err != nil {
@@ -78,7 +78,7 @@ func candidates(settings *configfile.ConfigFile) ([]candidate, error) {
 		return []candidate{{endpoint, "the Docker context " + name + ", "}}, nil
 	}
 	var all []candidate
-	for _, path := range plugin.StandardSockets() {
+	for _, path := range external.StandardSockets() {
 		all = append(all, candidate{Endpoint: docker.Endpoint{EndpointMeta: docker.EndpointMeta{Host: "unix://" + path}}})
 	}
 	return all, nil
@@ -143,7 +143,7 @@ func (c candidate) connect(ctx context.Context) (daemon, error) {
 // explain says why no daemon has answered.
 func (c candidate) explain(err error) string {
 	if path, ok := strings.CutPrefix(c.Host, "unix://"); ok {
-		return cmp.Or(plugin.ProbeSocket(path), reason(err))
+		return cmp.Or(external.ProbeSocket(path), reason(err))
 	}
 	return reason(err)
 }

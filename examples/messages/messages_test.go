@@ -24,7 +24,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/wire"
+	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

@@ -22,9 +22,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/distkit/dist/internal/cluster/engine/process"
+	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/engine/process"
-	"github.com/distkit/dist/internal/engine/program"
 )
 
 // ask asks the server at an address once, as for a node of an attached cluster.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/checktest"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/check/simulated"
 	"github.com/distkit/dist/internal/check/verdict"
 )
 
@@ -18,12 +18,12 @@ var simulations = flag.Uint64("simulations", 20, "seeds for each simulated strea
 func TestSimulated(t *testing.T) {
 	stream := func(model string) func(uint64) *oplog.Log {
 		return func(seed uint64) *oplog.Log {
-			return simulated.Stream{Model: model, NoPositions: seed%2 == 1, Seed: seed}.History(2000)
+			return checktest.Stream{Model: model, NoPositions: seed%2 == 1, Seed: seed}.History(2000)
 		}
 	}
 	lock := func(model string, skewed bool) func(uint64) *oplog.Log {
 		return func(seed uint64) *oplog.Log {
-			return simulated.Lock{Model: model, Skewed: skewed, Seed: seed}.History(2000)
+			return checktest.Lock{Model: model, Skewed: skewed, Seed: seed}.History(2000)
 		}
 	}
 	for name, test := range map[string]struct {

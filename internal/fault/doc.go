@@ -8,7 +8,7 @@
 //     (ledger.go).
 //   - [Injector.Apply] checks, executes, records and logs an op (injector.go).
 //
-// This package touches no process, socket or file: internal/core/inject has the executors.
+// This package touches no process, socket or file: internal/cluster/inject has the executors.
 // Passing operations as data between the stages that choose, apply and judge them is how
 // CockroachDB's kvnemesis works.
 //

@@ -3,7 +3,7 @@ package protocol
 import (
 	"testing"
 
-	"github.com/distkit/dist/internal/wire/mongo"
+	"github.com/distkit/dist/internal/protocol/mongo"
 )
 
 func TestWritesThatMayRace(t *testing.T) {

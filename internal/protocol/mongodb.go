@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/wire/mongo"
+	"github.com/distkit/dist/internal/protocol/mongo"
 )
 
 // mongodb parses MongoDB's wire protocol. Drivers have one request at a time on a connection.

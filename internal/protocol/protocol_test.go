@@ -13,7 +13,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/wire/mongo"
+	"github.com/distkit/dist/internal/protocol/mongo"
 )
 
 // examples/stacks tests the parsers, and their refusals, with real clients and servers.

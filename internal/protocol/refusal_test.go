@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/wire/mongo"
+	"github.com/distkit/dist/internal/protocol/mongo"
 )
 
 // converse follows requests and replies in turn, and returns the last piece that opens a request.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/traffic"
-	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // Limits of one page. explore.Exchanges records less than maxSequenceEvents for a run.
@@ -130,21 +130,21 @@ func (s *sequence) draw(run []*Event) {
 	for _, e := range run {
 		from, to := x[e.Node], x[e.Peer]
 		row := sequenceRow{at: e.At, Text: oneLine(e.Text), Left: min(from, to), Request: &arrow{From: from, To: to}}
-		reply, way := &arrow{From: to, To: from}, exchange.Way(e.What)
+		reply, way := &arrow{From: to, To: from}, tap.Way(e.What)
 		switch {
 		case e.Peer == "":
 			row.Class, row.Left, row.Request = "remark", from, nil
 		case e.Out != "":
 			row.Class = "call"
 			s.Rows = append(s.Rows, sequenceRow{at: e.End(), Class: "call", Text: row.Text + ": " + oneLine(e.Out), Left: row.Left, Reply: reply})
-		case way.IsRefusal(), way == exchange.Preempted, way == exchange.Together:
+		case way.IsRefusal(), way == tap.Preempted, way == tap.Together:
 			row.Reply = reply
 		case way.LosesReply():
 			row.Reply = reply
 			row.Reply.lose()
 		case way != "":
 			row.Request.lose()
-			row.Request.Lost = way != exchange.Held && way != exchange.Late // a remark says when it arrives
+			row.Request.Lost = way != tap.Held && way != tap.Late // a remark says when it arrives
 		case e.Bytes > 0:
 			row.Reply = reply
 		}

@@ -9,14 +9,14 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
-	"github.com/distkit/dist/internal/search/simulated"
+	"github.com/distkit/dist/internal/search/searchtest"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sys/load"
 )
 
 func TestBlameForRefusal(t *testing.T) {
-	refusal := simulated.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Calm, Refused: true}, "404")
-	hang := simulated.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Calm}, "no response")
+	refusal := searchtest.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Calm, Refused: true}, "404")
+	hang := searchtest.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Calm}, "no response")
 	ownFault := refusal
 	ownFault.Hits = map[string]int64{"kill": 1}
 	for name, test := range map[string]struct {
@@ -33,7 +33,7 @@ func TestBlameForRefusal(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			test.trials[0].Plan.Steps = []faultplan.Step{{Kind: "kill"}}
-			m := new(simulated.System)
+			m := new(searchtest.System)
 			m.Behave = func(s trial.Spec, _ *rand.Rand, _ int) trial.Result {
 				if len(m.Specs) > 1 && (!s.Replay || len(s.Plan.Steps) > 0) {
 					t.Errorf("%s: a rerun has faults: %+v", name, s)

@@ -17,18 +17,18 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
-	"github.com/distkit/dist/internal/search/simulated"
+	"github.com/distkit/dist/internal/search/searchtest"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sys/load"
 )
 
 var (
-	mistake   = simulated.Failure(finding.Finding{Kind: finding.Unusable}, "no such port")
-	undecided = simulated.Failure(finding.Finding{Kind: finding.Unknown}, "out of time\nat key 3")
-	starved   = simulated.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Starved}, "no progress")
+	mistake   = searchtest.Failure(finding.Finding{Kind: finding.Unusable}, "no such port")
+	undecided = searchtest.Failure(finding.Finding{Kind: finding.Unknown}, "out of time\nat key 3")
+	starved   = searchtest.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Starved}, "no progress")
 )
 
-func newSearcher(m *simulated.System, seed uint64, parallel int) Stage {
+func newSearcher(m *searchtest.System, seed uint64, parallel int) Stage {
 	return Stage{Searcher: &Searcher{Runner: m.Runner(seed), Parallel: parallel}}
 }
 
@@ -38,7 +38,7 @@ func searchFor(ctx context.Context, s Stage, seed uint64, budget time.Duration) 
 	return r
 }
 
-func find(t *testing.T, m *simulated.System, seed uint64, budget time.Duration) (r *Tally, s Stage, took time.Duration) {
+func find(t *testing.T, m *searchtest.System, seed uint64, budget time.Duration) (r *Tally, s Stage, took time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		s = newSearcher(m, seed, 6)
@@ -59,12 +59,12 @@ func doubt(r *Tally) string {
 func TestSearchUsesItsTime(t *testing.T) {
 	seeds := make(map[uint64]bool)
 	for seed := uint64(1); seed <= 2; seed++ {
-		m := simulated.System{Behave: simulated.Always(trial.Result{Operations: 10})}
+		m := searchtest.System{Behave: searchtest.Always(trial.Result{Operations: 10})}
 		r, _, took := find(t, &m, seed, time.Minute)
 		if r.End != nil || doubt(r) != "" || r.Trials() < 80 || r.Operations != 10*r.Trials() || m.Most != 6 {
 			t.Errorf("%s, %d at once; ended by %v, doubt %q", r.Counts(), m.Most, r.End, doubt(r))
 		}
-		if took < time.Minute || took > time.Minute+2*simulated.TrialTime {
+		if took < time.Minute || took > time.Minute+2*searchtest.TrialTime {
 			t.Errorf("took %v, want a minute and the end of the running trials", took)
 		}
 		if m.Specs[0].Plan.Seed != seed {
@@ -77,7 +77,7 @@ func TestSearchUsesItsTime(t *testing.T) {
 			seeds[sp.Plan.Seed] = true
 		}
 	}
-	m := simulated.System{Behave: simulated.Always(trial.Result{})}
+	m := searchtest.System{Behave: searchtest.Always(trial.Result{})}
 	if r, _, _ := find(t, &m, 1, 0); r.Trials() != 1 {
 		t.Errorf("without time: %s, want one trial", r.Counts())
 	}
@@ -95,25 +95,25 @@ func TestSearchEnds(t *testing.T) {
 	underLoad := func(limit int) func(trial.Spec, *rand.Rand, int) trial.Result {
 		return func(_ trial.Spec, _ *rand.Rand, load int) trial.Result {
 			if load > limit {
-				return simulated.Timeout
+				return searchtest.Timeout
 			}
 			return trial.Result{}
 		}
 	}
 	for _, test := range []struct {
 		name     string
-		behave   simulated.Behavior
+		behave   searchtest.Behavior
 		end      judge.Verdict
 		doubt    string
 		early    bool
 		parallel int
 	}{
-		{"failure", chance(0.1, simulated.LostWrite), judge.Failed, "", true, 6},
+		{"failure", chance(0.1, searchtest.LostWrite), judge.Failed, "", true, 6},
 		{"unusable", chance(0.1, mistake), judge.Unusable, "", true, 6},
 		{"few unknown", chance(0.3, undecided), judge.Passed, "", false, 6},
 		{"most unknown", chance(0.7, undecided), judge.Passed, "most verdicts are unknown", false, 6},
-		{"all unknown", simulated.Always(undecided), judge.Passed, "no trial reached a verdict", true, 6},
-		{"timeout alone", simulated.Always(simulated.Timeout), judge.Failed, "", true, 6},
+		{"all unknown", searchtest.Always(undecided), judge.Passed, "no trial reached a verdict", true, 6},
+		{"timeout alone", searchtest.Always(searchtest.Timeout), judge.Failed, "", true, 6},
 		{"timeout by load", underLoad(3), judge.Passed, "", false, 3},
 		{"starved by load", func(_ trial.Spec, _ *rand.Rand, load int) (o trial.Result) {
 			if load > 3 {
@@ -124,7 +124,7 @@ func TestSearchEnds(t *testing.T) {
 		{"timeout by any load", underLoad(1), judge.Passed, "", false, 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			m := simulated.System{Behave: test.behave}
+			m := searchtest.System{Behave: test.behave}
 			r, s, took := find(t, &m, 1, 5*time.Minute)
 			end, reason := judge.Passed, doubt(r)
 			if r.End != nil {
@@ -139,13 +139,13 @@ func TestSearchEnds(t *testing.T) {
 
 func TestRerunThatIsCutOffDecidesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := simulated.System{Behave: func(sp trial.Spec, _ *rand.Rand, _ int) (o trial.Result) {
+		m := searchtest.System{Behave: func(sp trial.Spec, _ *rand.Rand, _ int) (o trial.Result) {
 			if sp.Name == "trial-3" {
-				return simulated.Timeout
+				return searchtest.Timeout
 			}
 			return o
 		}}
-		ctx, cancel := context.WithTimeout(t.Context(), 2*simulated.TrialTime)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*searchtest.TrialTime)
 		defer cancel()
 		s, run := newSearcher(&m, 1, 6), m.Runner(1)
 		s.Runner = func(ctx context.Context, sp trial.Spec, enter func(trial.Phase)) trial.Result {
@@ -164,7 +164,7 @@ func TestRerunThatIsCutOffDecidesNothing(t *testing.T) {
 func TestSlowTrialGetsTheMachine(t *testing.T) {
 	for _, overloaded := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			m := simulated.System{Behave: simulated.Always(trial.Result{Took: simulated.TrialTime})}
+			m := searchtest.System{Behave: searchtest.Always(trial.Result{Took: searchtest.TrialTime})}
 			s, run, beside := newSearcher(&m, 1, 6), m.Runner(1), 0
 			s.Overloaded = func() bool { return overloaded }
 			s.Runner = func(ctx context.Context, sp trial.Spec, enter func(trial.Phase)) trial.Result {
@@ -184,9 +184,9 @@ func TestSlowTrialGetsTheMachine(t *testing.T) {
 
 func TestSearchKeepsFewArtifacts(t *testing.T) {
 	dir := t.TempDir()
-	m := simulated.System{Behave: func(sp trial.Spec, r *rand.Rand, load int) (o trial.Result) {
+	m := searchtest.System{Behave: func(sp trial.Spec, r *rand.Rand, load int) (o trial.Result) {
 		if load > 1 && r.IntN(10) == 0 {
-			o = simulated.Timeout
+			o = searchtest.Timeout
 			o.Artifacts, _ = os.MkdirTemp(dir, "")
 		}
 		return o
@@ -201,29 +201,29 @@ func TestReplayTries(t *testing.T) {
 	nth := func(n string) func(trial.Spec, *rand.Rand, int) trial.Result {
 		return func(sp trial.Spec, _ *rand.Rand, _ int) (o trial.Result) {
 			if sp.Name == "trial-"+n {
-				o = simulated.LostWrite
+				o = searchtest.LostWrite
 			}
 			return o
 		}
 	}
 	for _, test := range []struct {
 		name   string
-		behave simulated.Behavior
+		behave searchtest.Behavior
 		fails  bool
 	}{
 		{"at the last try", nth("10"), true},
 		{"after the last try", nth("11"), false},
-		{"timeout alone", simulated.Always(simulated.Timeout), true},
+		{"timeout alone", searchtest.Always(searchtest.Timeout), true},
 		{"timeout by load", func(_ trial.Spec, _ *rand.Rand, load int) trial.Result {
 			if load > 1 {
-				return simulated.Timeout
+				return searchtest.Timeout
 			}
 			return trial.Result{}
 		}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := NewTally(Goal{Tries: 10})
-			newSearcher(&simulated.System{Behave: test.behave}, 1, 6).Run(t.Context(), NewReplay(faultplan.Plan{Seed: 1}), r)
+			newSearcher(&searchtest.System{Behave: test.behave}, 1, 6).Run(t.Context(), NewReplay(faultplan.Plan{Seed: 1}), r)
 			if fails := r.End != nil || doubt(r) != ""; fails != test.fails {
 				t.Errorf("%s: fails: %v; %s", test.name, fails, r.Counts())
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
-	"github.com/distkit/dist/internal/search/simulated"
+	"github.com/distkit/dist/internal/search/searchtest"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sys/load"
 )
@@ -22,7 +22,7 @@ func judged(r trial.Result) Outcome { return Outcome{r, judge.Trial(r, nil)} }
 func TestVerdictOfSeries(t *testing.T) {
 	type results = []trial.Result
 	pass := trial.Result{Took: 4 * time.Second}
-	unserved := simulated.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Calm, Unserved: true}, "no write")
+	unserved := searchtest.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Calm, Unserved: true}, "no write")
 	idle := trial.Result{Plan: faultplan.Plan{Steps: []faultplan.Step{{Kind: "kill-at"}}}, Steps: []trial.Step{{Missed: "never fired"}}}
 	hit := trial.Result{Plan: idle.Plan, Hits: map[string]int64{"kill-at": 1}}
 	refused := trial.Result{Plan: faultplan.Plan{Steps: []faultplan.Step{{Kind: "action", Action: "compact"}}}, Steps: []trial.Step{{Failed: "busy"}}}

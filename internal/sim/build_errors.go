@@ -8,9 +8,9 @@ import (
 	"os/exec"
 	"strings"
 
-	"github.com/distkit/dist/internal/core/failure"
-	"github.com/distkit/dist/internal/engine"
-	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/cluster/clustererr"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/lazy"
@@ -89,7 +89,7 @@ func brokenProgram(ctx context.Context, what program.Simulation) error {
 	options.Dir = what.ConfigDir
 	for _, p := range what.Programs {
 		if _, err := program.Build(ctx, p, options); errors.As(err, new(blame.BuildError)) && isCompileError(err) {
-			return failure.Diagnose(failure.Of(err, diagnostics.Failure{}))
+			return clustererr.Diagnose(clustererr.Of(err, diagnostics.Failure{}))
 		}
 	}
 	return nil

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/engine"
-	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

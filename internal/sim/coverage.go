@@ -12,7 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/distkit/dist/internal/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/sim/job"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/session"
+	"github.com/distkit/dist/internal/cluster/session"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/workdir"

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/recording/summary"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/session/recording/summary"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/workdir"

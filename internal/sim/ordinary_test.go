@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/search/judge"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sim/job"
 )
 

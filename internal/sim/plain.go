@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
-	"github.com/distkit/dist/internal/session/capture"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/excerpt"

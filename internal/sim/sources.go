@@ -10,8 +10,8 @@ import (
 	"path"
 	"sync"
 
+	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sim/toolchain"

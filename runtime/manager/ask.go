@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/internal/engine/program"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/simulated"

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 )
 
 // counted returns the ids of the processes that have written their coverage into a

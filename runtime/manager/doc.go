@@ -4,7 +4,7 @@
 //
 // The decision is a pure function of the requirement, the configuration, the
 // machine and the running clusters (decide.go). Acting is separate from deciding: the
-// packages under internal/core start and end nodes.
+// packages under internal/cluster start and end nodes.
 //
 // # The size of a cluster
 //

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/core/dump"
-	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/cluster/dump"
+	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

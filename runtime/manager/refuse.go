@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/core/failure"
-	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/cluster/clustererr"
+	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -57,7 +57,7 @@ func (r *Request) refused(d Decision) *Unavailable {
 // failed returns the error for an attempt that failed, or for a failure before the
 // attempt. ctx is the context of the test.
 func (r *Request) failed(ctx context.Context, d Decision, err error, tried []Try, begin time.Time) *Unavailable {
-	f := failure.Of(err, diagnostics.Failure{Phase: diagnostics.PhasePrepare})
+	f := clustererr.Of(err, diagnostics.Failure{Phase: diagnostics.PhasePrepare})
 	waited := f.Code == diagnostics.LimitMachine || f.Code == diagnostics.ClusterBusy // for other tests
 	if f.Limit == 0 && (!waited || r.Requirement.Timeout > 0) {
 		f.Limit = r.timeout()
@@ -151,5 +151,5 @@ func (r *Request) unavailable(d Decision, f diagnostics.Failure) *Unavailable {
 		f.Name = r.Test
 	}
 	f.OwnTestMain = r.OwnTestMain
-	return &Unavailable{Decision: d, Diagnosis: failure.Diagnose(f)}
+	return &Unavailable{Decision: d, Diagnosis: clustererr.Diagnose(f)}
 }

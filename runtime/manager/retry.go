@@ -9,7 +9,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
-	"github.com/distkit/dist/internal/core/failure"
+	"github.com/distkit/dist/internal/cluster/clustererr"
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -72,13 +72,13 @@ func whatIs(err error) *diagnostics.Diagnosis {
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok {
 		return d
 	}
-	return diagnostics.Diagnose(failure.Of(err, diagnostics.Failure{}))
+	return diagnostics.Diagnose(clustererr.Of(err, diagnostics.Failure{}))
 }
 
 // isBroken reports whether a start has failed because the system under test crashes or does not compile.
 // It measures the machine, which may be the cause of a crash.
 func isBroken(err error) bool {
-	return blame.Of(whatIs(err)).Broken() && blame.Of(failure.Diagnose(failure.Of(err, diagnostics.Failure{}))).Broken()
+	return blame.Of(whatIs(err)).Broken() && blame.Of(clustererr.Diagnose(clustererr.Of(err, diagnostics.Failure{}))).Broken()
 }
 
 func joinPauses(tried []Try) string {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/engine"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

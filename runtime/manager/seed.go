@@ -1,6 +1,6 @@
 package manager
 
-import "github.com/distkit/dist/internal/session/scope"
+import "github.com/distkit/dist/internal/cluster/session/scope"
 
 // The seed is all that the manager takes from a test's scope, and this is the only file that may import it.
 

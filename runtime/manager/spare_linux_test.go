@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/distkit/dist/internal/engine"
-	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/engine/process"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/engine/process"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/teardown"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/teardown"
-	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"

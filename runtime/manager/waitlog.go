@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/engine/logwatch"
+	"github.com/distkit/dist/internal/cluster/engine/logwatch"
+	"github.com/distkit/dist/internal/cluster/supervisor"
 )
 
 // WaitLog returns the first matching line that the node's current process has printed, as soon as there is one. It returns a

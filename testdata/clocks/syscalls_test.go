@@ -21,7 +21,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
-	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/sys/procfs"
 )
 

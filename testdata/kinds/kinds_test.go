@@ -18,10 +18,10 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
-	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/cluster/disk/volume"
+	"github.com/distkit/dist/internal/cluster/network/namespaces"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/clock"
-	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/private"
 )
 

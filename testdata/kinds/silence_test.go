@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/testenv"

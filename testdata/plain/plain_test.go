@@ -14,7 +14,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
-	"github.com/distkit/dist/internal/engine/process"
+	"github.com/distkit/dist/internal/cluster/engine/process"
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/standby"
 )

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/engine/process"
-	"github.com/distkit/dist/internal/node"
+	"github.com/distkit/dist/internal/cluster/engine/process"
+	"github.com/distkit/dist/internal/cluster/node"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/core/failure"
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/cluster/clustererr"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
@@ -139,7 +139,7 @@ func explain(err error) error {
 	if !ok {
 		return err
 	}
-	return failure.Diagnose(e.Failure)
+	return clustererr.Diagnose(e.Failure)
 }
 
 // addresses are those of a node by port: "client=127.1.2.3:7000".

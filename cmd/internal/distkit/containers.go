@@ -11,28 +11,28 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/clustererr"
+	"github.com/distkit/dist/internal/cluster/engine/external"
+	"github.com/distkit/dist/internal/cluster/placement"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/core/failure"
-	"github.com/distkit/dist/internal/core/placement"
-	"github.com/distkit/dist/internal/engine/plugin"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // A daemon holds what Docker or Podman reported about itself, and about the containers left by dead
 // runs.
 type daemon struct {
-	plugin.Survey
+	external.Survey
 	err    error
 	asked  bool
 	image  string // an image that the configuration needs; "" if it needs none
-	source plugin.Source
+	source external.Source
 }
 
 // askDaemon queries the container daemon, but only if the configuration has an image, or if this
 // user has run containers before. Other users should not have to wait for the engine to be built.
 // cfg may be nil.
 func askDaemon(ctx context.Context, cfg *config.Config) *daemon {
-	d := &daemon{source: plugin.Source{Dir: "."}}
+	d := &daemon{source: external.Source{Dir: "."}}
 	if cfg != nil {
 		for _, name := range slices.Sorted(maps.Keys(cfg.Programs)) {
 			if image := cfg.Programs[name].Image; image != "" && d.image == "" {
@@ -72,15 +72,15 @@ func lastEngine() (path string) {
 	return path
 }
 
-func (d *daemon) survey(ctx context.Context, remove bool) (plugin.Survey, error) {
+func (d *daemon) survey(ctx context.Context, remove bool) (external.Survey, error) {
 	// Do not use a run directory, because creating one removes leftovers.
 	dir, lock, err := makeTestDir()
 	if err != nil {
-		return plugin.Survey{}, err
+		return external.Survey{}, err
 	}
 	defer os.RemoveAll(dir)
 	defer lock.Remove()
-	e := plugin.New(placement.ImageEngine, func() (string, error) { return dir, nil })
+	e := external.New(placement.ImageEngine, func() (string, error) { return dir, nil })
 	defer e.Close()
 	e.From(d.source)
 	return e.Survey(ctx, remove)
@@ -106,7 +106,7 @@ func (d *daemon) check(c *check) *check {
 	case d.image == "":
 		return c.info("no program has an image")
 	}
-	f := failure.Of(d.err, diagnostics.Failure{Phase: diagnostics.PhasePrepare})
+	f := clustererr.Of(d.err, diagnostics.Failure{Phase: diagnostics.PhasePrepare})
 	f.Op, f.Image = "start containers", d.image
 	c.Diagnosis = diagnostics.Diagnose(f)
 	return c.warn("%s", c.Diagnosis.Problem)

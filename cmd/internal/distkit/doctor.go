@@ -13,12 +13,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/clustererr"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/engine/process"
+	"github.com/distkit/dist/internal/cluster/network"
+	"github.com/distkit/dist/internal/cluster/quota"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/core/failure"
-	"github.com/distkit/dist/internal/engine"
-	"github.com/distkit/dist/internal/engine/process"
-	"github.com/distkit/dist/internal/network"
-	"github.com/distkit/dist/internal/sys/allowance"
 	"github.com/distkit/dist/internal/text/platform"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -297,7 +297,7 @@ func checkNode(ctx context.Context, c *check, cfg *config.Config) *check {
 	begin := time.Now()
 	n, err := e.Start(ctx, engine.Spec{Env: os.Environ()})
 	if err != nil {
-		f := failure.Of(err, diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "start a node"})
+		f := clustererr.Of(err, diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "start a node"})
 		f.Limit, f.Elapsed = cfg.StartTimeout(), time.Since(begin)
 		return c.fail(diagnose(ctx, f))
 	}
@@ -354,7 +354,7 @@ func checkLimits(ctx context.Context, c *check, cfg *config.Config) *check {
 	}
 	most := manager.AtOnce(cfg)
 	text := fmt.Sprintf("at most %d nodes at once across all tests: %s", most.Nodes, most.Source)
-	users, err := allowance.Users()
+	users, err := quota.Users()
 	if err != nil {
 		c.Details = append([]string{text}, c.Details...)
 		return c.warn("the number of concurrent nodes is not limited here: %v", err)

@@ -3,7 +3,7 @@ package distkit
 import (
 	"errors"
 
-	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/runtime/diagnostics"

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/distkit/dist/internal/cluster/network"
+	"github.com/distkit/dist/internal/cluster/network/links"
+	"github.com/distkit/dist/internal/cluster/network/namespaces"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/network"
-	"github.com/distkit/dist/internal/network/links"
-	"github.com/distkit/dist/internal/network/namespaces"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

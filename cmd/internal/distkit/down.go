@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/text/spelling"
 )
 

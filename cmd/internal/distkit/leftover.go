@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/core/remote"
-	"github.com/distkit/dist/internal/engine/process"
-	"github.com/distkit/dist/internal/engine/program"
+	"github.com/distkit/dist/internal/cluster/engine/process"
+	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/sys/inspect"
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"

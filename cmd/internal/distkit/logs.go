@@ -13,8 +13,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/remote"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/remote"
 )
 
 const logsHelp = `usage: go tool distkit logs [-f] [-n N] [-json] [cluster] [node]

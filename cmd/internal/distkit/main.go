@@ -20,12 +20,12 @@ import (
 
 	"github.com/distkit/dist/analyzer"
 	"github.com/distkit/dist/cmd/internal/vettool"
+	"github.com/distkit/dist/internal/cluster/engine/process"
+	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/config/preset"
 	"github.com/distkit/dist/internal/directive"
-	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/generator"
-	"github.com/distkit/dist/internal/wire"
 )
 
 // Exit statuses, the same for every command.

@@ -9,11 +9,11 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/placement"
+	"github.com/distkit/dist/internal/cluster/pool"
+	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/placement"
-	"github.com/distkit/dist/internal/core/pool"
-	"github.com/distkit/dist/internal/core/remote"
 	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/requirement"
 )

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/distkit/dist/internal/sys/allowance"
+	"github.com/distkit/dist/internal/cluster/quota"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/spelling"
 )
@@ -34,8 +34,8 @@ Exit status: 0, also if no cluster is up.
 
 // A listing is what dist ps prints. Its JSON form is documented in docs/reference/commands.md.
 type listing struct {
-	Clusters []owned          `json:"clusters"`
-	Tests    []allowance.User `json:"tests"` // test binaries
+	Clusters []owned      `json:"clusters"`
+	Tests    []quota.User `json:"tests"` // test binaries
 }
 
 func setupPs(flags *flag.FlagSet) action {
@@ -50,8 +50,8 @@ func setupPs(flags *flag.FlagSet) action {
 		}
 		defer v.close()
 		v.tell("ps", s.err)
-		l := listing{v.clusters, []allowance.User{}}
-		users, err := allowance.Users()
+		l := listing{v.clusters, []quota.User{}}
+		users, err := quota.Users()
 		if err != nil {
 			fmt.Fprintf(s.err, "distkit ps: cannot find out which nodes test binaries have: %v\n", err)
 		}
@@ -96,7 +96,7 @@ func (l *listing) print(w io.Writer, now time.Time) error {
 }
 
 // printUser writes a line about a test binary.
-func printUser(w io.Writer, u allowance.User, now time.Time) error {
+func printUser(w io.Writer, u quota.User, now time.Time) error {
 	var parts []string
 	if u.Nodes > 0 {
 		parts = append(parts, fmt.Sprintf("%s for %v, %s", plural.Of(u.Nodes, "node"), age(now.Sub(u.Since)), u.Test))

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/core/lease"
+	"github.com/distkit/dist/internal/cluster/lease"
 )
 
 func TestPrintNodes(t *testing.T) {

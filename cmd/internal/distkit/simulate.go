@@ -17,9 +17,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/campaign/known"
-	"github.com/distkit/dist/internal/campaign/suite"
 	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim/suite"
+	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/goflags"

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/campaign/known"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/goflags"
 )

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/campaign/output"
-	"github.com/distkit/dist/internal/campaign/suite"
+	"github.com/distkit/dist/internal/search/campaign/output"
 	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim/suite"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/shellword"
 )

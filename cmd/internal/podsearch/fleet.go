@@ -16,11 +16,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/engine/external"
+	"github.com/distkit/dist/internal/cluster/engine/podnode"
+	"github.com/distkit/dist/internal/cluster/engine/process"
+	"github.com/distkit/dist/internal/cluster/placement"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/core/placement"
-	"github.com/distkit/dist/internal/engine/away"
-	"github.com/distkit/dist/internal/engine/plugin"
-	"github.com/distkit/dist/internal/engine/process"
 	"github.com/distkit/dist/internal/search/shard"
 )
 
@@ -78,9 +78,9 @@ func (j Job) timeout() time.Duration {
 // returns the last result of each shard, even if the disk had no space to store it. The error comes from the first
 // pod that gave up.
 func (f *Fleet) Run(ctx context.Context, j Job) ([]*shard.Result, error) {
-	maker := plugin.PodMaker{Engine: plugin.New("kubernetes", f.local.Root), Settings: func() plugin.PodRequest { return f.request(j) }}
-	maker.From(plugin.Source{Dir: f.first.pkg})
-	pods := away.New(maker, f.local.Root)
+	maker := external.PodMaker{Engine: external.New("kubernetes", f.local.Root), Settings: func() external.PodRequest { return f.request(j) }}
+	maker.From(external.Source{Dir: f.first.pkg})
+	pods := podnode.New(maker, f.local.Root)
 	j.Env = placement.PodEnvironment(j.Env, f.first.config.Kubernetes)
 
 	if f.first.config.Kubernetes.Patch == "" {
@@ -107,7 +107,7 @@ func (f *Fleet) Run(ctx context.Context, j Job) ([]*shard.Result, error) {
 
 // request returns the pod request. It reserves as many resources as a pod may use, unless the user has configured
 // otherwise. The default requests are meant for idle nodes, and would put all shards on one machine.
-func (f *Fleet) request(j Job) plugin.PodRequest {
+func (f *Fleet) request(j Job) external.PodRequest {
 	s, defaults := f.first.config.Kubernetes, config.Default().Kubernetes
 	if s.CPURequest == defaults.CPURequest {
 		s.CPURequest = s.CPU

@@ -10,23 +10,23 @@ import (
 	"os"
 	"strings"
 
-	"github.com/distkit/dist/internal/engine"
-	"github.com/distkit/dist/internal/engine/away"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/engine/podnode"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // A pod belongs to one worker.
 type pod struct {
-	engine  *away.Engine
+	engine  *podnode.Engine
 	at      *engine.Away
 	bundles map[*Bundle]bool // the bundles that the pod has received
 }
 
 // newPod creates a pod. The engine sees it as a cluster of one node that is never released, so no other cluster
 // gets the pod.
-func newPod(ctx context.Context, e *away.Engine) (*pod, error) {
-	network, err := e.Join(ctx, away.Nodes{Cluster: rand.Text(), Count: 1, Pods: math.MaxInt})
+func newPod(ctx context.Context, e *podnode.Engine) (*pod, error) {
+	network, err := e.Join(ctx, podnode.Nodes{Cluster: rand.Text(), Count: 1, Pods: math.MaxInt})
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/text/excerpt"

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/core/failure"
-	"github.com/distkit/dist/internal/engine"
-	"github.com/distkit/dist/internal/engine/away"
+	"github.com/distkit/dist/internal/cluster/clustererr"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/engine/podnode"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/sleep"
@@ -30,7 +30,7 @@ const (
 type worker struct {
 	Job
 	name     string
-	engine   *away.Engine
+	engine   *podnode.Engine
 	root     string
 	progress *progress
 
@@ -48,7 +48,7 @@ func (w *worker) run(ctx context.Context) error {
 		if err != nil {
 			w.Log.Printf("%s gives up: %s", w.name, oneLine(err.Error()))
 			if e, ok := errors.AsType[*engine.Error](err); ok {
-				err = failure.Diagnose(e.Failure)
+				err = clustererr.Diagnose(e.Failure)
 			}
 			dir, saveErr := os.MkdirTemp(s.Results, w.name+"-")
 			if saveErr == nil {

@@ -12,8 +12,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/cluster/session/protect"
 	"github.com/distkit/dist/internal/failure/catch"
-	"github.com/distkit/dist/internal/session/protect"
 )
 
 // This file calls the test's code.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/session/simulation"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/sys/sleep"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/unattended"
-	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/session/eventually"
 	"github.com/distkit/dist/internal/text/plural"
 )
 

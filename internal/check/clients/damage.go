@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/session/eventually"
 	"github.com/distkit/dist/internal/text/nodeset"
 )
 

@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/internal/session/scope"
-	"github.com/distkit/dist/internal/session/tenant"
 )
 
 // This file notices a dial function that ignores its node. All clients then talk to one server, so a stale follower is never read,

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/workload"
 )

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/internal/session/account"
 )
 
 // This file accounts for what the clients have exercised.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/session/eventually"
-	"github.com/distkit/dist/internal/session/scope"
 )
 
 // ErrNotDone is the error that package history exports under the same name.

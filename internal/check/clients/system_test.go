@@ -15,9 +15,9 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/session/eventually"
 	"github.com/distkit/dist/internal/sys/load"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/session/capture"
-	"github.com/distkit/dist/internal/session/eventually"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/cluster/session/recording"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/session/recording"
 	"github.com/distkit/dist/internal/text/secret"
 )
 

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/checktest"
 	"github.com/distkit/dist/internal/check/isolation"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/check/simulated"
 )
 
 // checked is Check as a model, with every cycle verified.
@@ -125,7 +125,7 @@ func verify(l *oplog.Log, a oplog.Anomaly) error {
 func TestSimulatedStores(t *testing.T) {
 	for level, model := range isolation.Models {
 		for seed := range 12 {
-			store := simulated.Store{Model: model, Clients: 2 + seed, Keys: 2 + seed, Seed: uint64(seed)}
+			store := checktest.Store{Model: model, Clients: 2 + seed, Keys: 2 + seed, Seed: uint64(seed)}
 			l := store.History(1000)
 			rand.New(rand.NewPCG(store.Seed, 1)).Shuffle(len(l.Ops)*(seed%2), reflect.Swapper(l.Ops))
 			for i, as := range isolation.Models {
@@ -158,7 +158,7 @@ func TestPlanted(t *testing.T) {
 				continue
 			}
 			planted := parse(tt.history)
-			l := simulated.Store{Model: store, Clients: 5, Keys: 5, Seed: uint64(seed)}.History(300)
+			l := checktest.Store{Model: store, Clients: 5, Keys: 5, Seed: uint64(seed)}.History(300)
 			l.Symbols, l.Ops = planted.Symbols, append(l.Ops, planted.Ops...)
 			rand.New(rand.NewPCG(uint64(seed), 1)).Shuffle(len(l.Ops), reflect.Swapper(l.Ops))
 			if got := strings.Join(names(checked(t, l, tt.model)), ", "); got != tt.names {
@@ -203,7 +203,7 @@ func (e *expiring) Err() error {
 }
 
 func TestInterrupted(t *testing.T) {
-	l := simulated.Store{Model: ru, Clients: 5, Keys: 5}.History(1000)
+	l := checktest.Store{Model: ru, Clients: 5, Keys: 5}.History(1000)
 	whole := checked(t, l, strict)
 	for n := 0; ; n++ {
 		ctx := &expiring{context.Background(), n}

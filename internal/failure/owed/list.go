@@ -5,7 +5,7 @@
 // settles the list. An unmet item of a required kind is "not checked", and fails the test or command. Any other is a gap,
 // which is printed as "not covered", and fails only under DIST_STRICT.
 //
-// In a test or a trial, hand the items to Settle of internal/session/account, which does all of that.
+// In a test or a trial, hand the items to Settle of internal/cluster/session/account, which does all of that.
 package owed
 
 import (

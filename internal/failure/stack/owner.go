@@ -10,7 +10,7 @@ import (
 const modulePath = "github.com/distkit/dist"
 
 // userDirectories hold code that uses dist as a user's code does, at any depth of the module.
-var userDirectories = []string{"bench", "e2e", "examples", "testdata", "torture"}
+var userDirectories = []string{"bench", "e2e", "examples", "testdata"}
 
 // IsOwn reports whether a frame is dist's own. That is all code of the module except for its tests, examples and
 // benchmarks.

@@ -25,7 +25,7 @@ func TestWhoseFrame(t *testing.T) {
 		{modulePath + "/e2e.Run", "e2e.go", user},
 		{modulePath + "/engines/docker/e2e/server.Run", "server.go", user},
 		{modulePath + "/bench/zoo.Run", "zoo.go", user},
-		{modulePath + "/torture.Run", "torture.go", user},
+		{modulePath + "/e2e/torture.Run", "torture.go", user},
 		{modulePath + "/internal/p/testdata/q.F", "q.go", user},
 		{modulePath + "ribution.F", "f.go", user},
 		{"kv.get[" + modulePath + ".Node]", "kv.go", user},

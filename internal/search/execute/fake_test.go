@@ -12,11 +12,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session/scope"
 )
 
 // A world is the nodes a1, a2 and a3, their clients and their test, in fake time. Its injector is the real one.

@@ -1,7 +1,7 @@
 // Package facts has what only a simulation knows about a trial.
 //
 // The simulated machine fills in one [Simulation], which reaches the output unchanged, whether the trial is a search's or a whole
-// test. So a new fact is a field here, a line in factsSoFar of internal/sim/machine, and its wording in internal/campaign/output.
+// test. So a new fact is a field here, a line in factsSoFar of internal/sim/machine, and its wording in internal/search/campaign/output.
 package facts
 
 import (

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/execute"
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/session/eventually"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/private"
 )
 

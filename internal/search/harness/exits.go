@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/supervisor"
-	"github.com/distkit/dist/internal/core/witness"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/supervisor"
+	"github.com/distkit/dist/internal/cluster/witness"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/trial"

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/exit"

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/distkit/dist/internal/core/lease"
-	"github.com/distkit/dist/internal/core/supervisor"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/runtime/diagnostics"
 )

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/text/testify"
 )
 

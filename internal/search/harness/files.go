@@ -5,13 +5,13 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/distkit/dist/internal/cluster/session/recording"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/replay"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session/recording"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/text/secret"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/search/hang"
-	"github.com/distkit/dist/internal/session/tenant"
 )
 
 // This file says where a trial and its nodes are stuck.

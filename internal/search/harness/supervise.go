@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/eventually"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/hang"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session/eventually"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/internal/sys/load"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session/scope"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

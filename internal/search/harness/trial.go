@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/session"
-	"github.com/distkit/dist/internal/session/scope"
 )
 
 // A Test is what the trials of one call of explore.Run have in common.

@@ -7,7 +7,7 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
-	"github.com/distkit/dist/internal/search/simulated"
+	"github.com/distkit/dist/internal/search/searchtest"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
@@ -18,7 +18,7 @@ func TestMarksNeedTheirCauses(t *testing.T) {
 		}
 		return p
 	}
-	loss, crash := simulated.LostWrite.Failures[0], simulated.Failure(finding.New(finding.Violation, "a node exited: panic"), "").Failures[0]
+	loss, crash := searchtest.LostWrite.Failures[0], searchtest.Failure(finding.New(finding.Violation, "a node exited: panic"), "").Failures[0]
 	for _, test := range []struct {
 		failure       trial.Failure
 		marked, found string

@@ -7,7 +7,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/search/simulated"
+	"github.com/distkit/dist/internal/search/searchtest"
 )
 
 // storm returns a slow network and 40 kills. Each kill has its number as its length, and hits the nodes in turn.
@@ -29,7 +29,7 @@ func TestShrinkStorm(t *testing.T) {
 	short := 0
 	for seed := range uint64(seeds) {
 		first := faultplan.Duration(4 + 3*seed)
-		m := simulated.System{Behave: atRate(func(p faultplan.Plan) float64 {
+		m := searchtest.System{Behave: atRate(func(p faultplan.Plan) float64 {
 			kill := func(n faultplan.Duration) int {
 				return slices.IndexFunc(p.Steps, func(s faultplan.Step) bool { return s.Kind == fault.Kill && s.For == n })
 			}
@@ -44,12 +44,12 @@ func TestShrinkStorm(t *testing.T) {
 			return 0
 		})}
 		synctest.Test(t, func(t *testing.T) {
-			failure := simulated.LostWrite
+			failure := searchtest.LostWrite
 			failure.Plan = faultplan.Plan{Seed: seed, Steps: storm(cluster)}
 			failure.Space.Cluster = cluster
 			const trials = 1200 // about what the default budget of a simulated storm allows
 			k := shrinkerOf(&m, seed, failure)
-			c := k.shrink(t.Context(), simulated.TrialTime*trials/parallel)
+			c := k.shrink(t.Context(), searchtest.TrialTime*trials/parallel)
 			if len(c.plan.Steps) <= readableSteps && c.plan.Steps[1].For > 0 {
 				short++
 			}

@@ -8,12 +8,12 @@ import (
 	"testing/synctest"
 
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/search/simulated"
+	"github.com/distkit/dist/internal/search/searchtest"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
 func exit(lastLine string) trial.Result {
-	return simulated.Failure(finding.Finding{Kind: finding.Violation, Identity: finding.Identity{Signature: "exit", Detail: lastLine}}, "")
+	return searchtest.Failure(finding.Finding{Kind: finding.Violation, Identity: finding.Identity{Signature: "exit", Detail: lastLine}}, "")
 }
 
 func TestMeasure(t *testing.T) {
@@ -26,7 +26,7 @@ func TestMeasure(t *testing.T) {
 		{"", "any"}:        "6 steps, 3 tries, finished: false, broad: true",
 		{"any", "any"}:     "0 steps, 3 tries, finished: true, broad: true",
 	} {
-		m := &simulated.System{Behave: func(s trial.Spec, _ *rand.Rand, _ int) trial.Result {
+		m := &searchtest.System{Behave: func(s trial.Spec, _ *rand.Rand, _ int) trial.Result {
 			line := lines[min(len(s.Plan.Steps), 1)]
 			if line == "" {
 				return trial.Result{}
@@ -47,7 +47,7 @@ func TestMeasure(t *testing.T) {
 }
 
 func TestRareFailureLosesChanceDetail(t *testing.T) {
-	m := new(simulated.System)
+	m := new(searchtest.System)
 	m.Behave = func(s trial.Spec, _ *rand.Rand, _ int) trial.Result {
 		if len(m.Specs) <= 6 || !hasSteps(s.Plan, 2) {
 			return trial.Result{}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/search/simulated"
+	"github.com/distkit/dist/internal/search/searchtest"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
@@ -69,12 +69,12 @@ func TestShrinkNarrowsTheSites(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			narrowed, took := 0, time.Duration(0)
 			for seed := range *shrinkSeeds {
-				failure := simulated.LostWrite
+				failure := searchtest.LostWrite
 				failure.Plan = racePlan(uint64(seed+1), test.episodes, test.sites)
 				episode := seed % test.episodes
 				sites := cmp.Or(test.sites, 6)
 				culprit := fmt.Sprint(episode, "/", seed%sites)
-				m := simulated.System{Behave: func(sp trial.Spec, r *rand.Rand, _ int) (o trial.Result) {
+				m := searchtest.System{Behave: func(sp trial.Spec, r *rand.Rand, _ int) (o trial.Result) {
 					p, rate := sp.Plan, 0.1 // at which the search finds the race
 					if sp.Replay {
 						kept := sitesOf(p.Steps)
@@ -83,7 +83,7 @@ func TestShrinkNarrowsTheSites(t *testing.T) {
 						p = racePlan(p.Seed, test.episodes, sites)
 					}
 					if r.Float64() < rate {
-						o = simulated.LostWrite
+						o = searchtest.LostWrite
 					}
 					o.Plan = p
 					return o

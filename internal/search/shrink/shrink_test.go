@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
-	"github.com/distkit/dist/internal/search/simulated"
+	"github.com/distkit/dist/internal/search/searchtest"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/testenv"
 )
@@ -29,7 +29,7 @@ const (
 )
 
 // shrinkSteps shrinks a failure of a plan of so many steps.
-func shrinkSteps(t *testing.T, m *simulated.System, seed uint64, steps int, failure trial.Result) (c *candidate, k *shrinker, took time.Duration) {
+func shrinkSteps(t *testing.T, m *searchtest.System, seed uint64, steps int, failure trial.Result) (c *candidate, k *shrinker, took time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		failure.Plan = numberedPlan(steps)
@@ -44,7 +44,7 @@ func shrinkSteps(t *testing.T, m *simulated.System, seed uint64, steps int, fail
 	return c, k, took
 }
 
-func shrinkerOf(m *simulated.System, seed uint64, failure trial.Result) *shrinker {
+func shrinkerOf(m *searchtest.System, seed uint64, failure trial.Result) *shrinker {
 	s := search.Stage{Searcher: &search.Searcher{Runner: m.Runner(seed), Parallel: parallel}}
 	return newShrinker(s, search.Outcome{Result: failure, Judgment: judge.Trial(failure, nil)}, func(Result) {})
 }
@@ -53,7 +53,7 @@ func shrinkerOf(m *simulated.System, seed uint64, failure trial.Result) *shrinke
 func atRate(rate func(faultplan.Plan) float64) func(trial.Spec, *rand.Rand, int) trial.Result {
 	return func(sp trial.Spec, r *rand.Rand, _ int) trial.Result {
 		if r.Float64() < rate(sp.Plan) {
-			return simulated.LostWrite
+			return searchtest.LostWrite
 		}
 		return trial.Result{}
 	}
@@ -103,7 +103,7 @@ func TestShrinkFlaky(t *testing.T) {
 			for seed := range uint64(*shrinkSeeds) {
 				order := rand.New(rand.NewPCG(seed, 0)).Perm(steps)
 				rate := func(p faultplan.Plan) float64 { return test.rate(p, order) }
-				c, _, d := shrinkSteps(t, &simulated.System{Behave: atRate(rate)}, seed+1, steps, simulated.LostWrite)
+				c, _, d := shrinkSteps(t, &searchtest.System{Behave: atRate(rate)}, seed+1, steps, searchtest.LostWrite)
 				if rate(c.plan) == 0 {
 					t.Fatalf("seed %d: the shrunk plan cannot fail: %v", seed, c.plan.Steps)
 				}
@@ -124,49 +124,49 @@ func TestShrinkFlaky(t *testing.T) {
 }
 
 func TestShrinkKeepsTheSignature(t *testing.T) {
-	m := simulated.System{Behave: func(sp trial.Spec, _ *rand.Rand, _ int) trial.Result {
+	m := searchtest.System{Behave: func(sp trial.Spec, _ *rand.Rand, _ int) trial.Result {
 		if hasSteps(sp.Plan, 2, 5) {
-			return simulated.LostWrite
+			return searchtest.LostWrite
 		}
-		return simulated.Failure(finding.New(finding.Violation, "panic"), "another bug")
+		return searchtest.Failure(finding.New(finding.Violation, "panic"), "another bug")
 	}}
-	c, k, _ := shrinkSteps(t, &m, 1, 8, simulated.LostWrite)
+	c, k, _ := shrinkSteps(t, &m, 1, 8, searchtest.LostWrite)
 	if len(c.plan.Steps) != 2 || !hasSteps(c.plan, 2, 5) || k.other == nil {
 		t.Errorf("shrunk to %v; the other failure: %v", c.plan.Steps, k.other)
 	}
 }
 
 func TestShrinkSimplifiesSteps(t *testing.T) {
-	m := simulated.System{Behave: atRate(func(p faultplan.Plan) float64 {
+	m := searchtest.System{Behave: atRate(func(p faultplan.Plan) float64 {
 		if hasSteps(p, 7) && p.Steps[len(p.Steps)-1].For == 500e6 {
 			return 1
 		}
 		return 0
 	})}
-	c, _, _ := shrinkSteps(t, &m, 1, 8, simulated.LostWrite)
+	c, _, _ := shrinkSteps(t, &m, 1, 8, searchtest.LostWrite)
 	if s := c.plan.Steps; len(s) != 1 || s[0].At >= numberedPlan(8).Steps[7].At || s[0].For != 500e6 {
 		t.Errorf("shrunk to %v, want the last step, earlier and as long", s)
 	}
 }
 
 func TestShrinkLongPlan(t *testing.T) {
-	m := simulated.System{Behave: atRate(func(p faultplan.Plan) float64 {
+	m := searchtest.System{Behave: atRate(func(p faultplan.Plan) float64 {
 		if hasSteps(p, 99) {
 			return 1
 		}
 		return 0
 	})}
-	if c, _, _ := shrinkSteps(t, &m, 1, 120, simulated.LostWrite); len(c.plan.Steps) > 2 || !hasSteps(c.plan, 99) {
+	if c, _, _ := shrinkSteps(t, &m, 1, 120, searchtest.LostWrite); len(c.plan.Steps) > 2 || !hasSteps(c.plan, 99) {
 		t.Errorf("shrunk to %v", c.plan.Steps)
 	}
 }
 
 func TestShrinkUsesItsTimeOnALongPlan(t *testing.T) {
 	for steps, usesAll := range map[int]bool{2: false, readableSteps + 1: true} {
-		needsAll := simulated.System{Behave: atRate(func(p faultplan.Plan) float64 { return float64(len(p.Steps) / steps) })}
+		needsAll := searchtest.System{Behave: atRate(func(p faultplan.Plan) float64 { return float64(len(p.Steps) / steps) })}
 		synctest.Test(t, func(t *testing.T) {
 			const budget = 10 * time.Minute
-			failure, began := simulated.LostWrite, time.Now()
+			failure, began := searchtest.LostWrite, time.Now()
 			failure.Plan = numberedPlan(steps)
 			shrinkerOf(&needsAll, 1, failure).shrink(t.Context(), budget)
 			if took := time.Since(began); took > budget*3/4 != usesAll {
@@ -177,7 +177,7 @@ func TestShrinkUsesItsTimeOnALongPlan(t *testing.T) {
 }
 
 func TestShrinkWithoutRepeat(t *testing.T) {
-	c, k, _ := shrinkSteps(t, &simulated.System{Behave: simulated.Always(trial.Result{})}, 1, 8, simulated.LostWrite)
+	c, k, _ := shrinkSteps(t, &searchtest.System{Behave: searchtest.Always(trial.Result{})}, 1, 8, searchtest.LostWrite)
 	if failures, runs := c.repeats(); c != k.original || failures != 0 || runs < minRuns || triesFor(failures, runs) != maxTries {
 		t.Errorf("%d steps, repeats %d of %d times", len(c.plan.Steps), failures, runs)
 	}
@@ -186,13 +186,13 @@ func TestShrinkWithoutRepeat(t *testing.T) {
 // Under load every plan times out, but only the real cause does so alone.
 func TestShrinkTimeoutRepeatsAlone(t *testing.T) {
 	for _, busy := range []bool{false, true} {
-		m := simulated.System{Behave: func(sp trial.Spec, _ *rand.Rand, load int) trial.Result {
+		m := searchtest.System{Behave: func(sp trial.Spec, _ *rand.Rand, load int) trial.Result {
 			if hasSteps(sp.Plan, 3) || busy && load > 1 {
-				return simulated.Timeout
+				return searchtest.Timeout
 			}
 			return trial.Result{}
 		}}
-		if c, _, _ := shrinkSteps(t, &m, 1, 8, simulated.Timeout); !hasSteps(c.plan, 3) || !busy && len(c.plan.Steps) != 1 {
+		if c, _, _ := shrinkSteps(t, &m, 1, 8, searchtest.Timeout); !hasSteps(c.plan, 3) || !busy && len(c.plan.Steps) != 1 {
 			t.Errorf("busy %v: shrunk to %v", busy, c.plan.Steps)
 		}
 	}
@@ -200,14 +200,14 @@ func TestShrinkTimeoutRepeatsAlone(t *testing.T) {
 
 func TestShrinkKeepsOneRecording(t *testing.T) {
 	dir := t.TempDir()
-	m := simulated.System{Behave: func(sp trial.Spec, _ *rand.Rand, _ int) trial.Result {
-		o := simulated.LostWrite
+	m := searchtest.System{Behave: func(sp trial.Spec, _ *rand.Rand, _ int) trial.Result {
+		o := searchtest.LostWrite
 		if !sp.Discard {
 			o.Artifacts, _ = os.MkdirTemp(dir, "")
 		}
 		return o
 	}}
-	c, _, _ := shrinkSteps(t, &m, 1, 8, simulated.LostWrite)
+	c, _, _ := shrinkSteps(t, &m, 1, 8, searchtest.LostWrite)
 	if kept, _ := os.ReadDir(dir); c.recorded == nil || len(kept) != 1 {
 		t.Errorf("%d directories are left; recorded: %v", len(kept), c.recorded)
 	}
@@ -217,9 +217,9 @@ func TestShrinkInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
-		failure, began := simulated.LostWrite, time.Now()
+		failure, began := searchtest.LostWrite, time.Now()
 		failure.Plan = numberedPlan(8)
-		k := shrinkerOf(&simulated.System{Behave: simulated.Always(failure)}, 1, failure)
+		k := shrinkerOf(&searchtest.System{Behave: searchtest.Always(failure)}, 1, failure)
 		if c := k.shrink(ctx, time.Hour); c != k.original || time.Since(began) != time.Second {
 			t.Errorf("%d steps after %v", len(c.plan.Steps), time.Since(began))
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/search/simulated"
+	"github.com/distkit/dist/internal/search/searchtest"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
 )
@@ -18,7 +18,7 @@ import (
 func inSimulation(t *testing.T, fails func(trial.Spec, *rand.Rand) bool) (best Result) {
 	run := func(p faultplan.Plan, failed bool) (r trial.Result) {
 		if failed {
-			r = simulated.LostWrite
+			r = searchtest.LostWrite
 		}
 		r.Plan = p
 		r.Simulation.Fingerprint = "any"
@@ -29,7 +29,7 @@ func inSimulation(t *testing.T, fails func(trial.Spec, *rand.Rand) bool) (best R
 		}
 		return r
 	}
-	m := &simulated.System{Behave: func(s trial.Spec, r *rand.Rand, _ int) trial.Result { return run(s.Plan, fails(s, r)) }}
+	m := &searchtest.System{Behave: func(s trial.Spec, r *rand.Rand, _ int) trial.Result { return run(s.Plan, fails(s, r)) }}
 	synctest.Test(t, func(t *testing.T) {
 		plan := numberedPlan(3)
 		plan.Seed = 1

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/core/placement"
+	"github.com/distkit/dist/internal/cluster/network"
+	"github.com/distkit/dist/internal/cluster/network/links"
+	"github.com/distkit/dist/internal/cluster/placement"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/network"
-	"github.com/distkit/dist/internal/network/links"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 	"github.com/distkit/dist/internal/sim/machine"
 )

@@ -9,10 +9,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/sim/kernel"
 	"github.com/distkit/dist/internal/sim/machine"
-	"github.com/distkit/dist/internal/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 

@@ -3,8 +3,8 @@
 package guest
 
 import (
+	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/search/harness"
-	"github.com/distkit/dist/internal/session/simulation"
 	"github.com/distkit/dist/internal/sim/machine"
 )
 

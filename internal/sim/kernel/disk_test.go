@@ -18,8 +18,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	_ "github.com/distkit/dist/disk" // serves real volumes
-	"github.com/distkit/dist/internal/disk/volume"
+	_ "github.com/distkit/dist/internal/cluster/disk/fusefs" // serves real volumes
+	"github.com/distkit/dist/internal/cluster/disk/volume"
 )
 
 // envDiskSeed makes the test binary call useDisk in its working directory.

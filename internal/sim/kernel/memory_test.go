@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/cluster/disk/volume"
 )
 
 var pageSize = os.Getpagesize()

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/network"
-	"github.com/distkit/dist/internal/network/conformance"
+	"github.com/distkit/dist/internal/cluster/network"
+	"github.com/distkit/dist/internal/cluster/network/conformance"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 )
 

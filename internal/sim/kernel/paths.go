@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/cluster/disk/durable"
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/unix"
 )

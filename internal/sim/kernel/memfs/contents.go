@@ -5,7 +5,7 @@ package memfs
 import (
 	"maps"
 
-	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/cluster/disk/durable"
 )
 
 const pageSize = durable.BlockSize

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/disk/diskproto"
-	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/cluster/disk/diskproto"
+	"github.com/distkit/dist/internal/cluster/disk/durable"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
-// A Disk is the directory of a node. It follows the rules of package github.com/distkit/dist/disk.
+// A Disk is the directory of a node. It follows the rules of package github.com/distkit/dist/internal/cluster/disk/fusefs.
 type Disk struct {
 	// LostPower, if not nil, is called after each power failure.
 	LostPower func()

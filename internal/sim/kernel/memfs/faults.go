@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/disk/diskproto"
+	"github.com/distkit/dist/internal/cluster/disk/diskproto"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )

@@ -6,8 +6,8 @@ import (
 	"io"
 	"syscall"
 
-	"github.com/distkit/dist/internal/disk/diskproto"
-	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/cluster/disk/diskproto"
+	"github.com/distkit/dist/internal/cluster/disk/durable"
 	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/cluster/disk/durable"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 	"github.com/distkit/dist/internal/sim/kernel/unix"
 )

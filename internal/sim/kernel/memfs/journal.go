@@ -7,8 +7,8 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/distkit/dist/internal/disk/diskproto"
-	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/cluster/disk/diskproto"
+	"github.com/distkit/dist/internal/cluster/disk/durable"
 )
 
 // This file makes changes durable, and undoes the others in a power failure.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/cluster/disk/durable"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 

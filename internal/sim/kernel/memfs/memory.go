@@ -8,7 +8,7 @@ import (
 	"sort"
 	"syscall"
 
-	"github.com/distkit/dist/internal/disk/durable"
+	"github.com/distkit/dist/internal/cluster/disk/durable"
 	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 

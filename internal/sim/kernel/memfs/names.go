@@ -7,7 +7,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/distkit/dist/internal/disk/diskproto"
+	"github.com/distkit/dist/internal/cluster/disk/diskproto"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/sim/kernel/unix"
 )

@@ -7,9 +7,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/node"
+	"github.com/distkit/dist/internal/cluster/node"
+	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/sys/launcher"
-	"github.com/distkit/dist/internal/wire"
 )
 
 var role = launcher.Role{Env: "DIST_VERIFIER", Purpose: "to verify a crash state"}

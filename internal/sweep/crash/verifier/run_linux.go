@@ -17,9 +17,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/disk/record"
-	"github.com/distkit/dist/internal/disk/volume"
-	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/cluster/disk/fileop"
+	"github.com/distkit/dist/internal/cluster/disk/volume"
+	"github.com/distkit/dist/internal/cluster/node/nodeproto"
+	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/sys/forkexec"
 	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/internal/sys/host"
@@ -27,7 +28,6 @@ import (
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/internal/text/testify"
-	"github.com/distkit/dist/internal/wire"
 )
 
 // A process is a running verifier.
@@ -150,7 +150,7 @@ func keepRecord(disk *volume.Volume, j Job) error {
 	for try := 0; try < 5 && errors.Is(disk.Await(), unix.ETIMEDOUT); {
 		try++
 	}
-	return errors.Join(disk.Close(), os.Rename(record.Path(j.State), j.Record))
+	return errors.Join(disk.Close(), os.Rename(fileop.Path(j.State), j.Record))
 }
 
 func start(env []string, b bind, namespaces launcher.Namespaces, disk *volume.Volume) (*process, error) {

@@ -3,7 +3,7 @@ package verifier
 import (
 	"time"
 
-	"github.com/distkit/dist/internal/node/nodeproto"
+	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 )
 
 // A Node holds the settings that a verifier shares with the node that it stands in for.

@@ -11,14 +11,14 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/distkit/dist/internal/cluster/session/protect"
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/session/protect"
 	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/copies/address"
 	"github.com/distkit/dist/internal/sweep/exchange/copies/relay"
-	"github.com/distkit/dist/internal/sweep/exchange/sweep"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/secret"
 )
@@ -30,17 +30,17 @@ const (
 	firstServer = 4
 )
 
-// A Set implements [sweep.Subject], for one sweep at a time.
+// A Set implements [exchange.Subject], for one sweep at a time.
 type Set[C any] struct {
 	source *Source[C]
-	aside  *exchange.Tap // follows the protocols of the connections that are not swept, in case they will be
+	aside  *tap.Tap // follows the protocols of the connections that are not swept, in case they will be
 	watch  watch
 	usage  usage
 
 	mu       sync.Mutex
 	abort    func(error) // see Source.Set
 	hasLinks bool
-	tap      *exchange.Tap
+	tap      *tap.Tap
 	current  [firstServer]*instance[C] // nil if it is not open
 	relays   []*relay.Relay            // also those of killed copies
 	servers  []address.Server
@@ -52,8 +52,8 @@ type Set[C any] struct {
 	settled  bool // sharing is that of this sweep
 }
 
-// Attach implements [sweep.Subject]. It opens the copies in turn, so that each may migrate the database.
-func (s *Set[C]) Attach(ctx context.Context, tap *exchange.Tap) (detach func(), err error) {
+// Attach implements [exchange.Subject]. It opens the copies in turn, so that each may migrate the database.
+func (s *Set[C]) Attach(ctx context.Context, tap *tap.Tap) (detach func(), err error) {
 	s.mu.Lock()
 	s.tap, s.settled, s.sharing.oneProcess, s.panics = tap, false, false, nil
 	isOpen, hasLinks := s.sharing.kept, s.hasLinks
@@ -147,7 +147,7 @@ func (s *Set[C]) use(end int) *instance[C] {
 	return c
 }
 
-// Kill implements [sweep.Subject].
+// Kill implements [exchange.Subject].
 func (s *Set[C]) Kill(_ context.Context, member int) error {
 	if c := s.take(s.sharingNow().slotOf(member)); c != nil {
 		c.kill()
@@ -155,7 +155,7 @@ func (s *Set[C]) Kill(_ context.Context, member int) error {
 	return nil
 }
 
-// Restart implements [sweep.Subject].
+// Restart implements [exchange.Subject].
 func (s *Set[C]) Restart(ctx context.Context, member int) error {
 	return s.openCopy(ctx, s.sharingNow().slotOf(member))
 }
@@ -216,7 +216,7 @@ func (s *Set[C]) noteMeddling(b []byte) {
 }
 
 // Bind returns the request that calls f with a member's copy, or nil if f is nil. A panic of f counts as one of the service.
-func (s *Set[C]) Bind(f func(ctx context.Context, c C, id string) error) sweep.Request {
+func (s *Set[C]) Bind(f func(ctx context.Context, c C, id string) error) exchange.Request {
 	if f == nil {
 		return nil
 	}
@@ -230,7 +230,7 @@ func (s *Set[C]) Bind(f func(ctx context.Context, c C, id string) error) sweep.R
 }
 
 // BindBefore is like Bind, for the function that precedes a run.
-func (s *Set[C]) BindBefore(f func(ctx context.Context, c C, id string) error) sweep.Request {
+func (s *Set[C]) BindBefore(f func(ctx context.Context, c C, id string) error) exchange.Request {
 	if f == nil {
 		return nil
 	}
@@ -241,7 +241,7 @@ func (s *Set[C]) BindBefore(f func(ctx context.Context, c C, id string) error) s
 	}
 }
 
-func (s *Set[C]) onMember(f func(ctx context.Context, c C, id string) error) sweep.Request {
+func (s *Set[C]) onMember(f func(ctx context.Context, c C, id string) error) exchange.Request {
 	return func(ctx context.Context, member int, id string) error {
 		s.watch.endIdle()
 		c := s.use(member)
@@ -263,7 +263,7 @@ func (s *Set[C]) onMember(f func(ctx context.Context, c C, id string) error) swe
 }
 
 // BindCheck returns the check that calls f with a copy of its own, or nil if f is nil.
-func (s *Set[C]) BindCheck(f func(ctx context.Context, c C, id string, calls []error) error) sweep.Check {
+func (s *Set[C]) BindCheck(f func(ctx context.Context, c C, id string, calls []error) error) exchange.Check {
 	if f == nil {
 		return nil
 	}
@@ -298,7 +298,7 @@ func (s *Set[C]) closeChecker() {
 	}
 }
 
-// Members implements [sweep.Subject].
+// Members implements [exchange.Subject].
 func (s *Set[C]) Members() []int {
 	if s.sharingNow().oneProcess {
 		return []int{0}
@@ -317,7 +317,7 @@ func (s *Set[C]) endOf(server address.Server) int {
 	return firstServer + slices.Index(s.servers, server)
 }
 
-// Node implements [sweep.Subject]. Servers are named by their kind and by the order in which via got them, since replay commands
+// Node implements [exchange.Subject]. Servers are named by their kind and by the order in which via got them, since replay commands
 // depend on the names, and ports may change.
 func (s *Set[C]) Node(end int) fault.Node {
 	if end < firstServer {
@@ -335,9 +335,9 @@ func (s *Set[C]) Node(end int) fault.Node {
 	return fault.Node{Name: name, Group: name}
 }
 
-// Unseen implements [sweep.Subject].
-func (s *Set[C]) Unseen() (sweep.Unseen, error) {
-	unseen := sweep.Unseen{Advice: "have the function given to InProcess make the client that the request uses, from the address that via returns"}
+// Unseen implements [exchange.Subject].
+func (s *Set[C]) Unseen() (exchange.Unseen, error) {
+	unseen := exchange.Unseen{Advice: "have the function given to InProcess make the client that the request uses, from the address that via returns"}
 	s.mu.Lock()
 	unseen.CheckHasWorker = s.meddles && !s.sharing.oneProcess
 	if !s.dialed {
@@ -350,13 +350,13 @@ func (s *Set[C]) Unseen() (sweep.Unseen, error) {
 	return unseen, nil
 }
 
-// Conceal implements [sweep.Subject].
+// Conceal implements [exchange.Subject].
 func (s *Set[C]) Conceal(text string) string { return secret.Mask(text) }
 
-// Serves implements [sweep.Subject].
+// Serves implements [exchange.Subject].
 func (s *Set[C]) Serves() bool { return s.sharingNow().canKill() }
 
-// Panics implements [sweep.Subject].
+// Panics implements [exchange.Subject].
 func (s *Set[C]) Panics() []error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -365,11 +365,11 @@ func (s *Set[C]) Panics() []error {
 	return panics
 }
 
-// Exited implements [sweep.Subject]. A copy cannot exit without the test.
-func (s *Set[C]) Exited(context.Context, int, exit.Outage) *sweep.Exit { return nil }
+// Exited implements [exchange.Subject]. A copy cannot exit without the test.
+func (s *Set[C]) Exited(context.Context, int, exit.Outage) *exchange.Exit { return nil }
 
-// CheckEvidence implements [sweep.Subject].
+// CheckEvidence implements [exchange.Subject].
 func (s *Set[C]) CheckEvidence() error { return nil }
 
-// MongoDB implements [sweep.Subject]. The servers are the user's, so the sweep ends no session on them.
+// MongoDB implements [exchange.Subject]. The servers are the user's, so the sweep ends no session on them.
 func (s *Set[C]) MongoDB() []string { return nil }

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/internal/session/protect"
+	"github.com/distkit/dist/internal/cluster/session/protect"
 	"github.com/distkit/dist/internal/sweep/exchange/copies/address"
 	"github.com/distkit/dist/internal/sweep/exchange/copies/relay"
 	"github.com/distkit/dist/internal/sys/sleep"

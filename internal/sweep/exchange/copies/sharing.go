@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/sweep/exchange/sweep"
+	"github.com/distkit/dist/internal/sweep/exchange"
 )
 
 // This file adapts a set to the clients that its copies share.
@@ -49,13 +49,13 @@ func (s sharing) canKill() bool { return s.lines == nil || s.oneProcess && !s.ke
 // probes is how often the warm-up is repeated to tell a shared client from the work of other copies.
 const probes = 3
 
-// FindSharing implements [sweep.Subject].
-func (s *Set[C]) FindSharing(ctx context.Context, warmUp func() error) (sweep.Sharing, error) {
+// FindSharing implements [exchange.Subject].
+func (s *Set[C]) FindSharing(ctx context.Context, warmUp func() error) (exchange.Sharing, error) {
 	found := s.sharingNow() // of an earlier sweep, if it has kept the copies
 	if visits := s.usage.stop(); mayShare(visits) || found.kept {
 		var err error
 		if found, err = s.probe(ctx, warmUp, found); err != nil {
-			return sweep.Sharing{}, err
+			return exchange.Sharing{}, err
 		}
 	}
 	s.mu.Lock()
@@ -68,12 +68,12 @@ func (s *Set[C]) FindSharing(ctx context.Context, warmUp func() error) (sweep.Sh
 	case found.oneProcess && !found.kept: // the workers of the other copies are no part of one process
 		s.closeAll()
 		if err := s.openCopy(ctx, checker); err != nil {
-			return sweep.Sharing{}, err
+			return exchange.Sharing{}, err
 		}
 	case found.lines != nil:
 		s.refilter()
 	}
-	result := sweep.Sharing{CannotKill: !found.canKill()}
+	result := exchange.Sharing{CannotKill: !found.canKill()}
 	for l := range found.lines {
 		result.Servers = append(result.Servers, s.Node(l.server).Name)
 	}

@@ -3,7 +3,7 @@ package copies
 import (
 	"sync"
 
-	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // A Source provides the sets for all sweeps of one service. Usually each gets a new one. But if the service keeps a client from
@@ -24,7 +24,7 @@ func (src *Source[C]) Set(abort func(error), hasLinks bool) *Set[C] {
 	src.mu.Lock()
 	defer src.mu.Unlock()
 	s := &Set[C]{source: src}
-	s.aside = exchange.NewTap(s.Node)
+	s.aside = tap.NewTap(s.Node)
 	if len(src.kept) > 0 {
 		s, src.kept = src.kept[0], src.kept[1:]
 	}

@@ -7,15 +7,15 @@ import (
 	"strings"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/engine"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/recovered"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/session/scope"
-	"github.com/distkit/dist/internal/sweep/exchange/sweep"
+	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -29,7 +29,7 @@ func (g *Group) skipLogs() {
 	}
 }
 
-// Panics implements [sweep.Subject]. It returns those that net/http has recovered, in any group.
+// Panics implements [exchange.Subject]. It returns those that net/http has recovered, in any group.
 func (g *Group) Panics() (panics []error) {
 	for i, n := range g.faults.Nodes() {
 		file, from := g.faults.LogFile(n.Name), g.reviewed[i]
@@ -53,14 +53,14 @@ func (p *handlerPanic) Error() string {
 	return fmt.Sprintf("net/http on %s recovered a %s\n%s", p.node, p.diagnosis.Cause, strings.Join(p.diagnosis.Evidence, "\n"))
 }
 
-// Symptom implements [sweep.Symptomatic].
+// Symptom implements [exchange.Symptomatic].
 func (p *handlerPanic) Symptom() string {
 	id := finding.Classify(finding.Violation, p.diagnosis).Identity
 	return id.Signature + ": " + strings.Join(id.Code, "; ")
 }
 
-// Exited implements [sweep.Subject].
-func (g *Group) Exited(ctx context.Context, member int, outage exit.Outage) *sweep.Exit {
+// Exited implements [exchange.Subject].
+func (g *Group) Exited(ctx context.Context, member int, outage exit.Outage) *exchange.Exit {
 	n := g.handle(member)
 	if why := g.faults.Exit(n.Name()); why == fault.NoExit || why == fault.ExitByOp {
 		return nil
@@ -72,15 +72,15 @@ func (g *Group) Exited(ctx context.Context, member int, outage exit.Outage) *swe
 	if lost, ok := errors.AsType[*dist.LostError](g.faults.Lost(ctx, n.Name())); ok && lost.Diagnosis != nil {
 		words, facts.Defect = finding.LastWords(lost.Diagnosis)
 		if finding.IsMisuse(lost.Diagnosis) {
-			return &sweep.Exit{Err: misuse.Mark(lost)}
+			return &exchange.Exit{Err: misuse.Mark(lost)}
 		}
 		facts.Disconnected = finding.IsNetworkError(words)
 		cause := crashlog.Find(lost.Log)
 		log = strings.Join(lost.Log[cause.From:cause.To], "\n")
 	}
 	err := fmt.Errorf("%s exited (%v): %s\n%s", n.Name(), status, excerpt.FirstLine(words), log)
-	return &sweep.Exit{Err: err, Excused: !exit.Sweep.Judge(facts).Fails}
+	return &exchange.Exit{Err: err, Excused: !exit.Sweep.Judge(facts).Fails}
 }
 
-// CheckEvidence implements [sweep.Subject].
+// CheckEvidence implements [exchange.Subject].
 func (g *Group) CheckEvidence() error { return scope.CheckLogs() }

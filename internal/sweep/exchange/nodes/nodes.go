@@ -10,16 +10,16 @@ import (
 	"testing"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/session/scope"
-	"github.com/distkit/dist/internal/session/tenant"
 	"github.com/distkit/dist/internal/sweep/exchange"
-	"github.com/distkit/dist/internal/sweep/exchange/sweep"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// A Group implements [sweep.Subject], for one sweep.
+// A Group implements [exchange.Subject], for one sweep.
 type Group struct {
 	test    string
 	group   *dist.Cluster
@@ -38,7 +38,7 @@ func New(t testing.TB, group *dist.Cluster) *Group {
 }
 
 // Bind returns the request that calls f with a member's node, whose methods return their errors. It returns nil if f is nil.
-func (g *Group) Bind(f func(ctx context.Context, n *dist.Node, id string) error) sweep.Request {
+func (g *Group) Bind(f func(ctx context.Context, n *dist.Node, id string) error) exchange.Request {
 	if f == nil {
 		return nil
 	}
@@ -61,8 +61,8 @@ func (g *Group) handle(member int) *dist.Node {
 // ownServers is the remedy for a server that a sweep of nodes cannot see.
 const ownServers = "run the database as a node and a fake with stub.Serve, or else sweep with explore.InProcess, which works with any server"
 
-// Attach implements [sweep.Subject].
-func (g *Group) Attach(_ context.Context, tap *exchange.Tap) (detach func(), err error) {
+// Attach implements [exchange.Subject].
+func (g *Group) Attach(_ context.Context, tap *tap.Tap) (detach func(), err error) {
 	if g.proxy, err = g.faults.Proxy(); err != nil {
 		if all := g.leased(); all != nil && !slices.ContainsFunc(all, func(n *manager.Node) bool { return len(n.Ports()) > 0 }) {
 			err = errors.New("no node has a port, so the service's server is not a node, and its exchanges cannot be seen: " + ownServers)
@@ -100,20 +100,20 @@ func (g *Group) leased() []*manager.Node {
 	return nil
 }
 
-// Members implements [sweep.Subject].
+// Members implements [exchange.Subject].
 func (g *Group) Members() []int { return g.members }
 
-// FindSharing implements [sweep.Subject]. Processes share no client.
-func (g *Group) FindSharing(context.Context, func() error) (sweep.Sharing, error) {
-	return sweep.Sharing{}, nil
+// FindSharing implements [exchange.Subject]. Processes share no client.
+func (g *Group) FindSharing(context.Context, func() error) (exchange.Sharing, error) {
+	return exchange.Sharing{}, nil
 }
 
-// Node implements [sweep.Subject].
+// Node implements [exchange.Subject].
 func (g *Group) Node(end int) fault.Node { return g.faults.Nodes()[end] }
 
-// Unseen implements [sweep.Subject].
-func (g *Group) Unseen() (sweep.Unseen, error) {
-	unseen := sweep.Unseen{Advice: "send the request to the node that it is given, and dial each server by its Addr; " + ownServers}
+// Unseen implements [exchange.Subject].
+func (g *Group) Unseen() (exchange.Unseen, error) {
+	unseen := exchange.Unseen{Advice: "send the request to the node that it is given, and dial each server by its Addr; " + ownServers}
 	unseen.Others = g.otherTransports()
 	elsewhere, err := g.proxy.Untapped()
 	if elsewhere != nil {
@@ -122,16 +122,16 @@ func (g *Group) Unseen() (sweep.Unseen, error) {
 	return unseen, err
 }
 
-// Conceal implements [sweep.Subject]. The servers are the test's own, so their passwords guard nothing.
+// Conceal implements [exchange.Subject]. The servers are the test's own, so their passwords guard nothing.
 func (g *Group) Conceal(text string) string { return text }
 
-// Kill implements [sweep.Subject].
+// Kill implements [exchange.Subject].
 func (g *Group) Kill(ctx context.Context, member int) error {
 	_, err := g.faults.Apply(ctx, fault.Op{Kind: fault.Kill, Nodes: []string{g.Node(member).Name}})
 	return err
 }
 
-// Restart implements [sweep.Subject].
+// Restart implements [exchange.Subject].
 func (g *Group) Restart(ctx context.Context, member int) error {
 	if err := g.faults.Restart(ctx, g.Node(member).Name); err != nil {
 		return err
@@ -140,10 +140,10 @@ func (g *Group) Restart(ctx context.Context, member int) error {
 	return nil
 }
 
-// Serves implements [sweep.Subject].
+// Serves implements [exchange.Subject].
 func (g *Group) Serves() bool { return slices.Contains(g.faults.Servers(), g.Node(g.members[0]).Name) }
 
-// MongoDB implements [sweep.Subject].
+// MongoDB implements [exchange.Subject].
 func (g *Group) MongoDB() (servers []string) {
 	for _, n := range g.leased() {
 		if u, err := url.Parse(n.URL()); err == nil && u.Scheme == "mongodb" && isAddrOf(n, u.Host) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // This file tells the exchanges of a request from those of pollers and workers, which may send the same statements.
@@ -16,9 +16,9 @@ type trait struct {
 	after        string // the previous label on the connection, which tells a poller's COMMIT from that of a request
 }
 
-func labelTrait(e *exchange.Exchange) trait { return trait{group: e.Group, label: e.Name()} }
+func labelTrait(e *tap.Exchange) trait { return trait{group: e.Group, label: e.Name()} }
 
-func traitsOf(e *exchange.Exchange) []trait {
+func traitsOf(e *tap.Exchange) []trait {
 	label := labelTrait(e)
 	traits := []trait{label}
 	if e.Text() != "" {
@@ -37,12 +37,12 @@ type background struct {
 }
 
 // includes reports whether e is no part of a request.
-func (b background) includes(e *exchange.Exchange) bool {
+func (b background) includes(e *tap.Exchange) bool {
 	return !e.HasID() && slices.ContainsFunc(traitsOf(e), func(t trait) bool { return b.idle[t] != nil && !b.shared[t] })
 }
 
 // mayInclude reports whether e may as well be from the background as from a request.
-func (b background) mayInclude(e *exchange.Exchange) bool {
+func (b background) mayInclude(e *tap.Exchange) bool {
 	return !e.HasID() && b.shared[labelTrait(e)]
 }
 
@@ -53,7 +53,7 @@ func (p *Profile) findBackground(samples []Sample, courses [4][]course) {
 	var idleTime [2]time.Duration // of each request's node
 	for _, sample := range samples {
 		idle := sample.idleExchanges()
-		if slices.ContainsFunc(idle, (*exchange.Exchange).SendsID) {
+		if slices.ContainsFunc(idle, (*tap.Exchange).SendsID) {
 			withStrays++
 		}
 		for _, e := range idle {
@@ -87,27 +87,27 @@ func (p *Profile) findBackground(samples []Sample, courses [4][]course) {
 	p.Background = slices.DeleteFunc(p.Background, b.mayInclude)
 }
 
-func (s Sample) idleExchanges() []*exchange.Exchange {
-	scheduled := make(map[*exchange.Exchange]bool)
+func (s Sample) idleExchanges() []*tap.Exchange {
+	scheduled := make(map[*tap.Exchange]bool)
 	for _, slice := range s.Trace.Slices {
 		for _, step := range slice.Steps {
 			scheduled[step.Exchange] = true
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(s.Recording.Exchanges), func(e *exchange.Exchange) bool {
+	return slices.DeleteFunc(slices.Clone(s.Recording.Exchanges), func(e *tap.Exchange) bool {
 		return scheduled[e] || !e.IsWork() || e.OfOther() && s.isNested(e)
 	})
 }
 
 // isNested reports whether the sender of e was working on a request of its own, as a connection pooler or another service does.
 // e is then a part of that exchange.
-func (s Sample) isNested(e *exchange.Exchange) bool {
-	return slices.ContainsFunc(s.Recording.Exchanges, func(outer *exchange.Exchange) bool {
+func (s Sample) isNested(e *tap.Exchange) bool {
+	return slices.ContainsFunc(s.Recording.Exchanges, func(outer *tap.Exchange) bool {
 		return outer.Link.To == e.Link.From && !e.At.Before(outer.At) && !e.At.After(outer.At.Add(outer.Latency))
 	})
 }
 
-func (b background) add(e *exchange.Exchange) {
+func (b background) add(e *tap.Exchange) {
 	for _, t := range traitsOf(e) {
 		if b.idle[t] == nil {
 			b.idle[t] = make(map[int]int)

@@ -7,7 +7,7 @@ import (
 	"unicode"
 
 	"github.com/distkit/dist/internal/protocol"
-	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // This file finds out whether two requests compete for any data.
@@ -15,12 +15,12 @@ import (
 // A footprint is the data that one request uses in the serial orders.
 type footprint struct {
 	uses    map[string]protocol.Access // by group of servers
-	changes []*exchange.Exchange       // see exchange.SinceID
+	changes []*tap.Exchange            // see tap.SinceID
 }
 
 // add adds the request's steps in one run.
 func (f *footprint) add(steps []*Step) {
-	var all []*exchange.Exchange
+	var all []*tap.Exchange
 	for _, s := range steps {
 		all = append(all, s.Exchange)
 		if earlier, ok := f.uses[s.Group]; ok {
@@ -29,7 +29,7 @@ func (f *footprint) add(steps []*Step) {
 			f.uses[s.Group] = s.Access()
 		}
 	}
-	for _, e := range exchange.SinceID(all) {
+	for _, e := range tap.SinceID(all) {
 		if e.MayChangeData() {
 			f.changes = append(f.changes, e)
 		}
@@ -37,7 +37,7 @@ func (f *footprint) add(steps []*Step) {
 }
 
 // maySee reports whether the request uses the server of a write, and its table if that is known.
-func (f *footprint) maySee(write *exchange.Exchange) bool {
+func (f *footprint) maySee(write *tap.Exchange) bool {
 	used, ok := f.uses[write.Group]
 	return ok && used.Overlaps(write.Access())
 }

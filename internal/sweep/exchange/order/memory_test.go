@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 func TestWaitInMemory(t *testing.T) {
@@ -20,7 +20,7 @@ func TestWaitInMemory(t *testing.T) {
 		"a server has notified": {wait: Wait{silent: true, ended: now}, notified: true},
 	} {
 		trace := &Trace{Slices: []*Slice{{}, {Wait: &test.wait}}}
-		recording := &exchange.Recording{Exchanges: []*exchange.Exchange{{Pushed: test.notified}}}
+		recording := &tap.Recording{Exchanges: []*tap.Exchange{{Pushed: test.notified}}}
 		if got := trace.WaitInMemory(recording) != nil; got != test.want {
 			t.Errorf("%s: got %v", name, got)
 		}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // MaxPreemptions is the most that an order has.
@@ -19,7 +19,7 @@ type Order struct {
 	// Together says that the exchanges of its two preemptions are released at once.
 	Together bool
 	// Places are those of the preemptions within their slices. Only the order of a replay command has any; see [Trace.Replay].
-	Places [MaxPreemptions]exchange.Place
+	Places [MaxPreemptions]tap.Place
 }
 
 // A Point identifies an exchange across runs and processes. The zero Point is the leader's first, whatever that is.
@@ -69,7 +69,7 @@ func Parse(text string) (o Order, ok bool) {
 	}
 	for i, part := range parts[1:] {
 		var p Point
-		part, o.Places[i] = exchange.CutPlace(part)
+		part, o.Places[i] = tap.CutPlace(part)
 		if _, err := fmt.Sscanf(part, pointFormat, &p.Slice, &p.Command, &p.Occurrence); err != nil {
 			return Order{}, false
 		}

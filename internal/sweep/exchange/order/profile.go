@@ -11,22 +11,22 @@ import (
 	"unicode"
 
 	"github.com/distkit/dist/internal/protocol"
-	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // A Profile describes two requests as they run one after the other. With the zero Profile, all that a node sends during a request
 // is part of it.
 type Profile struct {
 	// Exchanges has one example of each usual command.
-	Exchanges []*exchange.Exchange
+	Exchanges []*tap.Exchange
 	// Background has one example of each label that the nodes send, and the requests do not.
-	Background []*exchange.Exchange
+	Background []*tap.Exchange
 	// Strays have the id although no request was running on their node. They are nil unless that is usual.
-	Strays []*exchange.Exchange
+	Strays []*tap.Exchange
 	// Folded, unless it is nil, stands for the end of a long pipeline.
-	Folded *exchange.Exchange
+	Folded *tap.Exchange
 	// Queued, unless it is nil, runs in parallel with an earlier exchange on its connection, which it can never overtake.
-	Queued *exchange.Exchange
+	Queued *tap.Exchange
 	// SharesKey says that both requests send something that is new in each run, even if that is not the id.
 	SharesKey bool
 	// Pace is the usual length of the slowest step, up to the next one.
@@ -53,13 +53,13 @@ func (h habit) has(s *Step) bool { return h.usual[s.point.Command] > 0 }
 // A Sample is a serial run.
 type Sample struct {
 	Trace     *Trace
-	Recording *exchange.Recording // it should go on for a while after the trace, to show the background traffic
+	Recording *tap.Recording // it should go on for a while after the trace, to show the background traffic
 }
 
-// NewProfile analyzes equally many samples of each serial order. It fails beyond exchange.MaxTurns and exchange.MaxExchanges.
+// NewProfile analyzes equally many samples of each serial order. It fails beyond tap.MaxTurns and tap.MaxExchanges.
 func NewProfile(samples []Sample) (*Profile, error) {
 	if slices.ContainsFunc(samples, func(s Sample) bool { return s.Recording.Overflow }) {
-		return nil, exchange.ErrOverflow
+		return nil, tap.ErrOverflow
 	}
 	var courses [4][]course // by the leader and the request
 	for _, sample := range samples {
@@ -77,8 +77,8 @@ func NewProfile(samples []Sample) (*Profile, error) {
 			c.steps = slices.DeleteFunc(c.steps, func(s *Step) bool {
 				return p.background.includes(s.Exchange) || (p.background.mayInclude(s.Exchange) && s.Passed.After(c.returned))
 			})
-			if len(c.steps) > exchange.MaxTurns {
-				return nil, exchange.ErrTooLong
+			if len(c.steps) > tap.MaxTurns {
+				return nil, tap.ErrTooLong
 			}
 		}
 		for word := range usualCounts(alike, func(s *Step) []string { return wordsOf(s.Name()) }) {
@@ -106,7 +106,7 @@ func (p *Profile) Length(request int) (n int) {
 func (p *Profile) MayHaveID(request int) bool { return p.habits[request].mayHaveID }
 
 // commandOf returns the Command of a Point for e.
-func (p *Profile) commandOf(e *exchange.Exchange) uint32 {
+func (p *Profile) commandOf(e *tap.Exchange) uint32 {
 	words := slices.DeleteFunc(wordsOf(e.Name()), func(w string) bool { return p.vocabulary != nil && !p.vocabulary[w] })
 	return crc32.ChecksumIEEE(fmt.Appendln(nil, e.Group, words, e.HasID()))
 }
@@ -209,7 +209,7 @@ func (c course) isParallel() bool {
 }
 
 // queued returns a candidate for Profile.Queued, or nil.
-func (c course) queued() *exchange.Exchange {
+func (c course) queued() *tap.Exchange {
 	for i := 1; i < len(c.steps); i++ {
 		earlier, s := c.steps[i-1], c.steps[i]
 		if s.IsMultiplexed() && s.Previous() == earlier.Exchange && earlier.answered.After(s.Passed) {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/order"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // This file runs two requests through a tap and a scheduler, in fake time. Package sweep tests whole sweeps.
@@ -34,7 +34,7 @@ const (
 type rig struct {
 	*order.Profile
 	t       *testing.T
-	tap     *exchange.Tap
+	tap     *tap.Tap
 	request func(*client)
 	exempt  string       // the text of the exchanges that are never held; "" if there are none
 	runs    atomic.Int32 // that have begun
@@ -45,7 +45,7 @@ func simulate(t *testing.T, name string, request func(*client), test func(*testi
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			groups := []string{"api", "api", "db", "other", "worker"}
-			tap := exchange.NewTap(func(i int) fault.Node { return fault.Node{Name: fmt.Sprint("node-", i), Group: groups[i]} })
+			tap := tap.NewTap(func(i int) fault.Node { return fault.Node{Name: fmt.Sprint("node-", i), Group: groups[i]} })
 			defer time.Sleep(time.Hour) // for abandoned work to end
 			test(t, &rig{t: t, tap: tap, request: request})
 		})
@@ -72,7 +72,7 @@ func (r *rig) sample(o order.Order) order.Sample {
 	id, state := fmt.Sprintf("k%011d", run), &state{locks: [2]chan bool{make(chan bool, 1), make(chan bool, 1)}}
 	scheduler := order.NewScheduler(order.Config{
 		Order: o, Profile: r.Profile, Nodes: [2]int{0, 1}, Patience: r.Patience(),
-		Exempt: func(e *exchange.Exchange) bool { return r.exempt != "" && strings.Contains(e.Text(), r.exempt) },
+		Exempt: func(e *tap.Exchange) bool { return r.exempt != "" && strings.Contains(e.Text(), r.exempt) },
 		Start: func(node int) <-chan struct{} {
 			done := make(chan struct{})
 			go func() {

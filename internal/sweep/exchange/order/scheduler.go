@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // A Config describes one run.
@@ -21,22 +21,22 @@ type Config struct {
 	// Start begins the call of a request, and returns a channel that is closed when the call returns. Run sets no timeout for it.
 	Start func(request int) <-chan struct{}
 	// Exempt reports whether an exchange must not be held.
-	Exempt func(*exchange.Exchange) bool
+	Exempt func(*tap.Exchange) bool
 }
 
-// A Scheduler is the exchange.Gate of one run. It only ever delays an exchange, so whatever it guesses wrong, the run is one that
+// A Scheduler is the tap.Gate of one run. It only ever delays an exchange, so whatever it guesses wrong, the run is one that
 // could happen in production.
 type Scheduler struct {
 	Config
 	arrivals chan *Step
-	replies  chan *exchange.Exchange
+	replies  chan *tap.Exchange
 	ended    chan struct{}
 
 	// These belong to the goroutine of Run.
 	trace    Trace
 	slice    *Slice // the current one
 	requests [2]request
-	passed   map[*exchange.Exchange]*Step
+	passed   map[*tap.Exchange]*Step
 }
 
 // A request is the state of one of the two.
@@ -55,13 +55,13 @@ type request struct {
 // NewScheduler returns a scheduler that holds all exchanges until Run is called.
 func NewScheduler(c Config) *Scheduler {
 	return &Scheduler{
-		Config: c, arrivals: make(chan *Step), replies: make(chan *exchange.Exchange), ended: make(chan struct{}),
-		trace: Trace{Order: c.Order}, passed: make(map[*exchange.Exchange]*Step),
+		Config: c, arrivals: make(chan *Step), replies: make(chan *tap.Exchange), ended: make(chan struct{}),
+		trace: Trace{Order: c.Order}, passed: make(map[*tap.Exchange]*Step),
 	}
 }
 
-// Admit implements exchange.Gate.
-func (s *Scheduler) Admit(e *exchange.Exchange) {
+// Admit implements tap.Gate.
+func (s *Scheduler) Admit(e *tap.Exchange) {
 	step := &Step{Exchange: e, release: make(chan struct{})}
 	select {
 	case s.arrivals <- step:
@@ -73,8 +73,8 @@ func (s *Scheduler) Admit(e *exchange.Exchange) {
 	}
 }
 
-// Replied implements exchange.Gate.
-func (s *Scheduler) Replied(e *exchange.Exchange) {
+// Replied implements tap.Gate.
+func (s *Scheduler) Replied(e *tap.Exchange) {
 	select {
 	case s.replies <- e:
 	case <-s.ended:
@@ -171,7 +171,7 @@ func (s *Scheduler) pass(step *Step) {
 		}
 		r.position = position{r.position.steps + 1, step.point.Command}
 	}
-	if len(s.slice.Steps) < exchange.MaxExchanges {
+	if len(s.slice.Steps) < tap.MaxExchanges {
 		s.slice.Steps = append(s.slice.Steps, step)
 		s.passed[step.Exchange] = step
 	}
@@ -204,7 +204,7 @@ func (s *Scheduler) sliceEnd() (due time.Time, ok bool) {
 // timeToSettle returns how long the servers may need for the steps of the slice, so that no later step overtakes them. Some never
 // get a reply; those are done once a later one on their connection is.
 func (s *Scheduler) timeToSettle() time.Duration {
-	followed := make(map[*exchange.Exchange]bool)
+	followed := make(map[*tap.Exchange]bool)
 	for _, step := range slices.Backward(s.slice.Steps) {
 		if step.answered.IsZero() && !followed[step.Exchange] {
 			return s.Patience
@@ -265,7 +265,7 @@ func (s *Scheduler) onArrival(step *Step) {
 
 // isBackground reports whether an exchange of a request's node is no part of the request. If it looks like both, it helps that
 // most requests do one thing at a time.
-func (s *Scheduler) isBackground(e *exchange.Exchange, request int) bool {
+func (s *Scheduler) isBackground(e *tap.Exchange, request int) bool {
 	b, r := s.Profile.background, &s.requests[request]
 	if !b.mayInclude(e) || s.Profile.habits[request].parallel {
 		return b.includes(e)
@@ -276,7 +276,7 @@ func (s *Scheduler) isBackground(e *exchange.Exchange, request int) bool {
 }
 
 // senderOf returns the request that is in progress on the node of an exchange.
-func (s *Scheduler) senderOf(e *exchange.Exchange) (request int, ok bool) {
+func (s *Scheduler) senderOf(e *tap.Exchange) (request int, ok bool) {
 	for _, request := range []int{s.slice.Request, 1 - s.slice.Request} { // if the node does not tell, it is the running one
 		if e.Link.From == s.Nodes[request] || e.Link.From < fault.Client || s.Profile.workers[e.Link.From] {
 			return request, s.requests[request].started && !s.requests[request].finished
@@ -285,7 +285,7 @@ func (s *Scheduler) senderOf(e *exchange.Exchange) (request int, ok bool) {
 	return 0, false
 }
 
-func (s *Scheduler) onReply(e *exchange.Exchange) {
+func (s *Scheduler) onReply(e *tap.Exchange) {
 	step := s.passed[e]
 	if step == nil {
 		return

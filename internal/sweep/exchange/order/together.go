@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/sys/sleep"
 )
 
@@ -15,7 +15,7 @@ import (
 type Pair struct {
 	Order
 	// Writes are by request, as seen in an earlier run. So is how long the server took for each.
-	Writes [2]*exchange.Exchange
+	Writes [2]*tap.Exchange
 	Took   [2]time.Duration
 
 	// Mirror, unless it is nil, holds the same writes with the other leader. What precedes them may then have other results.

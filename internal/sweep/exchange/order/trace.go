@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/sweep/exchange"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // A Trace is the course of one run.
@@ -22,7 +22,7 @@ type Trace struct {
 type Slice struct {
 	Request      int
 	Began, Ended time.Time
-	Steps        []*Step // up to exchange.MaxExchanges
+	Steps        []*Step // up to tap.MaxExchanges
 	Preempted    *Step   // the step that was held instead of following those; nil if the request has finished, or waits
 	Wait         *Wait   // nil unless the request has stopped making progress
 
@@ -30,13 +30,13 @@ type Slice struct {
 	alone  bool           // the other request had finished
 
 	forms       map[uint32]int // counts them
-	place       exchange.Place // of Preempted
+	place       tap.Place      // of Preempted
 	substitutes bool           // Preempted was found by its place
 }
 
 // A Step is an exchange of one of the requests.
 type Step struct {
-	*exchange.Exchange
+	*tap.Exchange
 	Passed time.Time // when it was let through
 	// Repeats counts how often the slice has had the command beyond what is usual, as when a lock is polled.
 	Repeats int
@@ -61,8 +61,8 @@ func (t *Trace) Waits() (waits []Wait) {
 
 // WaitInMemory returns a slice whose request has waited for the other without the help of a server; nil if there is none. A
 // server helps by withholding a reply, by answering polls, or by sending a notification, which is in the recording.
-func (t *Trace) WaitInMemory(r *exchange.Recording) *Slice {
-	if slices.ContainsFunc(r.Exchanges, func(e *exchange.Exchange) bool { return e.Pushed }) {
+func (t *Trace) WaitInMemory(r *tap.Recording) *Slice {
+	if slices.ContainsFunc(r.Exchanges, func(e *tap.Exchange) bool { return e.Pushed }) {
 		return nil
 	}
 	for _, s := range t.Slices {
@@ -103,7 +103,7 @@ func (t *Trace) LongestHold() (longest time.Duration) {
 // A Candidate is an order that is worth a run.
 type Candidate struct {
 	Order
-	At *exchange.Exchange // what its last preemption holds, as seen in an earlier run
+	At *tap.Exchange // what its last preemption holds, as seen in an earlier run
 	// Optional says that the order is not owed, because the exchange or all before it may not recur, like a new connection's login.
 	Optional bool
 	// Ambiguous says that a run may hold a similar exchange instead, so the order is worth several.

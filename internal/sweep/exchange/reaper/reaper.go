@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/protocol/mongo"
 	"github.com/distkit/dist/internal/sys/sleep"
-	"github.com/distkit/dist/internal/wire/mongo"
 )
 
 const (

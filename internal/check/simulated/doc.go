@@ -1,3 +1,0 @@
-// Package simulated runs clients against simulated systems, to give tests and benchmarks histories whose
-// verdict is known.
-package simulated

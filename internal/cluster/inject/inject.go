@@ -1,0 +1,73 @@
+// Package inject applies faults. It has three executors: for processes, for the network, and for
+// disks. Package fault validates each op and updates the ledger before the op gets here.
+package inject
+
+import (
+	"fmt"
+
+	"github.com/distkit/dist/internal/cluster/engine/logwatch"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/fault"
+)
+
+// A Lease is the cluster that ops are executed on.
+type Lease struct {
+	*lease.Lease
+	Config *config.Config
+	Shared bool // the cluster is shared with other tests
+	// Unprepared is the error of network faults if the cluster has no network for them.
+	Unprepared error
+	// Adapt, if not nil, adds to a program the arguments and variables that the test gave a node.
+	Adapt func(node int, p *config.Program) *config.Program
+}
+
+// Handles gives access to the parts of a lease that its released methods do not expose.
+type Handles struct {
+	Faults *fault.Injector
+	Logs   []logwatch.Source // by node
+	Calls  lease.Calls
+}
+
+// Terms carries the session's requirements that the manager's released Request cannot express.
+type Terms struct {
+	lease.Terms
+	// Granted, if not nil, receives the handles before the lease is returned.
+	Granted func(Handles)
+}
+
+// Executors returns an executor for each layer.
+func Executors(l Lease) map[fault.Layer]fault.Executor {
+	return map[fault.Layer]fault.Executor{
+		fault.Process: &failpoints{processes: processes{l}, since: make(map[int]int64)},
+		fault.Network: &links{lease: l},
+		fault.Clock:   &clocks{lease: l, touched: make(map[int]bool)},
+		fault.Disk:    &disks{lease: l},
+	}
+}
+
+// Nodes describes the nodes of a cluster for package fault.
+func Nodes(info lease.Info, programs map[string]*config.Program, inPods bool) []fault.Node {
+	nodes := make([]fault.Node, len(info.Nodes))
+	for i, n := range info.Nodes {
+		nodes[i] = fault.Node{Name: n.Name, Program: n.Program, Group: n.Group, Place: fault.InProcess}
+		if p := programs[n.Program]; p != nil {
+			nodes[i].After = p.After
+		}
+		switch {
+		case inPods:
+			nodes[i].Place = fault.InPod
+		case n.In != "":
+			nodes[i].Place = fault.InContainer
+		}
+	}
+	return nodes
+}
+
+// failed names the op in an error.
+func failed(c fault.Change, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", c.Do, err)
+}

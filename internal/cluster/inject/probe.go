@@ -1,0 +1,73 @@
+package inject
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+
+	"github.com/distkit/dist/internal/cluster/lease"
+	proxies "github.com/distkit/dist/internal/cluster/network/links"
+	"github.com/distkit/dist/internal/cluster/network/namespaces"
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sys/trouble"
+)
+
+// Probe returns an error if the cluster lacks something that an op needs. It injects nothing. If the machine's trouble keeps it from
+// finding out, the error is a *trouble.Error.
+func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
+	if l.Shared {
+		return errors.New("the cluster is shared, and the fault would affect the other tests that use it: remove shared from the test")
+	}
+	if e.Kind.Needs&fault.NeedNetwork != 0 {
+		return l.probeNetwork(e)
+	}
+	node, args := e.Targets[0].From, e.Op.Args
+	switch {
+	case e.Kind.Needs&fault.NeedDisk != 0:
+		_, err := l.onDisk(lease.Op{Kind: lease.CheckDisk, Node: node})
+		return fault.Unavailable(err)
+	case e.Kind.Needs&fault.NeedClock != 0:
+		return fault.Unavailable(trouble.Mark(l.probeClock(ctx, e)))
+	case e.Kind.Needs&fault.NeedSites != 0:
+		_, err := l.Do(ctx, preemptOp(lease.CheckPreempt, e))
+		return trouble.Mark(err)
+	case e.Kind.Needs&fault.NeedFailpoints != 0:
+		// Only the process knows the names of its failpoints. Switching off a failpoint that is already off changes nothing.
+		if s, err := l.Look(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {
+			_, err := l.Do(ctx, lease.Op{Kind: lease.SetFailpoint, Node: node, Name: args.Name})
+			return cmp.Or(errors.Unwrap(err), err) // without the name of the op
+		}
+	case args.Program != "" && l.Config.Programs[args.Program] == nil:
+		return fmt.Errorf("%s has no [program.%s]", l.Config.File, args.Program)
+	case args.Program != "" && l.Info.Nodes[node].Program == "":
+		return errors.New("the node runs the test binary: use program= in the directive")
+	}
+	return nil
+}
+
+func (l Lease) probeNetwork(e fault.Entry) error {
+	net, err := l.Faults()
+	if err != nil && err == l.NoNetwork {
+		return fault.Unavailable(err)
+	}
+	if err == nil && e.Kind.Needs&fault.NeedProxy != 0 {
+		_, err = l.Proxy()
+	}
+	if err != nil || e.Kind.Needs&fault.NeedShaping == 0 || e.Op.IsRepair() {
+		return err
+	}
+	if byKernel(net, e.Targets) {
+		return fault.Unavailable(trouble.Mark(namespaces.TryShaping()))
+	}
+	if proxy, ok := unwrap(net).(receiver); ok {
+		return proxies.CheckLoss(conditions(fault.Ledger{e}), func() bool { return proxy.Receives(nil) })
+	}
+	return nil
+}
+
+// A receiver is a network that can lose only datagrams, and knows whether there are any.
+type receiver interface {
+	Receives(others func(netip.AddrPort) bool) bool
+}

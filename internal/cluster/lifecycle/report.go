@@ -1,0 +1,181 @@
+package lifecycle
+
+import (
+	"context"
+	"sync"
+
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/node/nodeproto"
+	"github.com/distkit/dist/internal/cluster/runner"
+	"github.com/distkit/dist/internal/cluster/supervisor"
+	"github.com/distkit/dist/internal/cluster/warm"
+	"github.com/distkit/dist/internal/cluster/witness"
+	"github.com/distkit/dist/internal/failure/crashlog"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// A process is a process that a node has run during a lease.
+type process struct {
+	node string
+	*supervisor.Process
+}
+
+// End ends the lease, and reports what happened to the nodes. Nodes of the test binary exit or, if keep is true, may stay for
+// another cluster. Programs keep running. A second End reports nothing.
+func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
+	t.mu.Lock()
+	again := t.ended
+	t.ended = true
+	t.mu.Unlock()
+	if again {
+		return r
+	}
+	c := t.cluster
+	retired := make(map[*supervisor.Process]bool)
+	if t.cancel(); c.hub != nil {
+		c.retire(ctx, retired) // first: Close fails the barriers at which served functions wait
+		c.hub.Close()
+	}
+	t.active.Wait()
+
+	ends := make([]lease.Report, len(c.nodes))
+	if c.hub != nil {
+		c.retire(ctx, retired) // again, for processes that an operation has started or resumed meanwhile
+		each(c.nodes, func(i int) error {
+			ends[i] = c.nodes[i].runner.EndLease(ctx, c.nodes[i].supervisor, keep)
+			return nil
+		})
+	}
+	var wg sync.WaitGroup
+	for _, n := range c.nodes {
+		// What other tests do to a shared node is not this test's concern, and a node of the test binary has just answered.
+		if !t.shared && n.Group.Program != nil && n.supervisor.Current().Running() {
+			wg.Go(func() { n.supervisor.Settle(ctx) })
+		}
+	}
+	wg.Wait()
+	r.Left = c.sweep()
+	for i, n := range c.nodes { // assertions come first: a broken one may have caused a crash
+		c.assertions(ctx, n, t.marks[i].broken, t.holder.Who, &r)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, n := range c.nodes {
+		r.Kept, r.Replaced = r.Kept+ends[i].Kept, r.Replaced+ends[i].Replaced
+		r.Problems = append(r.Problems, ends[i].Problems...)
+		t.review(n, t.marks[i], &r)
+	}
+	r.Problems = append(r.Problems, t.witness.Review()...)
+	return r
+}
+
+// retire tells the processes that are not yet in told that the errors of their served functions no
+// longer count, and adds them.
+func (c *Cluster) retire(ctx context.Context, told map[*supervisor.Process]bool) {
+	var wg sync.WaitGroup
+	for i, n := range c.nodes {
+		if p := n.supervisor.Current(); c.hub.Serves(i) && !p.Paused() && !told[p] {
+			told[p] = true
+			wg.Go(func() { c.hub.Retire(ctx, i) })
+		}
+	}
+	wg.Wait()
+}
+
+// review adds to a report the exits and races of a node since a mark. t.mu is held.
+func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
+	races := n.newRaces(since.log) // they are charged to this lease even if the process serves another
+	processes := since.cursor.Processes()
+	for i, p := range processes {
+		t.processes = append(t.processes, process{n.Name, p})
+		e := p.Exit()
+		if e == nil {
+			continue
+		}
+		if note := e.Note(); note != "" {
+			r.Notes = append(r.Notes, note)
+		}
+		end := n.ending(e, t.holder)
+		end.Raced, end.Restarted = races != nil && e.Status.Code == nodeproto.ExitRace, i < len(processes)-1
+		r.Problems = append(r.Problems, t.witness.Report(end)...)
+	}
+	if n.Request.Recovered {
+		for _, end := range n.recoveredPanics(processes, t.holder) {
+			r.Problems = append(r.Problems, t.witness.Report(end)...)
+		}
+	}
+	for _, race := range races {
+		for i, line := range race {
+			race[i] = diagnostics.Printable(line)
+		}
+		f := diagnostics.Failure{Phase: diagnostics.PhaseCall, Code: diagnostics.NodeRace, Op: "trust the result of " + t.holder.Who, Log: race}
+		if p := n.supervisor.Current(); p != nil && !p.Running() {
+			f.Exit, f.PID = new(p.Exit().Status), p.Exit().PID
+		}
+		r.Problems = append(r.Problems, lease.Problem{Node: n.Name, Diagnosis: n.supervisor.Diagnose(f), Fails: true})
+	}
+	if n.Disk != nil {
+		// Any request finds out whether the disk's server has died. The node has only seen ECONNABORTED.
+		if _, err := n.Disk.Hits(0); err != nil {
+			r.Notes = append(r.Notes, n.Name+": "+err.Error())
+		}
+	}
+}
+
+// maxRaces limits how many race reports of one node are read. Each of the node's processes may repeat the same races.
+const maxRaces = 200
+
+// newRaces returns the race detector's reports after an offset in the node's log, and marks the whole log
+// as reviewed.
+func (n *node) newRaces(from int64) [][]string {
+	if !n.Request.Flags.Has("-race") {
+		return nil
+	}
+	n.reviewed.Store(engine.LogSize(n.supervisor.LogFile()))
+	if n.Request.AllRaces {
+		return n.raceReports(from, maxRaces)
+	}
+	return n.raceReports(from, 1)
+}
+
+// raceReports returns the race detector's first reports after an offset in the node's log, or nil.
+func (n *node) raceReports(from int64, most int) [][]string {
+	if !n.Request.Flags.Has("-race") {
+		return nil
+	}
+	return crashlog.RaceReports(n.supervisor.LogFile(), from, most)
+}
+
+// Exited returns the processes of an ended lease that have exited by now, each with the exit status that the operating system
+// reported.
+func (t *Tenancy) Exited() (all []lease.Process) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range t.processes {
+		if !p.Running() {
+			all = append(all, lease.Process{Node: p.node, PID: p.Node.PID(), Exit: p.Node.Exit()})
+		}
+	}
+	return all
+}
+
+// CloseWarm stops the processes of a warm pool, and returns the problems of the processes that have served tests.
+func CloseWarm(ctx context.Context, pool *warm.Pool, e engine.Engine) (problems []lease.Problem) {
+	var mu sync.Mutex
+	var exited []engine.Node
+	pool.Close(func(p *warm.Process) {
+		r, s, holder := runner.Idle(p)
+		found := r.EndLease(ctx, s, false).Problems
+		asserted, _ := r.Assertions(ctx) // no test is left to log the error to
+		found = append(found, problemsOf("a reused node", holder.Who, asserted)...)
+		if exit := s.Current().Exit(); exit != nil {
+			found = append(found, witness.For(new(lease.Request)).Report(endingOf(s, exit, holder))...)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		problems, exited = append(problems, found...), append(exited, p.Node())
+	})
+	e.Sweep(exited)
+	return problems
+}

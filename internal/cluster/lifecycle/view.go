@@ -1,0 +1,76 @@
+package lifecycle
+
+import (
+	"github.com/distkit/dist/internal/cluster/node/nodeproto"
+	"github.com/distkit/dist/internal/config"
+)
+
+// peers is the information that nodes get about the groups of their cluster. It is built once and shared, since its size would
+// otherwise be quadratic in the number of nodes.
+type peers struct {
+	cluster    string
+	beside     string // the directory of distributed.toml
+	views      []config.GroupView
+	own        [][]config.NodeView // by group; includes the fields that only the group's own nodes see
+	identities []nodeproto.GroupIdentity
+}
+
+func (c *Cluster) peers() *peers {
+	p := &peers{cluster: c.spec.ID, beside: c.spec.Request.Dir}
+	for _, g := range c.groups {
+		view := config.GroupView{Name: g.Name}
+		id := nodeproto.GroupIdentity{Group: g.Name, Size: g.Nodes, Addrs: make(map[string][]string)}
+		var own []config.NodeView
+		for _, n := range g.nodes {
+			view.Nodes = append(view.Nodes, config.NodeView{Name: n.Name, Addr: n.Site.Addr})
+			own = append(own, config.NodeView{Name: n.Name, Addr: n.Site.Addr, Listen: n.Site.Listen, Dir: n.Dir})
+			for _, port := range g.Ports {
+				id.Addrs[port] = append(id.Addrs[port], n.Site.Addr[port])
+			}
+		}
+		p.views, p.own, p.identities = append(p.views, view), append(p.own, own), append(p.identities, id)
+	}
+	for i, g := range c.groups {
+		for _, n := range g.nodes {
+			if n.url = p.url(i, n); n.index == 0 {
+				p.views[i].URL, p.identities[i].URL = n.url, n.url
+			}
+		}
+	}
+	return p
+}
+
+// url returns what clients connect to: the url of the node's program, or else its port "http". It returns "" if there is neither.
+func (p *peers) url(group int, n *node) string {
+	if program := n.Group.Program; program != nil && program.URL != "" {
+		// The program's other templates may need the result. Its runner reports an error.
+		if x, err := (&config.Program{URL: program.URL}).Expand(p.view(group, n)); err == nil {
+			return x.URL
+		}
+	}
+	if addr := n.Site.Addr["http"]; addr != "" {
+		return "http://" + addr
+	}
+	return ""
+}
+
+// view returns what the templates of a program's node see.
+func (p *peers) view(group int, n *node) config.View {
+	v := config.View{Cluster: p.cluster, Beside: p.beside, Nodes: p.own[group], Index: n.index}
+	if n.Group.Name != "" {
+		v.Groups = p.views
+	}
+	return v
+}
+
+// identity returns the identity that is sent to a node of the test binary.
+func (p *peers) identity(group int, n *node) nodeproto.Identity {
+	id := nodeproto.Identity{
+		Cluster: p.cluster, Name: n.Name, Index: n.index, Dir: n.Dir, Test: n.Request.Test, Listen: n.Site.Listen,
+		GroupIdentity: p.identities[group], Baseline: n.Request.Binary.Reuse,
+	}
+	if n.Group.Name != "" {
+		id.Groups = p.identities
+	}
+	return id
+}

@@ -1,0 +1,114 @@
+package placement
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+
+	"github.com/distkit/dist/internal/cluster/disk/volume"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/network"
+	"github.com/distkit/dist/internal/cluster/network/links"
+	"github.com/distkit/dist/internal/cluster/network/namespaces"
+	"github.com/distkit/dist/internal/sys/nettrace"
+)
+
+// A Site is where one node runs.
+type Site struct {
+	Engine engine.Engine
+	Addr   map[string]string // the addresses that others dial, by port name
+	Listen map[string]string // the addresses that the node binds
+
+	Namespace *namespaces.Host // nil: the network of this process
+	Pod       *engine.Away     // nil: this machine
+	Container netip.Addr       // zero if the node is not a container
+
+	// Dial connects to an address that a container binds, if this process cannot reach it directly.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+
+	index  int
+	addrs  *network.Lease
+	links  *links.Network // nil unless it is a process of this machine behind links
+	traced bool
+	podEnv func([]string) []string
+}
+
+// Site returns the site of a node that has these ports.
+func (p *Placement) Site(node int, ports []string) Site {
+	s := Site{
+		Engine: p.Engine, Addr: make(map[string]string), Listen: make(map[string]string), Namespace: p.network.Host(node),
+		index: node, addrs: p.addrs, podEnv: p.podEnv,
+	}
+	for _, port := range ports {
+		s.Addr[port], s.Listen[port] = p.addr(node, port), p.listen(node, port)
+	}
+	switch {
+	case p.simulated != nil:
+		s.Engine = p.simulated[node]
+	case p.pods != nil:
+		s.Pod = p.pods.Away(node)
+	case p.containers.has(node):
+		s.Engine, s.Container = p.containers.engine, p.containers.nodes[node].addr
+		if p.containers.relayed {
+			s.Dial = p.containers.engine.Dial
+		}
+	case p.network != nil:
+		s.links, _ = p.network.Faults.(*links.Network)
+		s.traced = s.links != nil && nettrace.Enabled(p.request.Network.Trace)
+	}
+	return s
+}
+
+// Disk returns a disk for the directory of a node, or why it cannot have one.
+func (p *Placement) Disk(node int, dir string) (*volume.Volume, error) {
+	switch {
+	case p.pods != nil:
+		return nil, errors.New(`nodes in pods have no disks that can fail: set engine = "process" in [cluster]`)
+	case !p.request.Disks:
+		return nil, lease.ErrNoDisks
+	case p.simulated != nil:
+		return p.simulated[node].Disk(dir), nil
+	}
+	if err := volume.Try(); err != nil {
+		return nil, err
+	}
+	if p.containers.has(node) {
+		return nil, lease.ErrNoDisks
+	}
+	return volume.New(dir), nil
+}
+
+// Plain reports whether the site needs no special setup, so that a process that is already running on this machine can be the
+// node.
+func (s *Site) Plain() bool { return s.Namespace == nil && s.Pod == nil && !s.traced }
+
+// Local reports whether the node's directory is on this machine.
+func (s *Site) Local() bool { return s.Pod == nil && !s.Container.IsValid() }
+
+// Env returns the part of an environment that the node gets.
+func (s *Site) Env(env []string) []string {
+	if s.podEnv != nil {
+		return s.podEnv(env)
+	}
+	return env
+}
+
+// PrepareLinks readies the links for the node's next process, and returns its launch.Options.Trace.
+func (s *Site) PrepareLinks() *nettrace.Tracer {
+	if s.links != nil {
+		if s.links.Prepare(s.index); s.traced {
+			return s.links.Tracer(s.index)
+		}
+	}
+	return nil
+}
+
+// HoldPorts keeps other processes from taking the ports of a node that is down.
+func (s *Site) HoldPorts() { s.addrs.Hold(slices.Collect(maps.Values(s.Listen))...) }
+
+// FreePorts lets the node bind its ports again.
+func (s *Site) FreePorts() { s.addrs.Free(slices.Collect(maps.Values(s.Listen))...) }

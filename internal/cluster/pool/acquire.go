@@ -1,0 +1,250 @@
+package pool
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/cluster/clustererr"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/lifecycle"
+	"github.com/distkit/dist/internal/cluster/warm"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// EnvOwner is the variable that names the registry file of a run's owner, for its test binaries.
+const EnvOwner = "DIST_OWNER"
+
+// maxNodes is a sanity limit: no machine can run this many nodes.
+const maxNodes = 4096
+
+// Acquire implements [lease.Owner]. A request gets an idle cluster that fits or, if it is shared, a cluster that other shared
+// requests are using. Otherwise it waits until there is quota for a new cluster, or until a cluster becomes idle.
+func (p *Pool) Acquire(ctx context.Context, r lease.Request) (*lease.Lease, error) {
+	l, _, err := p.acquire(ctx, &order{Request: &r})
+	return l, err
+}
+
+// AcquireForPeer is Acquire for another process. That process detects its own deadlocks, and then withdraws the request.
+// Processes take turns on a cluster that keeps its data, since otherwise a test would not find the data of the previous test.
+func (p *Pool) AcquireForPeer(ctx context.Context, r lease.Request) (*lease.Lease, error) {
+	r.Stuck = func() bool { return false }
+	l, _, err := p.acquire(ctx, &order{Request: &r, queues: r.KeepsData()})
+	return l, err
+}
+
+// Up starts a cluster unless it is already up. It does not lease the cluster, so the first lease needs no reset. The cluster is
+// never evicted.
+func (p *Pool) Up(ctx context.Context, r lease.Request) (lease.Info, error) {
+	if r.Shared = false; r.SingleUse() {
+		return lease.Info{}, fmt.Errorf("keep a cluster up for %s: one with late nodes, or with nodes of the test binary, ends with its only lease", r.Who)
+	}
+	_, c, err := p.acquire(ctx, &order{Request: &r, queues: true, warmUp: true})
+	if err != nil {
+		return lease.Info{}, err
+	}
+	p.table.pin(c.slot)
+	if g := c.slot.grant.Load(); g != nil {
+		g.Keep()
+	}
+	p.leave(ctx, c, true)
+	return p.describe(c.slot), nil
+}
+
+var (
+	errRetired = errors.New("the cluster is gone")
+	errMoved   = errors.New("another cluster has become free")
+)
+
+// acquire returns a claim whose cluster is ready, and its lease unless the order is a warm-up.
+func (p *Pool) acquire(ctx context.Context, o *order) (*lease.Lease, *claim, error) {
+	invalid := func(g lease.Group) bool { return g.Nodes < 1 || g.Program == nil && (o.Binary == nil || p.Warm == nil) }
+	if n := o.Size(); n > maxNodes || len(o.Groups) == 0 || slices.ContainsFunc(o.Groups, invalid) {
+		return nil, nil, fmt.Errorf("lease a cluster for %s: programs and 1 to %d nodes are needed, not %d", o.Who, maxNodes, n)
+	}
+	o.Groups, o.queues = slices.Clone(o.Groups), o.queues || p.Quota == nil
+	if o.Sinks == nil {
+		o.Sinks = &p.Sinks
+	}
+	if o.Programs() != "" {
+		if o.Env == nil {
+			o.Env = os.Environ()
+		}
+		o.Env = Without(o.Env, EnvOwner)
+	}
+	if !o.SingleUse() {
+		o.key = keyOf(o.Request)
+	}
+	var c *claim
+	for {
+		if c == nil {
+			var err error
+			if c, err = p.table.enqueue(o, func() (*slot, error) { return p.newSlot(o) }); err != nil {
+				return nil, nil, err
+			}
+		}
+		l, err := p.serve(ctx, c)
+		if err == nil {
+			return l, c, nil
+		}
+		p.leave(ctx, c, true)
+		if c = c.moved; c == nil && err != errRetired {
+			return nil, nil, err
+		}
+	}
+}
+
+// Without returns a copy of an environment that lacks a variable.
+func Without(env []string, name string) []string {
+	return slices.DeleteFunc(slices.Clone(env), func(v string) bool { return strings.HasPrefix(v, name+"=") })
+}
+
+// keyOf returns a string that is equal for requests that the same cluster can serve.
+func keyOf(r *lease.Request) string {
+	env := warm.Fingerprint(Without(r.Env, "GOCOVERDIR")) // which the go command sets for each package
+	key, err := json.Marshal([]any{r.Shape(), r.Pods, r.Faults, r.Disks, r.Network, r.Dir, r.Flags, env})
+	if err != nil {
+		panic(err) // strings, numbers and lists of them
+	}
+	return string(key)
+}
+
+func (p *Pool) newSlot(o *order) (*slot, error) {
+	root, err := p.Host.Engine.Root()
+	if err != nil {
+		return nil, clustererr.Prepare("create the directory of this run", "", err)
+	}
+	seq := strconv.FormatInt(p.seq.Add(1), 10)
+	id := strings.TrimPrefix(filepath.Base(root), "dist-") + "-" + seq
+	if o.Binary == nil {
+		id = o.Programs() + "-" + id
+	}
+	s := &slot{id: id, key: o.key, dir: filepath.Join(root, seq), request: *o.Request, created: time.Now()}
+	s.request.Announce, s.request.Stuck = nil, nil // their test may have ended before they would be called
+	s.recorder = &lease.Recorder{Sinks: *o.Sinks, Cluster: id}
+	s.retired, s.retire = context.WithCancel(context.Background())
+	s.occupant.busy = make(chan struct{}, 1)
+	return s, nil
+}
+
+// serve waits for a claim's turn, and prepares its cluster.
+func (p *Pool) serve(ctx context.Context, c *claim) (*lease.Lease, error) {
+	if err := p.awaitTurn(ctx, c); err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	l, err := (&preparation{pool: p, claim: c}).run(ctx)
+	switch {
+	case err == nil:
+		return l, nil
+	case c.slot.isRetired() && !c.slot.occupant.hung.Load(): // if this cluster hung, a new one would hang too
+		return nil, errRetired
+	}
+	return nil, clustererr.Wrap(err, diagnostics.Failure{
+		Phase: diagnostics.PhasePrepare, Op: "prepare cluster " + c.slot.id, Name: c.Programs(), Limit: c.StartTimeout(), Elapsed: time.Since(began),
+	})
+}
+
+// announceAfter is how long a request waits in a queue before its test is told why.
+const announceAfter = time.Second
+
+// awaitTurn waits until the tests that hold the claim's cluster have released it.
+func (p *Pool) awaitTurn(ctx context.Context, c *claim) error {
+	began := time.Now()
+	announce := time.NewTimer(announceAfter)
+	defer announce.Stop()
+	for {
+		select {
+		case <-c.ticket.turn:
+			if c.slot.isRetired() {
+				return errRetired
+			}
+			return nil
+		case <-announce.C:
+			if c.Announce != nil {
+				c.Announce(p.table.ahead(c))
+			}
+		case <-ctx.Done():
+			select {
+			case <-c.ticket.turn: // the turn has just come, so do not report the cluster as busy
+				continue
+			default:
+			}
+			return &engine.Error{Failure: diagnostics.Failure{
+				Phase: diagnostics.PhasePrepare, Code: diagnostics.ClusterBusy, Op: "lease cluster " + c.slot.id,
+				Name: c.slot.id, Err: ctx.Err(), Elapsed: time.Since(began), Details: []string{p.table.ahead(c)},
+			}}
+		}
+	}
+}
+
+// awaitCapacity waits for the machine's quota, and then calls awaitStart. It returns errMoved if a cluster with the same key
+// becomes free first.
+func (p *Pool) awaitCapacity(ctx context.Context, c *claim) (done func(), err error) {
+	ctx, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	if p.table.beginStart(c, interrupt) {
+		return nil, errMoved
+	}
+	if p.Quota != nil && c.Pods == nil && c.slot.grant.Load() == nil {
+		grant, quotaErr := p.Quota(ctx, c.Request)
+		c.slot.grant.Store(grant)
+		err = quotaErr
+	}
+	if err == nil {
+		done, err = p.awaitStart(ctx, c)
+	}
+	if !p.table.endStart(c) {
+		return done, err
+	}
+	if err == nil {
+		done()
+	}
+	return nil, errMoved
+}
+
+// awaitStart limits how many clusters of programs start at once: it waits for a free slot, which done releases.
+func (p *Pool) awaitStart(ctx context.Context, c *claim) (done func(), err error) {
+	if c.Programs() == "" {
+		return func() {}, nil
+	}
+	select {
+	case p.starts <- struct{}{}:
+		return func() { <-p.starts }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// A backend is the [lease.Backend] of a cluster in this process.
+type backend struct {
+	pool    *Pool
+	claim   *claim
+	tenancy *lifecycle.Tenancy
+	once    sync.Once
+}
+
+func (b *backend) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error) {
+	switch op.Kind {
+	case lease.End:
+		r.Report = b.tenancy.End(ctx, op.Keep)
+	case lease.GiveBack:
+		b.once.Do(func() {
+			b.tenancy.End(ctx, op.Keep) // a peer may have skipped that
+			r.Report.Problems = b.pool.leave(ctx, b.claim, op.Keep)
+			r.Report.Ended = b.tenancy.Exited()
+		})
+	default:
+		return b.tenancy.Do(ctx, op)
+	}
+	return r, nil
+}

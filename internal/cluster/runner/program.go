@@ -1,0 +1,286 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/distkit/dist/internal/cluster/clustererr"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/engine/antithesis"
+	"github.com/distkit/dist/internal/cluster/engine/launch"
+	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/supervisor"
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/fault/preempt"
+)
+
+// A Program runs the program of a node's group.
+type Program struct {
+	node       Node
+	own        program.Spec
+	as         atomic.Pointer[program.Spec] // what it has been restarted as; nil: own
+	dir        directory
+	failpoints *Failpoints
+	assertions assertions
+	preemption preemption
+}
+
+// NewProgram returns the runner of a node whose templates see view, and whose output goes to log. The
+// error says what is wrong with the templates.
+func NewProgram(n Node, built *program.Executable, view config.View, log string) (*Program, error) {
+	own := program.Spec{
+		Program: n.Group.Program, Executable: built, View: view, Env: n.Site.Env(n.Request.Env), Log: log,
+		Ready: n.Group.Ready, Grace: n.Group.Grace,
+		Addr: n.Site.Container, Host: n.Site.Namespace, Disk: n.Disk, Away: n.Site.Pod, Dial: n.Site.Dial,
+	}
+	return &Program{
+		node: n, own: own, dir: directory{node: n}, failpoints: &Failpoints{node: n, spec: own},
+		assertions: assertions{node: n, output: n.Host.Assertions.Output()},
+	}, own.Check()
+}
+
+// spec returns what the node runs now.
+func (r *Program) spec() program.Spec {
+	if as := r.as.Load(); as != nil {
+		return *as
+	}
+	return r.own
+}
+
+// Traits implements [Runner].
+func (r *Program) Traits() supervisor.Traits {
+	t := supervisor.Traits{Program: r.own.Program.Name, Failpoints: r.failpoints.list(), MayPanic: r.failpoints.mayPanic()}
+	if as := r.as.Load(); as != nil {
+		t.Program, t.As = as.Program.Name, as.Program.Name
+	}
+	return t
+}
+
+// Start implements [Runner].
+func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.Started, err error) {
+	n, spec := &r.node, r.spec()
+	output := r.assertions.begin(ctx, spec) // first: preparing a new directory removes the container
+	if err := r.dir.prepare(ctx, spec); err != nil {
+		return s, err
+	}
+	if spec.Gofail, err = r.failpoints.begin(spec); err != nil {
+		return s, err
+	}
+	if spec.Env, err = r.preemption.begin(n, spec.Program, spec.Executable, spec.Env); err != nil {
+		return s, err
+	}
+	spec.Launch = launch.Seal(launch.Options{Clock: l.Clock.ForStart(), Trace: n.Site.PrepareLinks(), Assertions: output})
+	spec.Spawned = func(p engine.Node) {
+		s.Node = p
+		r.assertions.spawned(spec)
+		l.Spawned(p)
+	}
+	n.Site.FreePorts()
+	s.Began = time.Now()
+	_, err = program.Start(ctx, n.Site.Engine, spec)
+	s.Took = time.Since(s.Began)
+	r.assertions.output.Claim()
+	return s, err
+}
+
+// Probe implements [Runner].
+func (r *Program) Probe(ctx context.Context, p *supervisor.Process) error {
+	return program.Healthy(ctx, r.node.Site.Engine, r.spec(), p.Node)
+}
+
+// discardGrace caps the grace period of a node whose data is about to be removed. Servers wait for each other as they shut
+// down, which is pointless in this case.
+const discardGrace = 500 * time.Millisecond
+
+// Stop implements [Runner].
+func (r *Program) Stop(ctx context.Context, p *supervisor.Process, discard bool) (s supervisor.Shutdown, err error) {
+	defer r.preemption.board.Load().Stopping()()
+	spec := r.spec()
+	if discard && !r.node.Request.Flags.Has("-cover") && (spec.Grace <= 0 || spec.Grace > discardGrace) {
+		spec.Grace = discardGrace
+	}
+	s.Signal, s.Grace, s.Discarded = spec.Program.Stop.Signal, spec.Grace, discard
+	// In this order: a process that is reaped between the two checks would escape both.
+	s.Exiting = pastSignals(p.Node)
+	s.Exiting = errors.Is(p.Resume(), os.ErrProcessDone) || s.Exiting
+	if s.Forced, err = program.Stop(ctx, spec, p.Node); err != nil {
+		return s, err
+	}
+	r.node.Site.HoldPorts()
+	if s.Interrupted = s.Forced && ctx.Err() != nil; s.Interrupted {
+		return s, overdue(ctx)
+	}
+	return s, nil
+}
+
+func overdue(ctx context.Context) error {
+	return fmt.Errorf("it did not exit in time and was killed: %w", ctx.Err())
+}
+
+// Kill implements [Runner].
+func (r *Program) Kill(p *supervisor.Process) error {
+	defer r.node.Site.HoldPorts()
+	return p.Node.Kill()
+}
+
+// Workspace implements [Runner]. It prepares the directory of a late node that has never been
+// started, whose first start would otherwise discard what the test writes there.
+func (r *Program) Workspace(ctx context.Context, s *supervisor.Supervisor) (engine.Engine, program.Spec, error) {
+	prepare := func(c *supervisor.Control) error {
+		if c.Closed() {
+			return supervisor.ErrClosed
+		}
+		return r.dir.prepare(ctx, r.spec())
+	}
+	// A start may need the very file that the test is writing, so wait for the start only until there is a process.
+	for r.node.Group.Late && s.Spawned() == nil {
+		if err := s.TryDo(prepare); err != supervisor.ErrBusy {
+			return r.node.Site.Engine, r.spec(), err
+		}
+		select {
+		case <-time.After(5 * time.Millisecond):
+		case <-ctx.Done():
+			return nil, program.Spec{}, ctx.Err()
+		}
+	}
+	return r.node.Site.Engine, r.spec(), nil
+}
+
+// Wipe implements [Runner].
+func (r *Program) Wipe(ctx context.Context, _ *supervisor.Control) error {
+	r.assertions.save(ctx)
+	return r.dir.wipe(ctx, r.spec())
+}
+
+// Assertions implements [Runner].
+func (r *Program) Assertions(ctx context.Context) ([]antithesis.Assertion, error) {
+	return r.assertions.update(ctx).Take()
+}
+
+// Successor implements [Runner].
+func (r *Program) Successor(ctx context.Context, as lease.As) (func(context.Context, *supervisor.Control) error, []string, error) {
+	if err := canReplace(r.own.Program, as.Program); err != nil {
+		return nil, nil, err
+	}
+	built, err := r.node.Host.Builder().Build(ctx, r.node.Request, as.Program, as.Dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	spec := r.own
+	spec.Program, spec.Executable, spec.Ready, spec.Grace = as.Program, built, as.Ready, as.Grace
+	return func(ctx context.Context, c *supervisor.Control) error {
+		before := r.as.Swap(&spec)
+		err := c.Start(ctx)
+		if err != nil { // a later Restart must start the program that ran before
+			r.as.Store(before)
+		}
+		return err
+	}, built.Inputs, nil
+}
+
+// canReplace returns an error if a node of the program own cannot run the program p.
+func canReplace(own, p *config.Program) error {
+	if (own.Image == "") != (p.Image == "") {
+		return fmt.Errorf("one of %s and %s is an image, and the other is not: a node stays a container, or a process of this machine", p.Name, own.Name)
+	}
+	without := func(ports, others []string) string {
+		return strings.Join(slices.DeleteFunc(slices.Clone(ports), func(port string) bool { return slices.Contains(others, port) }), ", ")
+	}
+	if missing := without(own.Ports, p.Ports); missing != "" {
+		return fmt.Errorf("program %s does not have the ports %s of %s, under which the node is known: add them to ports in [program.%s]", p.Name, missing, own.Name, p.Name)
+	}
+	if extra := without(p.Ports, own.Ports); extra != "" {
+		return fmt.Errorf("program %s has the ports %s, for which a node of %s has no addresses: add them to ports in [program.%s], too", p.Name, extra, own.Name, own.Name)
+	}
+	return nil
+}
+
+// Failpoints implements [Runner].
+func (r *Program) Failpoints() (*Failpoints, error) {
+	if p := r.spec().Program; !p.Failpoints {
+		return nil, fmt.Errorf("program %s was not started for that: add failpoints = true to [program.%[1]s]", p.Name)
+	}
+	return r.failpoints, nil
+}
+
+// Board implements [Runner].
+func (r *Program) Board() (*preempt.Board, error) { return r.preemption.get(&r.node) }
+
+// AwaitDebugger implements [Runner]. It fails.
+func (r *Program) AwaitDebugger(context.Context, *supervisor.Control) error {
+	return fmt.Errorf("the node runs program %s, and only the test binary waits for a debugger", r.own.Program.Name)
+}
+
+// EndLease implements [Runner]. The program keeps running, because the cleanups of other nodes may need it.
+func (r *Program) EndLease(context.Context, *supervisor.Supervisor, bool) lease.Report {
+	return lease.Report{}
+}
+
+// Abort implements [Runner].
+func (r *Program) Abort(ctx context.Context, c *supervisor.Control) {
+	c.Discard(ctx, "stopped: its cluster did not start")
+	c.Close()
+}
+
+// Remove implements [Runner].
+func (r *Program) Remove(log string) {
+	r.failpoints.close()
+	r.preemption.board.Load().Close()
+	r.assertions.output.Close()
+	r.node.Site.Engine.Discard(r.node.Dir)
+	os.Remove(log)
+}
+
+// Repair makes the node run its own program, in the state that a new lease expects, whatever the previous lease did. The data
+// stays.
+func (r *Program) Repair(ctx context.Context, c *supervisor.Control) error {
+	why := ""
+	switch {
+	case c.ResetClock():
+		why = "stopped: a test had changed its clock"
+	case r.as.Load() != nil:
+		why = "stopped: its cluster runs " + r.own.Program.Name
+	case r.failpoints.list() != nil: // they may have changed the process's state, or left a part of it asleep
+		why = "stopped: a test had set failpoints"
+	case r.assertions.output.Broken():
+		why = "stopped: it had broken an assertion, and would not report that again"
+	}
+	if p := c.Current(); p.Running() {
+		switch err := p.Resume(); {
+		case errors.Is(err, os.ErrProcessDone):
+			<-p.Exited()
+		case err != nil || why == "":
+			return err
+		default:
+			r.failpoints.disable(ctx) // so that it can stop
+			if err := c.Stop(ctx, why); err != nil {
+				return err
+			}
+		}
+	}
+	r.as.Store(nil)
+	return c.Start(ctx)
+}
+
+// StartOver starts a node that is down with its own program, an empty directory and an empty log.
+func (r *Program) StartOver(ctx context.Context, c *supervisor.Control) error {
+	r.as.Store(nil)
+	r.dir.preparedFor = nil
+	c.ResetClock()
+	if err := os.Truncate(r.own.Log, 0); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return clustererr.Prepare("empty the log of "+r.node.Name, r.own.Log, err)
+	}
+	return c.Start(ctx)
+}
+
+// RunReset runs the program's reset command, or sends its reset request.
+func (r *Program) RunReset(ctx context.Context) error {
+	return program.Reset(ctx, r.node.Site.Engine, r.spec())
+}

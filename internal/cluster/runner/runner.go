@@ -1,0 +1,58 @@
+// Package runner runs the two kinds of node: a [Program], and the test [Binary]. Everything that
+// differs between them is here, so that no other package has to check a node's kind.
+package runner
+
+import (
+	"context"
+
+	"github.com/distkit/dist/internal/cluster/disk/volume"
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/engine/antithesis"
+	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/placement"
+	"github.com/distkit/dist/internal/cluster/supervisor"
+	"github.com/distkit/dist/internal/fault/preempt"
+)
+
+// A Runner extends supervisor.Runner with the methods that a lease and a cluster need. A method that takes a Control runs as a
+// command of the node's supervisor.
+type Runner interface {
+	supervisor.Runner
+
+	// Workspace returns the engine and the spec with which commands and file operations run in the node's environment.
+	Workspace(ctx context.Context, s *supervisor.Supervisor) (engine.Engine, program.Spec, error)
+	// Wipe resets the directory of a node that is down to the state of a new node's directory.
+	Wipe(ctx context.Context, c *supervisor.Control) error
+	// Successor builds another program for the node, and returns the files that the program is built from. start starts the
+	// program on the node, which must be down. The node keeps the program until the lease ends.
+	Successor(ctx context.Context, as lease.As) (start func(context.Context, *supervisor.Control) error, inputs []string, err error)
+	// Failpoints returns the node's failpoints, or an error if the node cannot have any.
+	Failpoints() (*Failpoints, error)
+	// Board returns the Board that preempts the node's goroutines, or an error if the node has none.
+	Board() (*preempt.Board, error)
+	// AwaitDebugger returns when the node has continued under a debugger.
+	AwaitDebugger(ctx context.Context, c *supervisor.Control) error
+
+	// Assertions returns what the node's processes have asserted since the last call. An error means that the result may be
+	// incomplete.
+	Assertions(ctx context.Context) ([]antithesis.Assertion, error)
+
+	// EndLease cleans up after a lease on the node. If keep is true, the process may serve another lease.
+	EndLease(ctx context.Context, s *supervisor.Supervisor, keep bool) lease.Report
+	// Abort ends the node after its cluster has failed to start.
+	Abort(ctx context.Context, c *supervisor.Control)
+	// Remove deletes the node's files, after its supervisor has been closed. log is its log file.
+	Remove(log string)
+}
+
+// A Node is what all runners know of their node.
+type Node struct {
+	Name    string
+	Dir     string
+	Site    placement.Site
+	Disk    *volume.Volume // nil if it has none of its own
+	Group   lease.Group
+	Request *lease.Request // the request that the cluster was started for
+	Host    *placement.Host
+}

@@ -1,0 +1,227 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"hash/maphash"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/engine/process"
+	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/cluster/pool"
+	"github.com/distkit/dist/internal/cluster/session/bootstrap"
+	"github.com/distkit/dist/internal/cluster/session/recording"
+	"github.com/distkit/dist/internal/cluster/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/cluster/session/unused"
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/config/preset"
+	"github.com/distkit/dist/internal/sys/inputs"
+	"github.com/distkit/dist/internal/sys/standby"
+	"github.com/distkit/dist/internal/sys/testflag"
+	"github.com/distkit/dist/internal/sys/workdir"
+	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/runtime/manager"
+)
+
+// A Session is the test side of one test binary. The zero value is ready for Load and Begin.
+type Session struct {
+	mu       sync.Mutex
+	plans    bootstrap.Set
+	began    bool   // Main has been called
+	prepared bool   // a test needs a cluster, or is going to
+	dir      string // the package's directory
+	manager  *manager.Manager
+	forecast *forecast
+	start    time.Time // roughly when this process started
+
+	cover     coverDirs
+	shared    outlet // of ordinary tests
+	stalls    stalls
+	inspector inspector
+	onReal    map[string]simulation.Fallback // by top-level test; see noteRealCluster
+
+	usesTempDir func() bool // see UsesTempDir
+
+	config    *config.Config // as last read
+	configDir string         // where the search for distributed.toml begins
+	configErr error
+	warned    bool     // the configuration's warnings have been shown
+	presets   []string // those that tests have asked for
+	configFor uint64   // fingerprint of the environment it was read with; 0: not read inside m.Run yet
+}
+
+// NewEngine returns the engine whose nodes of the test binary start in dir. A simulation replaces it.
+var NewEngine = func(dir string) engine.Engine { return process.NewIn(dir) }
+
+// Load adds the plan of a package, before Begin.
+func (s *Session) Load(p requirement.Plan) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.plans.Add(p)
+}
+
+// Begin creates the manager, and starts the first cluster in the background if a test is going to need one.
+func (s *Session) Begin() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.began {
+		return
+	}
+	s.began, s.start = true, time.Now()
+	engine := NewEngine(workdir.Start())
+	standby.Enable(engine)
+	s.dir, s.configDir = directories()
+	s.shared.report = summary.Open(s.plans.All())
+	s.shared.leases, s.shared.ask = &s.stalls.tests, s.stalls.ask
+	owner := runsOwner()
+	s.cover = readCoverDirs()
+	s.manager = manager.New(engine, func() []string { return inputs.NodeEnv(s.cover.NodeEnv()) })
+	s.manager.Programs(s.cover.ProgramEnv)
+	s.manager.LeaseFrom(owner)
+	scope.TempRoot = func() (string, error) {
+		defer engine.Guard() // a simulated search starts no node, which would see to that
+		return s.manager.Root()
+	}
+	scope.Skipped = s.shared.report.Unable
+	scope.NotCovered, scope.ConfigDir = s.notCovered, s.configDir
+	scope.Planned = func(top string) requirement.Requirement {
+		test, _ := s.plans.Find(top)
+		return test.Requirement
+	}
+	s.forecast = forecastRun(s.plans.Tests())
+	if len(s.forecast.Tests()) > 0 {
+		short, _ := strconv.ParseBool(testflag.Value("short")) // testing.Short panics before flag.Parse
+		s.prepare(short)
+	}
+}
+
+// tempDirDelay postpones the scan for TempDir, to leave the CPUs to the first nodes while they start.
+const tempDirDelay = 2 * time.Millisecond
+
+// prepare gets everything ready for the first test that needs a cluster. s.mu is held.
+func (s *Session) prepare(short bool) {
+	if s.prepared {
+		return
+	}
+	s.prepared = true
+	s.usesTempDir = sync.OnceValue(func() bool { return lookForTempDir(s.dir) })
+	time.AfterFunc(tempDirDelay, func() { s.usesTempDir() })
+	process.WatchParent()
+	s.manager.Prepare()
+	// This is only to warm up. Require reads the configuration again, at a time when Go's test cache records the read, and
+	// reports any errors in it.
+	if c, err := config.Load(s.configDir, config.Expect(s.plans.ConfigFile())); err == nil {
+		s.warn(c)
+		if os.Getenv(EnvDebug) != "" {
+			c = patient(c)
+		}
+		if s.shared.recording = recording.New(s.plans.Package(), c, &s.shared.artifacts, s.shared.report); s.shared.recording != nil {
+			s.shared.recording.Attach(s.manager)
+			s.shared.place(c.Artifacts.Dir, s.plans.Package())
+		}
+		if s.warm(c, short, s.manager.Warm) {
+			s.manager.Root() // before a test can change TMPDIR; Require reports an error
+		}
+	}
+}
+
+// runsOwner returns the registry file of the process that owns this run's clusters; "" if there is none. It unsets the
+// environment variable, which must affect neither Go's test cache nor a nested go test. The same goes for the report's variable.
+func runsOwner() string {
+	file := os.Getenv(pool.EnvOwner)
+	os.Unsetenv(pool.EnvOwner)
+	return file
+}
+
+// warm starts a warm pool of nodes for the remaining tests, and reports whether they need one.
+func (s *Session) warm(c *config.Config, short bool, warm func(n int, c *config.Config)) bool {
+	n := s.forecast.Next(func(t requirement.Test) int {
+		return manager.Spares(t, c, short)
+	})
+	if mode, _ := simulation.ReadMode(); n == 0 || !mayKeepIdle() || mode.SelectsSearches() {
+		return false
+	}
+	warm(n, c)
+	return true
+}
+
+// mayKeepIdle reports whether node processes may keep running while no test uses them. Without pidfds, each such process needs a
+// goroutine.
+func mayKeepIdle() bool { return runtime.GOOS == "linux" || !standby.Strict() }
+
+// AwaitSpares returns when the nodes that are being started ahead of time are ready. It is for measurements.
+func (s *Session) AwaitSpares(ctx context.Context) error {
+	s.mu.Lock()
+	m := s.manager
+	s.mu.Unlock()
+	if m == nil {
+		return nil
+	}
+	standby.Hold()
+	defer standby.Release()
+	return m.AwaitSpares(ctx)
+}
+
+// End stops all nodes that are still running. It prints the problems that reused nodes report as they stop, since no test is left
+// to log them.
+func (s *Session) End(code int) int {
+	standby.Hold() // never released
+	s.mu.Lock()
+	m, c := s.manager, s.config
+	s.mu.Unlock()
+	s.inspector.Close()
+	if c == nil {
+		c = config.Default()
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), c.StopTimeout())
+	defer cancel()
+	for _, p := range m.Close(ctx) {
+		fmt.Fprintf(os.Stderr, "%v\n", p.Diagnosis)
+		if p.Node == "" && p.Stacks != "" {
+			fmt.Fprintln(os.Stderr, s.shared.keep("teardown.stacks.txt", c.Artifacts.Keep, []byte(p.Stacks)))
+		}
+		if p.Fails && code == 0 {
+			code = 1
+		}
+	}
+	for _, line := range unused.Report() {
+		fmt.Fprintln(os.Stderr, line)
+	}
+	if s.reportRealClusters() && code == 0 {
+		code = 1
+	}
+	if scope.AfterTests() && code == 0 {
+		code = 1
+	}
+	s.shared.report.Close(m, s.shared.recording.Close(code))
+	program.Unpin()
+	process.ForgetParent()
+	return code
+}
+
+var environSeed = maphash.MakeSeed()
+
+// configuration returns the configuration, with the presets among programs. It reads it again for a new preset, or if the
+// environment has changed (t.Setenv) since the last read.
+func (s *Session) configuration(programs []string) (*config.Config, error) {
+	for _, name := range programs {
+		if !slices.Contains(s.presets, name) && preset.Text(name) != nil {
+			s.presets, s.configFor = append(s.presets, name), 0
+		}
+	}
+	print := maphash.String(environSeed, strings.Join(os.Environ(), "\x00")) | 1
+	if s.configFor != print {
+		s.config, s.configErr = config.Load(s.configDir, config.Expect(s.plans.ConfigFile()), config.Presets(s.presets...))
+		s.configFor = print
+	}
+	return s.config, s.configErr
+}

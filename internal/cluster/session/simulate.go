@@ -1,0 +1,146 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/cluster/session/account"
+	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/cluster/session/tenant"
+	"github.com/distkit/dist/internal/cluster/session/unused"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/sys/simulated"
+	"github.com/distkit/dist/internal/sys/testflag"
+	"github.com/distkit/dist/internal/sys/workdir"
+	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// This file hands ordinary tests to the simulator, and reports those that have slipped past it.
+
+// LinkSimulator is called before Begin. If all tests are to be simulated by a binary that lacks the simulator, it builds one that has
+// it, and replaces this process. That way no package has to import the simulator just in case.
+func (s *Session) LinkSimulator() error {
+	mode, _ := simulation.ReadMode() // Require reports an error
+	isLacking := mode.IsAll() && simulation.Install == nil && runtime.GOOS == "linux"
+	if !isLacking || len(forecastRun(s.plans.Tests()).Tests()) == 0 {
+		return nil
+	}
+	err := s.execWithSimulator()
+	return fmt.Errorf("%s=%s: add the simulator to the test binary: %w\nTo have the bootstrap import it, add the word simulate to one test, and run go generate",
+		simulation.Env, mode, err)
+}
+
+// execWithSimulator returns only if it fails.
+func (s *Session) execWithSimulator() error {
+	if !program.IsRunByGoTest() {
+		return errors.New("go test has not just built it, so its sources may have changed")
+	}
+	noRoot := func() (string, error) { return "", errors.New("there is no cache directory: set HOME") }
+	options := program.Options{Dir: workdir.Start(), Flags: program.TestFlags(testing.CoverMode()), Root: noRoot}
+	x, err := program.BuildWithImport(context.Background(), s.plans.Package(), simulation.Package, options)
+	if err != nil {
+		return err
+	}
+	if err := os.Chdir(workdir.Start()); err != nil {
+		return err
+	}
+	return syscall.Exec(x.Path, append([]string{x.Path}, os.Args[1:]...), rerun.Env())
+}
+
+// InstallSimulator is called after Begin, and before the tests.
+func (s *Session) InstallSimulator() error {
+	if simulation.Install == nil {
+		return nil
+	}
+	return simulation.Install(simulation.Session{
+		Tests: s.forecast.Tests(), Report: s.shared.report, CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs,
+		Outdated: s.outdated, RecordHang: s.recordHang,
+	})
+}
+
+// outdated implements simulation.Session.Outdated.
+func (s *Session) outdated(test, file string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	plan, _ := s.plans.Find(test)
+	r := Request{ID: scope.ID{Name: test}, At: file + ":1"}
+	if err := s.plans.Outdated(s.dir, plan, r.At); err != nil {
+		return r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Err: err})
+	}
+	return nil
+}
+
+// recordHang implements simulation.Session.RecordHang.
+func (s *Session) recordHang() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	for _, v := range s.inspector.tenants.Range {
+		h := v.(*tenant.Tenant)
+		countHits(h)
+		if rec := s.recordingOf(h); rec != nil {
+			dumps := h.Dump(ctx, 0)
+			s.keepStacks(h, dumps)
+			rec.Hung(h, dumps)
+		}
+	}
+}
+
+// noteRealCluster remembers a test that asks for real processes although it may be meant for simulation. s.mu is held.
+func (s *Session) noteRealCluster(r Request, plan requirement.Test) error {
+	mode, err := simulation.ReadMode()
+	if simulated.On || r.Scope.Isolated {
+		return nil
+	}
+	unused.NoteTest()
+	if mode == simulation.Off {
+		return nil
+	}
+	if s.onReal == nil {
+		s.onReal = make(map[string]simulation.Fallback)
+	}
+	if simulation.WordOf(plan.Requirement) != simulation.NoWord && s.plans.SaysSimulate(s.dir, r.Top, r.At) {
+		s.onReal[r.Top] = simulation.RunWithGap
+	} else if mode.IsAll() {
+		s.onReal[r.Top] = simulation.RunAndList
+	}
+	return err
+}
+
+// reportRealClusters prints the tests that noteRealCluster has remembered, except for searches and for tests that have already
+// logged why they were not simulated. It reports whether that fails the run.
+func (s *Session) reportRealClusters() (fails bool) {
+	s.mu.Lock()
+	tests := maps.Clone(s.onReal)
+	s.mu.Unlock()
+	mayLackSearch := strings.Contains(testflag.Value("run")+testflag.Value("skip"), "/")
+	for _, test := range slices.Sorted(maps.Keys(tests)) {
+		switch {
+		case simulation.IsDecided(test):
+		case tests[test] == simulation.RunAndList:
+			reason := "it is not a Test function with a directive"
+			if runtime.GOOS != "linux" {
+				reason = "simulation needs Linux"
+			}
+			line := simulation.Listing(test, reason)
+			fmt.Fprintln(os.Stderr, line)
+			s.notCovered(test, []string{line})
+		case !mayLackSearch:
+			gap := owed.Simulation.Unmet("", "it ran on real processes, because the bootstrap takes it for a search: run go generate")
+			fails = account.ReportAfterTests(test, gap) || fails
+		}
+	}
+	return fails
+}

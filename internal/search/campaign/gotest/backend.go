@@ -1,0 +1,193 @@
+package gotest
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/cluster/session/account"
+	"github.com/distkit/dist/internal/cluster/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/search/campaign"
+	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/harness"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/sys/inputs"
+	"github.com/distkit/dist/internal/sys/load"
+	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/progress"
+)
+
+// This file decides whether trials are simulated.
+
+// guest is set only if simulated.On is.
+var guest interface {
+	Install(simulation.Session) error
+	Run(harness.Test) // replaces the campaign
+	BeginSweep()
+}
+
+// wantsSimulation reports whether a search asks for simulation, by its directive or by the environment.
+func (s subject) wantsSimulation() bool {
+	return s.word != simulation.NoWord || s.settings.simulate.SelectsSearches()
+}
+
+// chooseBackend begins the campaign of a search: in a simulation if the test asks for one and can have it.
+func (s subject) chooseBackend(trials harness.Test, plans corpus.Corpus) (*run, fallback, error) {
+	real := campaign.Backend{Run: trials.Run, Parallel: s.settings.parallel, Adaptive: s.settings.adaptive, Overloaded: load.Overloaded}
+	if !s.wantsSimulation() || s.isSwitchedOff() {
+		return s.newRun(real, plans), fallback{}, nil
+	}
+	r, err := s.simulateSearch(real, plans)
+	if err != nil {
+		f, err := s.fallBack(err)
+		return s.newRun(real, plans), f, err
+	}
+	theSession.Report.Simulated(s.t.Name(), summary.Report{})
+	return r, fallback{}, nil
+}
+
+func (s subject) simulateSearch(real campaign.Backend, plans corpus.Corpus) (*run, error) {
+	simulator, err := s.buildSimulator()
+	if err != nil {
+		return nil, err
+	}
+	r := s.newRun(s.simulatedBackend(simulator, real), plans)
+	if s.mayGiveUp() {
+		_, err = r.probe()
+	}
+	return r, err
+}
+
+// mayGiveUp reports whether the test is simulated only because all are.
+func (s subject) mayGiveUp() bool {
+	return s.settings.simulate.Fallback(s.word) == simulation.RunAndList
+}
+
+// probe runs the first seed. The error is for a test that may give up, and needs something that the simulation lacks.
+func (r *run) probe() (trial.Result, error) {
+	ctx, cancel := beforeTimeout(r.t)
+	defer cancel()
+	first := r.campaign.Probe(ctx)
+	return first, r.limitIn(first)
+}
+
+// limitIn returns a sim.Unavailable if real processes have to decide after a trial, and the test may give up.
+func (r *run) limitIn(t trial.Result) error {
+	e := policy.Evidence{HasDirective: true}
+	if t.Unsupported != nil {
+		e.Limit = excerpt.FirstLine(t.Unsupported.Text)
+	}
+	if d := policy.Decide(e); d.AwaitsReal && r.mayGiveUp() {
+		return sim.Unavailable{Err: errors.New(d.Cause)}
+	}
+	return nil
+}
+
+// isSwitchedOff reports whether the user wants real processes. It skips a test that must not run on them.
+func (s subject) isSwitchedOff() bool {
+	isOff := s.settings.simulate == simulation.Off
+	if isOff && s.word == simulation.Only {
+		s.skipUnsimulated(simulation.Env + " is off")
+	}
+	return isOff
+}
+
+func (s subject) skipUnsimulated(reason string) {
+	reason = "the test has simulate=only, but " + reason
+	scope.Skipped(s.t.Name(), reason)
+	s.t.Skip("dist: " + inert.Text(reason))
+}
+
+// A fallback says why a test runs on real processes although it was to be simulated. It is zero for any other test.
+type fallback struct {
+	gaps    owed.List // if its directive has asked for simulation
+	listing string    // if it was only to be simulated because all were
+}
+
+// fallBack acts on the error of a simulation that could not begin. It returns nil if the test is to run on real processes.
+func (s subject) fallBack(err error) (f fallback, _ error) {
+	if !errors.As(err, new(sim.Unavailable)) {
+		return f, err
+	}
+	switch mode := s.settings.simulate; mode.Fallback(s.word) {
+	case simulation.Fail:
+		return f, fmt.Errorf("%s=%s, but %w", simulation.Env, mode, err)
+	case simulation.SkipWithGap:
+		account.Report(s.t, owed.List{owed.Simulation.Unmet("", "it was skipped: "+err.Error())})
+		s.skipUnsimulated(err.Error())
+	case simulation.RunWithGap:
+		f.gaps = owed.List{owed.Simulation.Unmet("", "it ran on real processes: "+err.Error())}
+	case simulation.RunAndList:
+		f.listing = simulation.Listing(s.t.Name(), inert.Line(err.Error()))
+	}
+	return f, nil
+}
+
+// report reports the fallback, together with the test's other gaps.
+func (f fallback) report(t testing.TB, others owed.List) {
+	t.Helper()
+	if f.listing != "" {
+		account.Show(t, f.listing)
+		scope.NotCovered(t.Name(), []string{f.listing})
+	}
+	account.Report(t, others.With(f.gaps...))
+}
+
+// buildSimulator builds the simulation of the test.
+func (s subject) buildSimulator() (*sim.Simulator, error) {
+	planned := scope.Planned(s.id.Top)
+	c, err := config.Load(scope.ConfigDir, config.Presets(planned.Programs()...))
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := beforeTimeout(s.t)
+	defer cancel()
+	simulator, err := sim.New(ctx, sim.Test{
+		ID: s.id, Ordinary: s.ordinary, Only: s.word == simulation.Only, Package: packagePath(), Config: c, Programs: planned.Programs(),
+		Twice: s.settings.simulate.IsTwice(), Debug: s.settings.debug, Leaks: c.Simulation.Leaks,
+		Progress: s.buildProgress(),
+		CoverDir: theSession.CoverDir, ProgramCoverDir: theSession.ProgramCoverDir,
+	})
+	if err == nil {
+		inputs.Uncache() // the cache cannot see what a simulation reads
+	}
+	return simulator, err
+}
+
+// buildProgress returns a function that prints the progress of a build: without -v, its first line and then ever fewer.
+func (s subject) buildProgress() func(format string, args ...any) {
+	var pacer *progress.Pacer
+	return func(format string, args ...any) {
+		if pacer == nil {
+			pacer = progress.NewPacer(time.Minute)
+		} else if !testing.Verbose() && !pacer.Due() {
+			return
+		}
+		s.live(s.t, fmt.Sprintf(format, args...))
+	}
+}
+
+// simulatedBackend returns the backend of a simulator. real runs the same trials on real processes.
+func (s subject) simulatedBackend(simulator *sim.Simulator, real campaign.Backend) campaign.Backend {
+	b := campaign.Backend{Run: simulator.Run, Parallel: s.settings.parallel, Simulator: simulator, Real: &real}
+	if s.settings.search == 0 { // each trial learns from those before it, so their order has to be fixed
+		b.Parallel = 1
+	} else if s.settings.adaptive {
+		b.Parallel = runtime.GOMAXPROCS(0)
+	}
+	if s.word == simulation.Only {
+		b.Real, b.NoComparison = nil, "the test has simulate=only"
+	} else if s.settings.debug {
+		b.NoComparison = "each try would wait for a debugger"
+	}
+	return b
+}

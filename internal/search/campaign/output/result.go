@@ -1,0 +1,207 @@
+package output
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/campaign"
+	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/search/judge"
+	"github.com/distkit/dist/internal/search/replay"
+	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/result"
+	"github.com/distkit/dist/internal/text/secret"
+)
+
+// Result returns the two parts of a result that is not a skip, safe to print. details may be "".
+func (p *Printer) Result(r campaign.Result) (short, details string) {
+	var text result.Text
+	switch {
+	case r.Failure != nil:
+		text, details = p.failure(r.Failure)
+	case r.Fails():
+		text = p.inconclusive(r)
+	default:
+		text, details = p.pass(r), p.coverage(r)
+	}
+	return inert.Text(text.String()), inert.Text(details)
+}
+
+// Record adds to a failure's artifacts what the report shows of it: the replay command, and all that -v prints. As with all
+// artifacts, an error must not change the verdict.
+func (p *Printer) Record(r campaign.Result) {
+	f := r.Failure
+	command := p.ReplayCommand(f).String() + "\n"
+	if f.Saved != nil {
+		command += f.Saved.Path + "\n"
+	}
+	short, details := p.Result(r)
+	output := short + "\n\n" + details + "\n\n" + p.coverage(r) + "\n"
+	for _, dir := range []string{f.Trial.Artifacts, f.First} {
+		if dir != "" {
+			os.WriteFile(filepath.Join(dir, replay.CommandFile), []byte(secret.Mask(command)), 0o600)
+			os.WriteFile(filepath.Join(dir, replay.OutputFile), []byte(secret.Mask(output)), 0o600)
+		}
+	}
+}
+
+func (p *Printer) pass(r campaign.Result) result.Text {
+	t := r.Tally
+	if r.Plan != nil {
+		text := result.Pass("the saved plan has passed "+plural.Either(t.With(judge.Passed), "try", "tries"), "")
+		if t.EndedEarly {
+			work := fmt.Sprintf("the saved plan has passed %d of its %d tries, and all of them in an earlier run", t.With(judge.Passed), t.Tries())
+			text = result.Pass(work, p.Command(r.Plan.Name()).String())
+		}
+		return text
+	}
+	work := fmt.Sprintf("%s in %v", p.counts(t), t.Elapsed.Round(100*time.Millisecond)) + circumstances(r)
+	if r.Earlier > 0 {
+		return result.Text{Headline: "no other failure found: " + work}
+	}
+	if r.PlansPassed > 0 {
+		work += "; " + plural.Of(r.PlansPassed, "saved plan") + " passed too"
+	}
+	text := result.Pass(work, p.moreCommand(r))
+	if doubt := t.Doubt(); doubt != "" {
+		text.Notes = []string{doubt}
+	}
+	return text
+}
+
+// longestTimed is the longest search that leaves time for shrinking before the default -timeout.
+const longestTimed = Budget(5 * time.Minute)
+
+// moreCommand returns a search that is clearly longer than one that has passed, unless that one was cut short.
+func (p *Printer) moreCommand(r campaign.Result) string {
+	longer := Budget(p.For)
+	if r.Stop == campaign.NotStopped {
+		longer = Longer(p.For)
+	}
+	command := p.Command("").With(campaign.EnvExplore, longer.String())
+	if longer > longestTimed {
+		command = command.Untimed()
+	}
+	return command.String()
+}
+
+// A Budget is the time for a search, in a command that is suggested.
+type Budget time.Duration
+
+// Longer returns the budget to suggest after a search has passed in some time, which is 0 for a plain run.
+func Longer(passed time.Duration) Budget { return Budget(max(5*passed, time.Minute)) }
+
+// String returns "5m" instead of "5m0s".
+func (b Budget) String() string {
+	d := time.Duration(b)
+	if d%time.Minute == 0 {
+		return fmt.Sprint(int64(d/time.Minute), "m")
+	}
+	return d.String()
+}
+
+// inconclusive words a result that fails its test without a failure of the system. All that is known may explain it, so it has no details.
+func (p *Printer) inconclusive(r campaign.Result) result.Text {
+	text := result.Text{Headline: strings.TrimSpace(r.Reason)}
+	switch {
+	case r.Tally == nil:
+	case r.Verdict != judge.Unusable:
+		text.Causes = []string{p.coverage(r)}
+	default:
+		end := r.Tally.End
+		if p.Ordinary {
+			text.Headline = fmt.Sprintf("the test cannot be simulated with %s", p.seed(end.Plan.Seed))
+		}
+		text.Headline += ":"
+		text.Causes = []string{end.Failure.Text} // whole, since a diagnosis ends with its remedy
+		text.Next = []result.Item{p.reportItem(result.Report, end.Artifacts)}
+	}
+	if r.Blame != nil {
+		if doubts, _ := p.blame(r.Blame); doubts != nil {
+			text.Causes = append(append(text.Causes, "that trial was simulated:"), doubts...)
+		}
+	}
+	return text
+}
+
+// coverage says what the trials of a search or a replay have done.
+func (p *Printer) coverage(r campaign.Result) string {
+	t := r.Tally
+	if r.Plan != nil {
+		lines := append([]string{"replayed " + r.Plan.Path + ": " + t.Counts()}, t.IdleSteps(r.Plan.Steps)...)
+		return strings.Join(lines, "\n") + t.Details()
+	}
+	first := fmt.Sprintf("%s in %v with %s", p.counts(t), t.Elapsed.Round(100*time.Millisecond), p.seed(r.Seed)) + circumstances(r)
+	if r.ReducedTo > 0 {
+		first += fmt.Sprintf("; reduced to %s at once because of timeouts", plural.Of(r.ReducedTo, "trial"))
+	}
+	lines := []string{first}
+	for _, o := range r.Passes {
+		lines = append(lines, Trial(p.seed(o.Plan.Seed), o.Simulation))
+	}
+	if isPlainSearch := p.For == 0 && !p.Ordinary; isPlainSearch && t.End == nil {
+		lines = append(lines, stepLines(t.Earliest.Plan.Nodes, t.Earliest.Plan.Steps, t.Earliest.Steps)...)
+		lines = appendItem(lines, p.reportItem(result.Report, t.Earliest.Artifacts))
+	}
+	return strings.Join(lines, "\n") + t.Details()
+}
+
+// Trial describes a trial of an ordinary test that has passed. seed is the setting that selects it.
+func Trial(seed string, s facts.Simulation) string {
+	line := fmt.Sprintf("%s: %v of virtual time, fingerprint %s", seed, s.Length.Round(time.Millisecond), s.Fingerprint)
+	if s.Unvaried {
+		line += "; any other seed would run alike"
+	}
+	return line
+}
+
+// circumstances returns what follows the counts of a search, such as ", simulated".
+func circumstances(r campaign.Result) (text string) {
+	if r.Simulated {
+		text = ", simulated"
+	}
+	switch r.Stop {
+	case campaign.Interrupted:
+		text += ", stopped by Ctrl-C"
+	case campaign.OutOfTime:
+		text += ", stopped just before -timeout"
+	}
+	return text
+}
+
+func (p *Printer) counts(t *search.Tally) string {
+	if !p.Ordinary {
+		return t.Counts()
+	}
+	counts := plural.Of(t.Trials(), "trial") // its own log has its operations
+	if n := t.With(judge.Skipped); n > 0 {
+		counts += fmt.Sprintf(" (%d skipped)", n)
+	}
+	return counts
+}
+
+// reportItem returns the command that renders a trial's artifacts. It has no text if there are none, and says where they are if they
+// lack the events that a report needs, as on a full disk.
+func (p *Printer) reportItem(label, artifacts string) result.Item {
+	if artifacts == "" {
+		return result.Item{}
+	}
+	if info, err := os.Stat(filepath.Join(artifacts, events.FileName)); err != nil || info.Size() == 0 {
+		return result.Item{Label: "files", Text: artifacts + " (no report, because its events could not be written: is the disk full?)"}
+	}
+	return result.Item{Label: label, Text: rerun.Report(p.Distkit, artifacts)}
+}
+
+func appendItem(lines []string, item result.Item) []string {
+	if item.Text == "" {
+		return lines
+	}
+	return append(lines, item.String())
+}

@@ -1,3 +1,0 @@
-// Package hang decides when to ask the nodes of a test that is about to time out for their
-// stacks, and formats the answers.
-package hang

@@ -1,0 +1,173 @@
+package suite
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/datarace"
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/transcript"
+)
+
+// This file prints a package as go test would.
+
+// maxLogLines is how much of the log of a simulated failure is shown without -v. Its replay shows all.
+const maxLogLines = 20
+
+// A Printer prints packages.
+type Printer struct {
+	To                   io.Writer
+	Verbose, JSON, Cover bool
+}
+
+// Print prints the tests of a package that have failed, or with -v or -json all, and its verdict. The error is that of the writer.
+func (pr Printer) Print(p *Package) error {
+	events := []transcript.Event{{Action: "start"}}
+	for _, t := range p.Tests {
+		switch {
+		case t.Verdict == "":
+		case pr.Verbose || pr.JSON:
+			events = append(events, t.fullLog().Events()...)
+		case t.Verdict == transcript.Fail:
+			events = append(events, outputOf(failedLog(t.log(), t.hasReplay(), "")...)...)
+		}
+	}
+	events = append(events, pr.conclusion(p)...)
+	w := bufio.NewWriter(pr.To)
+	for _, e := range events {
+		if !pr.JSON {
+			w.WriteString(e.Output)
+			continue
+		}
+		if e.ImportPath == "" {
+			e.Time, e.Package = time.Now(), p.Path
+		}
+		json.NewEncoder(w).Encode(e) // Flush reports the error
+	}
+	return w.Flush()
+}
+
+// hasReplay reports whether a command shows all failures of a test again.
+func (t *Test) hasReplay() bool {
+	return !slices.ContainsFunc(t.Units, func(u *Unit) bool {
+		return slices.ContainsFunc(u.Findings, func(f *Finding) bool { return f.Counts && f.Replay() == "" })
+	})
+}
+
+// log returns the test's transcript, with the verdict and the time of all its runs.
+func (t *Test) log() *transcript.Test {
+	log := *cmp.Or(t.Log, &transcript.Test{Name: t.Name})
+	log.Verdict, log.Elapsed = t.Verdict, t.Elapsed
+	return &log
+}
+
+// fullLog adds what dist has to say about the test.
+func (t *Test) fullLog() *transcript.Test {
+	log := t.log()
+	say := func(text string) {
+		for line := range strings.Lines(text) {
+			log.Acts = append(slices.Clip(log.Acts), transcript.Act{Line: strings.TrimSuffix(line, "\n")})
+		}
+	}
+	say(t.Details)
+	for _, s := range t.Stuck {
+		say(s.String())
+	}
+	for _, u := range t.Units {
+		prefix := ""
+		if u.Name != t.Name {
+			prefix = u.Name + ": "
+		}
+		if cause := u.Decision.Cause; cause != "" {
+			say(inert.Text(prefix + "not simulated: " + cause + "\n" + u.Reason))
+		}
+		if note := u.Decision.Note; note != "" {
+			say(inert.Text(prefix + item("note", note)))
+		}
+		for _, f := range u.Findings {
+			if label, isShown := f.label(); isShown && f.Kind != policy.OnReal {
+				say(inert.Text(label + prefix + f.Text.String()))
+			}
+		}
+	}
+	return log
+}
+
+// label returns what precedes the text of a finding, and whether it is shown at all.
+func (f *Finding) label() (_ string, isShown bool) {
+	switch {
+	case f.IsKnown:
+		return "known failure: ", true
+	case f.Outcome == policy.Warns:
+		return "warning: ", true
+	}
+	return "", f.Outcome == policy.Fails
+}
+
+// failedLog returns the lines of a test that has failed, and of its subtests that have.
+func failedLog(t *transcript.Test, abridge bool, indent string) []string {
+	var own, ofSubtests []string
+	for _, a := range t.Acts {
+		if a.Subtest == nil && a.Key == "" {
+			own = append(own, indent+"    "+a.Line)
+		} else if a.Subtest != nil && a.Subtest.HasFailed() {
+			ofSubtests = append(ofSubtests, failedLog(a.Subtest, abridge, indent+"    ")...)
+		}
+	}
+	if abridge {
+		own = stack.Fold(datarace.Omit(own))
+	}
+	if n := len(own) - maxLogLines; abridge && n > 1 {
+		own = slices.Replace(own, 0, n, fmt.Sprintf("%s    … %d earlier lines, which the replay shows", indent, n))
+	}
+	return slices.Concat([]string{indent + t.Headline()}, own, ofSubtests)
+}
+
+// conclusion returns the last events of a package.
+func (pr Printer) conclusion(p *Package) (events []transcript.Event) {
+	end := transcript.Event{Action: "fail", Elapsed: new(p.Elapsed.Round(time.Millisecond).Seconds())}
+	words := []string{"FAIL", p.Path, fmt.Sprintf("%.3fs", p.Elapsed.Seconds())}
+	switch verdict := p.Verdict(); {
+	case p.IsNotBuilt:
+		events = []transcript.Event{{Action: "build-output", ImportPath: p.Path, Output: p.Output}, {Action: "build-fail", ImportPath: p.Path}}
+		end.FailedBuild = p.Path
+		return slices.Concat(events, outputOf("FAIL\t"+p.Path+" [build failed]"), []transcript.Event{end})
+	case !p.HasTests:
+		end.Action, words = "skip", []string{"?   ", p.Path, "[no test files]"}
+	case verdict == "":
+		end.Action, words[0] = "skip", "?   "
+		words = append(words, "[not all tests have run]")
+	case verdict == transcript.Fail:
+		events = outputOf(strings.Split(p.Output+"FAIL", "\n")...)
+	case len(p.Tests) == 0:
+		end.Action, words[0] = "pass", "ok  "
+		words = append(words, "[no tests to run]")
+	default:
+		end.Action, words[0] = "pass", "ok  "
+	}
+	hasRunOnReal := slices.ContainsFunc(p.withMain(), func(t *Test) bool {
+		return slices.ContainsFunc(t.Units, func(u *Unit) bool { return u.Evidence.Real != policy.NotRun })
+	})
+	if p.IsCached && end.Action == "pass" && !hasRunOnReal {
+		words[2] = "(cached)"
+	}
+	if pr.Cover {
+		words = append(words, p.Coverage.String())
+	}
+	return slices.Concat(events, outputOf(strings.Join(words, "\t")), []transcript.Event{end})
+}
+
+func outputOf(lines ...string) (events []transcript.Event) {
+	for _, line := range lines {
+		events = append(events, transcript.Event{Action: "output", Output: line + "\n"})
+	}
+	return events
+}

@@ -1,0 +1,80 @@
+package suite
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/text/transcript"
+)
+
+// repeated repeats some tests of one package for a virtual minute, on two cores. In a run, each takes its time and has its verdict.
+func repeated(t *testing.T, lengths map[string]time.Duration, passes func(name string, names []string) bool) *Package {
+	p, isRunning := &Package{built: sim.Package{SuitePackage: new(program.SuitePackage)}}, false
+	runner := func(_ context.Context, names []string) (*transcript.Package, error) {
+		if isRunning {
+			t.Error("two processes of one package")
+		}
+		isRunning = true
+		ran := &transcript.Package{Verdict: transcript.Pass}
+		for _, name := range names {
+			time.Sleep(lengths[name])
+			log := &transcript.Test{Name: name, HasBegun: true, Verdict: transcript.Pass}
+			if ran.Tests = append(ran.Tests, log); !passes(name, names) {
+				log.Verdict, ran.Verdict = transcript.Fail, transcript.Fail
+			}
+		}
+		isRunning = false
+		return ran, nil
+	}
+	synctest.Test(t, func(t *testing.T) {
+		var all []*repeater
+		for _, name := range []string{"TestA", "TestB"} {
+			test := &Test{Name: name}
+			u := test.unit(name)
+			u.Evidence.Real, u.realLog, u.passedWith = policy.Passed, &transcript.Test{Elapsed: lengths[name]}, []string{"TestA", "TestB"}
+			p.Tests, all = append(p.Tests, test), append(all, newRepeater(p, u, runner))
+		}
+		r, deadline := &run{Options: Options{Parallel: 2, Progress: func(string) {}}}, time.Now().Add(time.Minute)
+		if err := r.repeat(t.Context(), all, deadline); err != nil || time.Now().After(deadline) {
+			t.Errorf("got %v, %v after the deadline", err, time.Since(deadline))
+		}
+	})
+	return p
+}
+
+func TestRepetitionsShareTheTimeByCost(t *testing.T) {
+	p := repeated(t, map[string]time.Duration{"TestA": 14 * time.Second, "TestB": time.Second / 10}, func(string, []string) bool { return true })
+	if heavy, light := p.Tests[0].Repetitions, p.Tests[1].Repetitions; heavy != 2 || light < 300 {
+		t.Errorf("the heavy test has run %d times, and the light one %d times", heavy, light)
+	}
+}
+
+func TestRepetitionsKeepWhatATestNeeds(t *testing.T) {
+	lengths, inCompany := map[string]time.Duration{"TestA": time.Second, "TestB": time.Second}, 0
+	p := repeated(t, lengths, func(name string, names []string) bool {
+		if name == "TestB" && slices.Contains(names, "TestA") {
+			inCompany++
+			return inCompany != 4
+		}
+		return name == "TestA"
+	})
+	const want = "it is flaky on real Go: it has failed once in 5 runs; its log is above"
+	if got := p.Tests[1].unit("TestB").Findings; len(got) != 1 || got[0].Text.Headline != want {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestRealGoGetsALimitedShare(t *testing.T) {
+	p := &Package{Simulation: Simulation{Tests: make([]*Test, 2)}} // without a search
+	for searches, want := range map[int]float64{18: 0.1, 1: maxRealShare} {
+		if got := new(run).realShare([]*Package{p}, searches); got != want {
+			t.Errorf("beside %d searches: got %v, want %v", searches, got, want)
+		}
+	}
+}

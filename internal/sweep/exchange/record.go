@@ -1,0 +1,154 @@
+package exchange
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/sweep/exchange/tap"
+)
+
+// recordings is how many recorded runs the script is built from.
+const recordings = 5
+
+// A rehearsal performs a run without a fault. It returns an error if that fails.
+type rehearsal func(*run) error
+
+// rehearse performs some runs to warm the nodes up, and then those to record, which it returns. It also returns how long a run
+// and its check may be expected to take.
+func (s *sweep) rehearse(ctx context.Context, warmUps, toRecord []rehearsal) (recorded []*run, usual time.Duration, err error) {
+	s.limits = limits{patience: firstPatience}
+	var checks []time.Duration
+	perform := func(f rehearsal) (*run, error) {
+		r := s.newRun()
+		err := f(r)
+		checks = append(checks, r.checkTook)
+		return r, err
+	}
+	var warm []*tap.Recording
+	warmUp := func() error {
+		for _, f := range warmUps {
+			r, err := perform(f)
+			if err != nil {
+				return err
+			}
+			warm = append(warm, r.recording)
+		}
+		return nil
+	}
+	if err := s.warmUp(ctx, warmUp); err != nil {
+		return nil, 0, s.withCause(err)
+	}
+	perNode := 1
+	if !s.knowsSenders() {
+		perNode = len(s.Requests)
+	}
+	if err := tap.CheckLength(warm[len(warm)-2], warm[len(warm)-1], perNode); err != nil {
+		return nil, 0, err
+	}
+
+	// A slow check may have waited for background work, which belongs in the recordings. Skip the first check, which ran on
+	// cold nodes.
+	checks = checks[len(checks)-len(warmUps):]
+	s.limits.linger = min(minLinger+2*slices.Max(checks[1:]), maxLinger)
+	var slowest time.Duration
+	for discarded := 0; len(recorded) < len(toRecord); {
+		r, err := perform(toRecord[len(recorded)])
+		if err != nil {
+			return nil, 0, err
+		}
+		if r.checkTook > 2*slices.Min(checks)+minLinger/2 && discarded < recordings {
+			s.limits.linger = min(s.limits.linger+2*r.checkTook, maxLinger)
+			discarded++
+			continue
+		}
+		recorded = append(recorded, r)
+		slowest = max(slowest, r.took())
+	}
+	s.late, s.uncommitted = s.lateWork(recorded), s.tap.NeverCommitted()
+	return recorded, slowest + slices.Max(checks[1:]), nil
+}
+
+// warmUp calls runs, and finds out what the members share. If they do, the subject has changed, and is warmed up again.
+func (s *sweep) warmUp(ctx context.Context, runs func() error) (err error) {
+	if err := runs(); err != nil {
+		return err
+	}
+	if s.sharing, err = s.FindSharing(ctx, runs); err != nil || s.sharing.Servers == nil {
+		return err
+	}
+	return runs()
+}
+
+// withCause adds what may explain the error of a run without a fault.
+func (s *sweep) withCause(err error) error {
+	if unseen, _ := s.Unseen(); unseen.Cause != "" {
+		err = fmt.Errorf("%w\nnote:   %s", err, unseen.Cause)
+	}
+	if open := s.tap.Uncommitted(); open != nil {
+		err = fmt.Errorf("%w\nnote:   a write to %v is in a transaction that is still open, so no other connection sees it: %s", err, open[0], owed.Commit.Remedy)
+	}
+	return err
+}
+
+// lateWork returns an exchange that belongs to an earlier run than its own, if several runs have one; otherwise nil.
+func (s *sweep) lateWork(runs []*run) *tap.Exchange {
+	var late []*tap.Exchange
+	for i, r := range runs {
+		at := slices.IndexFunc(r.recording.Exchanges, func(e *tap.Exchange) bool {
+			return e.IsWork() && !e.SendsID() && !s.leavesOut(e) &&
+				slices.ContainsFunc(runs[:i], func(earlier *run) bool { return strings.Contains(e.Text(), earlier.id) })
+		})
+		if at >= 0 {
+			late = append(late, r.recording.Exchanges[at])
+		}
+	}
+	if len(late) < 2 {
+		return nil
+	}
+	return late[0]
+}
+
+// record warms the nodes up, and makes the script.
+func (s *sweep) record(ctx context.Context) error {
+	count := 0
+	on := func(member func() int) rehearsal { // the members may change during the warm-up
+		return func(r *run) error {
+			count++
+			if err := r.once(ctx, member()); err != nil || r.failure == nil {
+				return err
+			}
+			return r.unprovoked(fmt.Sprint("the scenario fails without any fault, in run ", count))
+		}
+	}
+	first := on(s.first)
+	runs, usual, err := s.rehearse(ctx, []rehearsal{on(s.second), first, first}, slices.Repeat([]rehearsal{first}, recordings))
+	if err != nil {
+		return err
+	}
+	var recorded []*tap.Recording
+	for _, r := range runs {
+		recorded = append(recorded, r.recording)
+	}
+	if s.script, err = tap.NewScript(recorded); err != nil {
+		return err
+	}
+	s.latest, s.missesRows = recorded[0], tap.MissesRows(recorded)
+	s.limits = limitsFor(usual, s.Lease, s.script.Linger)
+	if err := s.findUnseen(); err != nil {
+		return err
+	}
+	if !s.script.Dials() {
+		return fmt.Errorf("%s dials nothing that dist can see for this request, so there is nothing to break: wait in request for any background work; %s",
+			s.nameOf(s.first()), s.howToSee())
+	}
+	return nil
+}
+
+func (s *sweep) findUnseen() (err error) {
+	s.unseen, err = s.Unseen()
+	return err
+}
