@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -50,7 +50,7 @@ func Command(dir string) *Binary { return &Binary{dir: dir, program: true} }
 
 // root is the directory of the module.
 func root() string {
-	dir := program.TestedModule()
+	dir := inputs.Module()
 	if dir == "" {
 		panic("this test does not run in its module")
 	}

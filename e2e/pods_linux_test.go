@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/internal/testenv/podstory"
@@ -150,7 +150,7 @@ func TestSearchInPods(t *testing.T) {
 	t.Parallel()
 	// With the setting of these tests, nothing has to be compiled again.
 	cgo := "CGO_ENABLED=0"
-	if slices.Contains(program.OwnFlags("").Env, "CGO_ENABLED=1") {
+	if slices.Contains(gobuild.OwnFlags("").Env, "CGO_ENABLED=1") {
 		cgo = "CGO_ENABLED=1"
 	}
 	r := inPods(t, NewRun(t, Distkit, cgo))

@@ -20,9 +20,10 @@ import (
 
 	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal"
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/testenv"
 )
 
@@ -167,13 +168,13 @@ func TestNextRunRemovesTheDirectoryOfAKilledOne(t *testing.T) {
 }
 
 // buildSuite calls sim.BuildSuite as distkit simulate does, and returns the packages by the last elements of their paths.
-func (s shop) buildSuite(suite program.Suite, env []string, flags ...string) map[string]sim.Package {
+func (s shop) buildSuite(suite simbuild.Suite, env []string, flags ...string) map[string]sim.Package {
 	s.t.Helper()
 	suite.Simulator, suite.Machine, suite.Dir = internal.Simulator(), internal.Machine, s.t.TempDir()
 	if suite.Patterns == nil {
 		suite.Patterns = []string{"./..."}
 	}
-	options := program.Options{Dir: s.dir, Env: append(s.command("").Env, env...), Flags: program.Flags{Args: flags}}
+	options := gobuild.Options{Dir: s.dir, Env: append(s.command("").Env, env...), Flags: gobuild.Flags{Args: flags}}
 	built, err := sim.BuildSuite(s.t.Context(), suite, options)
 	if err != nil {
 		s.t.Fatal(err)
@@ -191,10 +192,10 @@ func (s shop) appendTo(name, text string) {
 	writeFile(s.t, name, append(old, text...))
 }
 
-func allCached(*program.SuitePackage) bool { return true }
+func allCached(*simbuild.SuitePackage) bool { return true }
 
 // keys returns the keys of all packages, and checks that nothing is built for them.
-func (s shop) keys(suite program.Suite, env []string, flags ...string) map[string]string {
+func (s shop) keys(suite simbuild.Suite, env []string, flags ...string) map[string]string {
 	s.t.Helper()
 	suite.IsCached, suite.Check = allCached, true
 	keys := make(map[string]string)
@@ -214,11 +215,11 @@ func changedKeys(before, after map[string]string) string {
 func TestKeyChangesWithItsSources(t *testing.T) {
 	s := newModule(t, "keys")
 	check := func(edits [][2]string) {
-		before := s.keys(program.Suite{}, nil)
+		before := s.keys(simbuild.Suite{}, nil)
 		for _, edit := range edits {
 			file, want := edit[0], edit[1]
 			s.appendTo(file, "\n")
-			after := s.keys(program.Suite{}, nil)
+			after := s.keys(simbuild.Suite{}, nil)
 			if got := changedKeys(before, after); got != want || slices.Contains(slices.Collect(maps.Values(after)), "") {
 				t.Errorf("an edit of %s changes the keys of %q, want %q: %v", file, got, want, after)
 			}
@@ -249,38 +250,38 @@ func TestKeyChangesWithItsSources(t *testing.T) {
 func TestKeyChangesWithItsFlags(t *testing.T) {
 	s := newModule(t, "keys")
 	const all = "app lib purego untested"
-	plain := s.keys(program.Suite{}, nil)
+	plain := s.keys(simbuild.Suite{}, nil)
 	dir := t.TempDir()
 	overlay, actual := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "actual.go")
 	writeFile(t, overlay, fmt.Appendf(nil, `{"Replace": {"lib/added.go": %q}}`, actual))
 	writeFile(t, actual, []byte("package lib\n"))
-	overlaid := s.keys(program.Suite{}, nil, "-overlay="+overlay)
-	if got := changedKeys(overlaid, s.keys(program.Suite{}, nil, "-overlay="+overlay)); got != "" || overlaid["lib"] == "" {
+	overlaid := s.keys(simbuild.Suite{}, nil, "-overlay="+overlay)
+	if got := changedKeys(overlaid, s.keys(simbuild.Suite{}, nil, "-overlay="+overlay)); got != "" || overlaid["lib"] == "" {
 		t.Errorf("with the same overlay, the keys of %q change: %v", got, overlaid)
 	}
 	writeFile(t, actual, []byte("package lib // edited\n"))
-	if got := changedKeys(overlaid, s.keys(program.Suite{}, nil, "-overlay="+overlay)); !strings.Contains(got, "app lib") {
+	if got := changedKeys(overlaid, s.keys(simbuild.Suite{}, nil, "-overlay="+overlay)); !strings.Contains(got, "app lib") {
 		t.Errorf("an edit of the overlay changes the keys of %q", got)
 	}
 	for name, test := range map[string]struct {
 		keys map[string]string
 		want string
 	}{
-		"-p":        {s.keys(program.Suite{}, nil, "-p=1"), ""},
-		"a pattern": {s.keys(program.Suite{Patterns: []string{"./app"}}, nil), ""},
-		"a secret":  {s.keys(program.Suite{}, []string{"SECRET=1"}), ""},
-		"-vet":      {s.keys(program.Suite{Vet: "all"}, nil), all},
-		"-debug":    {s.keys(program.Suite{Debug: true}, nil), all},
-		"-cover":    {s.keys(program.Suite{}, nil, "-cover"), all},
-		"GOFLAGS":   {s.keys(program.Suite{}, []string{"GOFLAGS=-trimpath"}), all},
-		"go env":    {s.keys(program.Suite{}, []string{"CGO_CFLAGS=-O0"}), all},
+		"-p":        {s.keys(simbuild.Suite{}, nil, "-p=1"), ""},
+		"a pattern": {s.keys(simbuild.Suite{Patterns: []string{"./app"}}, nil), ""},
+		"a secret":  {s.keys(simbuild.Suite{}, []string{"SECRET=1"}), ""},
+		"-vet":      {s.keys(simbuild.Suite{Vet: "all"}, nil), all},
+		"-debug":    {s.keys(simbuild.Suite{Debug: true}, nil), all},
+		"-cover":    {s.keys(simbuild.Suite{}, nil, "-cover"), all},
+		"GOFLAGS":   {s.keys(simbuild.Suite{}, []string{"GOFLAGS=-trimpath"}), all},
+		"go env":    {s.keys(simbuild.Suite{}, []string{"CGO_CFLAGS=-O0"}), all},
 	} {
 		if got := changedKeys(plain, test.keys); got != test.want {
 			t.Errorf("%s changes the keys of %q, want %q", name, got, test.want)
 		}
 	}
 	for _, flag := range []string{"-a", "-toolexec=env", "-coverpkg=./..."} {
-		if key := s.keys(program.Suite{}, nil, flag)["app"]; key != "" {
+		if key := s.keys(simbuild.Suite{}, nil, flag)["app"]; key != "" {
 			t.Errorf("with %s the key is %s", flag, key)
 		}
 	}
@@ -288,11 +289,11 @@ func TestKeyChangesWithItsFlags(t *testing.T) {
 
 func TestEditDuringTheBuildLeavesNoKey(t *testing.T) {
 	s := newModule(t, "keys")
-	isCached := func(p *program.SuitePackage) bool {
+	isCached := func(p *simbuild.SuitePackage) bool {
 		s.appendTo("untested/untested.go", "\n")
 		return p.HasTests
 	}
-	packages := s.buildSuite(program.Suite{IsCached: isCached}, nil)
+	packages := s.buildSuite(simbuild.Suite{IsCached: isCached}, nil)
 	if edited, other := packages["untested"].Key, packages["purego"].Key; edited != "" || other == "" {
 		t.Errorf("the edited package has the key %q, and another has %q", edited, other)
 	}
@@ -320,7 +321,7 @@ func TestRejectionsAgreeWithGoTest(t *testing.T) {
 	}
 	for _, vet := range []string{"", "off", "all", "copylocks,atomic", ""} { // no run may change what Go's cache tells a later one
 		ofGoTest := s.run("go test -vet="+vet+" "+strings.Join(patterns, " "), 1)
-		packages := s.buildSuite(program.Suite{Patterns: patterns, Check: true, Vet: vet}, nil)
+		packages := s.buildSuite(simbuild.Suite{Patterns: patterns, Check: true, Vet: vet}, nil)
 		for name, details := range want {
 			rejection := packages[name].Rejection
 			isRejected := regexp.MustCompile(`/` + name + ` \[(build|setup) failed\]`).MatchString(ofGoTest)
@@ -332,7 +333,7 @@ func TestRejectionsAgreeWithGoTest(t *testing.T) {
 			}
 		}
 	}
-	for name, p := range s.buildSuite(program.Suite{Patterns: []string{"./bothvet", "./uncompiled"}}, nil) {
+	for name, p := range s.buildSuite(simbuild.Suite{Patterns: []string{"./bothvet", "./uncompiled"}}, nil) {
 		if p.Rejection != "" {
 			t.Errorf("without Check, %s has the rejection %q", name, p.Rejection)
 		}
@@ -372,7 +373,7 @@ func TestPackagesThatImportDistAreBuilt(t *testing.T) {
 	s := newDistModule(t)
 	s.run("go generate ./bootstrap", 0)
 	before := s.files()
-	packages := s.buildSuite(program.Suite{Check: true}, []string{"GOFLAGS=-mod=mod"})
+	packages := s.buildSuite(simbuild.Suite{Check: true}, []string{"GOFLAGS=-mod=mod"})
 	for _, name := range []string{"bootstrap", "onlydist", "explores", "indirect"} {
 		s.checkSimulated(packages[name])
 	}
@@ -406,7 +407,7 @@ func TestDamagedGoCacheFailsASimulatedTest(t *testing.T) {
 
 func TestVendoredDist(t *testing.T) {
 	s := newDistModule(t)
-	only := program.Suite{Patterns: []string{"./onlydist"}}
+	only := simbuild.Suite{Patterns: []string{"./onlydist"}}
 	checkRefused := func(want string) {
 		t.Helper()
 		p := s.buildSuite(only, nil)["onlydist"]

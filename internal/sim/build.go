@@ -15,15 +15,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/fault/preempt/sitename"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sim/toolchain"
+	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/sys/workdir"
@@ -121,7 +123,7 @@ func (s *Simulator) setupSince(began time.Time) time.Duration {
 
 func (s *Simulator) build(ctx context.Context, programs []string) (*binary, error) {
 	c := s.test.Config
-	what := program.Simulation{Package: s.test.Package, ConfigDir: workdir.Start(), Instrument: c.Instrument, Tool: toolchain.Module(), Debug: s.test.Debug}
+	what := simbuild.Simulation{Package: s.test.Package, ConfigDir: workdir.Start(), Instrument: c.Instrument, Tool: toolchain.Module(), Debug: s.test.Debug}
 	what.Import = simulation.Package
 	what.MainModule = !s.test.setsInstrument()
 	if c.File != "" {
@@ -159,27 +161,27 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 		b.sites[job.TestProgram] = sitesOf(job.TestProgram, sites)
 	}
 	for _, p := range what.Programs {
-		if name := program.LinkName(p); hasSites(p.Instrument) {
+		if name := simbuild.LinkName(p); hasSites(p.Instrument) {
 			b.sites[name] = sitesOf(name, sites)
 		}
 	}
 	return b, nil
 }
 
-func buildOptions(what program.Simulation) program.Options {
-	return program.Options{Dir: cmp.Or(program.TestedModule(), what.ConfigDir), Flags: program.TestFlags(testing.CoverMode()), Root: scope.TempRoot}
+func buildOptions(what simbuild.Simulation) gobuild.Options {
+	return gobuild.Options{Dir: cmp.Or(inputs.Module(), what.ConfigDir), Flags: gobuild.TestFlags(testing.CoverMode()), Root: scope.TempRoot}
 }
 
 // compile builds a simulation. It clears MainModule if that is in the way: the user has not asked for those sites.
-func compile(ctx context.Context, what *program.Simulation) (*program.Executable, error) {
+func compile(ctx context.Context, what *simbuild.Simulation) (*gobuild.Executable, error) {
 	options := buildOptions(*what)
 	if err := checkOwnSources(ctx, what.Package, options); err != nil {
 		return nil, err
 	}
-	x, err := program.BuildSimulation(ctx, *what, options)
+	x, err := simbuild.BuildSimulation(ctx, *what, options)
 	if what.MainModule && isCompileError(err) {
 		what.MainModule = false
-		return program.BuildSimulation(ctx, *what, options)
+		return simbuild.BuildSimulation(ctx, *what, options)
 	}
 	return x, err
 }

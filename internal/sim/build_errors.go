@@ -10,8 +10,9 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/clustererr"
 	"github.com/distkit/dist/internal/cluster/engine"
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/gobuild"
+	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -23,7 +24,7 @@ import (
 func classify(err error) error {
 	failed, ok := errors.AsType[*engine.Error](err)
 	switch {
-	case errors.As(err, new(program.NotSimulable)):
+	case errors.As(err, new(simbuild.NotSimulable)):
 		return Unavailable{err}
 	case trouble.IsMarked(err):
 		return err
@@ -84,11 +85,11 @@ func isCompileError(err error) bool {
 
 // brokenProgram returns the diagnosis of a program that does not compile for real processes either, or nil. A test with
 // simulate=only would never build it for those, and would be skipped.
-func brokenProgram(ctx context.Context, what program.Simulation) error {
+func brokenProgram(ctx context.Context, what simbuild.Simulation) error {
 	options := buildOptions(what)
 	options.Dir = what.ConfigDir
 	for _, p := range what.Programs {
-		if _, err := program.Build(ctx, p, options); errors.As(err, new(blame.BuildError)) && isCompileError(err) {
+		if _, err := gobuild.Build(ctx, p, options); errors.As(err, new(blame.BuildError)) && isCompileError(err) {
 			return clustererr.Diagnose(clustererr.Of(err, diagnostics.Failure{}))
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/cluster/engine"
-	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -20,7 +20,7 @@ func TestClassify(t *testing.T) {
 		return &engine.Error{Failure: diagnostics.Failure{Code: diagnostics.ProgramBuild, Op: "build", Err: errors.New(lines[0]), Details: lines}}
 	}
 	for _, err := range []error{
-		program.NotSimulable("-race cannot be simulated"),
+		simbuild.NotSimulable("-race cannot be simulated"),
 		said("# db\ndb.go:3:2: undefined: sqlite3.Open"),
 		said("the go command is not in PATH"),
 		said("go: go.mod file not found in current directory or any parent directory"),

@@ -10,8 +10,9 @@ import (
 	"path"
 	"sync"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
+	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 )
 
@@ -19,11 +20,11 @@ import (
 // test binary. One of go test -c may be older than they are.
 //
 // Times of files would be cheaper, but a copy of the binary, or a new checkout, changes them.
-func checkOwnSources(ctx context.Context, pkg string, o program.Options) error {
-	if isFresh := program.IsRunByGoTest() || prebuilt.Filling() || prebuilt.InUse(); isFresh {
+func checkOwnSources(ctx context.Context, pkg string, o gobuild.Options) error {
+	if isFresh := gobuild.IsRunByGoTest() || prebuilt.Filling() || prebuilt.InUse(); isFresh {
 		return nil
 	}
-	rebuilt, err := program.Build(ctx, &config.Program{Name: path.Base(pkg) + ".test", Package: pkg}, o)
+	rebuilt, err := gobuild.Build(ctx, &config.Program{Name: path.Base(pkg) + ".test", Package: pkg}, o)
 	if err != nil {
 		return err
 	}
@@ -36,7 +37,7 @@ func checkOwnSources(ctx context.Context, pkg string, o program.Options) error {
 		return fmt.Errorf("compare the test binary with its sources: %w", err)
 	}
 	if own != current {
-		return program.NotSimulable("the test binary was built from other sources than those here, or with flags that it has not recorded, " +
+		return simbuild.NotSimulable("the test binary was built from other sources than those here, or with flags that it has not recorded, " +
 			"so the simulation would run other code: build it again, or use go test without -c")
 	}
 	matching.Store(rebuilt.Key, true)

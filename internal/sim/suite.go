@@ -8,10 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sim/toolchain"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -22,16 +23,16 @@ import (
 
 // A Package is a package whose tests were to be built for simulation. Its Err is an [Unavailable] if they can never be simulated.
 type Package struct {
-	*program.SuitePackage
+	*simbuild.SuitePackage
 	tempDir string
 }
 
 // BuildSuite builds the tests of some packages. The caller sets all of s but its Tool, Supports and Import, and owns its directory.
 // The error is a refusal with a remedy, or the machine's trouble.
-func BuildSuite(ctx context.Context, s program.Suite, o program.Options) ([]Package, error) {
+func BuildSuite(ctx context.Context, s simbuild.Suite, o gobuild.Options) ([]Package, error) {
 	s.Tool, s.Supports, s.Import = toolchain.Module(), support.Platform, simulation.Package
 	o.Root = func() (string, error) { return s.Dir, nil }
-	built, err := program.BuildSuite(ctx, s, o)
+	built, err := simbuild.BuildSuite(ctx, s, o)
 	if err != nil {
 		return nil, classify(err)
 	}

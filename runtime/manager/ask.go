@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/simulated"
@@ -162,7 +162,7 @@ type finding struct {
 
 // withoutCoverage returns the flags for a cluster that is up, which should be used even if it was
 // not built for coverage.
-func withoutCoverage(f program.Flags) program.Flags {
+func withoutCoverage(f gobuild.Flags) gobuild.Flags {
 	f.Args = goflags.Without(f.Args, goflags.Coverage...)
 	return f
 }

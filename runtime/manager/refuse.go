@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/clustererr"
-	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -113,7 +113,7 @@ func (r *Request) failed(ctx context.Context, d Decision, err error, tried []Try
 		why.Action = Skip
 		instead = append(instead, "skipped, because "+because)
 		// To Go's test cache a skipped test has passed, and it cannot see what was missing.
-		program.Touch([]string{program.Uncached})
+		inputs.Touch(inputs.Unknown)
 	case skip:
 		instead = append(instead, "not skipped, because a mistake in the configuration would go unnoticed")
 	}

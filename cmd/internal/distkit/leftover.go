@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/cluster/engine/process"
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/remote"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/inspect"
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"
@@ -71,8 +71,8 @@ func findLeftovers(ctx context.Context, d *daemon) ([]*leftover, error) {
 	for _, file := range asked {
 		found = append(found, &leftover{Kind: "run", Path: file, remove: unlessInUse(func() bool { return usersocket.RemoveDead(file) })})
 	}
-	for _, dir := range program.OldBuilds() {
-		found = append(found, &leftover{Kind: "build", Path: dir, remove: unlessInUse(func() bool { return program.RemoveOld(dir) })})
+	for _, dir := range gobuild.OldBuilds() {
+		found = append(found, &leftover{Kind: "build", Path: dir, remove: unlessInUse(func() bool { return gobuild.RemoveOld(dir) })})
 	}
 	return found, errors.Join(err, ownersErr, askedErr)
 }

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/simulated"
 )
 
@@ -114,7 +114,7 @@ func (p processes) restartAs(ctx context.Context, c fault.Change) error {
 	r, err := p.Do(ctx, lease.Op{Kind: lease.RestartAs, Node: c.Node(), As: lease.As{
 		Program: as, Dir: filepath.Dir(cfg.File), Ready: cfg.ReadyTimeout(as.Ready), Grace: cfg.Grace(as.Stop),
 	}})
-	program.Touch(r.Inputs)
+	inputs.Touch(r.Inputs...)
 	return err
 }
 

@@ -14,7 +14,7 @@ type Info struct {
 	Program string     `json:"program"` // "redis+sentinel" if its groups run several
 	Nodes   []NodeInfo `json:"nodes"`
 	Reused  bool       `json:"reused"`          // it had been leased before
-	Inputs  []string   `json:"-" cbor:"inputs"` // of its programs; see program.Touch
+	Inputs  []string   `json:"-" cbor:"inputs"` // of its programs; see inputs.Touch
 	Build   string     `json:"build"`           // identifies the build of its programs
 	Started time.Time  `json:"started"`
 	Leases  []Holder   `json:"leases"`

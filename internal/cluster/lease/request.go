@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/network/backend"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/simulated"
 )
@@ -19,7 +19,7 @@ type Request struct {
 	Cluster string             // the ID of the required cluster; "": any that fits, or a new one
 	Groups  []Group            // one without a name if all nodes are of one kind
 	Dir     string             // of distributed.toml, which the packages of programs are relative to
-	Flags   program.Flags      // of the test binary, to build programs with
+	Flags   gobuild.Flags      // of the test binary, to build programs with
 	Shared  bool               // other tests may use it at the same time, and its data is not reset
 	Network config.Network     // where addresses come from
 	Env     []string           // the base of the programs' environment; nil: the owner's own

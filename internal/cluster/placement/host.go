@@ -22,7 +22,9 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/network"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -138,12 +140,10 @@ func (b Builder) Build(ctx context.Context, r *lease.Request, p *config.Program,
 		p = new(*p)
 		p.Instrument = r.Instrumented(p)
 	}
-	x, err := program.Build(ctx, p, program.Options{
-		Dir: dir, Env: r.Env, Flags: r.Flags, Root: b.Root,
-		Image: func(ctx context.Context, _ string) (*program.Executable, error) {
-			return b.image(ctx, p, external.Source{Dir: dir, Env: r.Env}, r.Announce)
-		},
-	})
+	getImage := func(ctx context.Context, _ string) (*program.Executable, error) {
+		return b.image(ctx, p, external.Source{Dir: dir, Env: r.Env}, r.Announce)
+	}
+	x, err := program.Build(ctx, p, gobuild.Options{Dir: dir, Env: r.Env, Flags: r.Flags, Root: b.Root}, getImage)
 	if x != nil {
 		x.Inputs = slices.Concat(x.Inputs, program.CacheInputs(p))
 	}
@@ -173,7 +173,7 @@ func (b Builder) testBinary(ctx context.Context, r *lease.Request) (*program.Exe
 	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Path, "command-line-arguments") {
 		return nil, clustererr.Prepare("instrument the test binary", "", errors.New("go test was given files, which cannot be built again: give it a package"))
 	}
-	x, err := program.Build(ctx, p, program.Options{Dir: cmp.Or(program.TestedModule(), r.Dir), Flags: r.Flags, Root: b.Root})
+	x, err := program.Build(ctx, p, gobuild.Options{Dir: cmp.Or(inputs.Module(), r.Dir), Flags: r.Flags, Root: b.Root}, nil)
 	if err == nil {
 		testBinaries.Store(key, x)
 	}
@@ -199,7 +199,7 @@ func (b Builder) image(ctx context.Context, p *config.Program, source external.S
 		return &program.Executable{}, err
 	}
 	if image.Volatile {
-		image.Inputs = append(image.Inputs, program.Uncached)
+		image.Inputs = append(image.Inputs, inputs.Unknown)
 	}
-	return &program.Executable{Key: image.ID, Ports: image.Ports, Health: image.Health, Inputs: image.Inputs}, nil
+	return &program.Executable{Executable: gobuild.Executable{Key: image.ID, Inputs: image.Inputs}, Ports: image.Ports, Health: image.Health}, nil
 }

@@ -10,12 +10,12 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/clustertest"
 	"github.com/distkit/dist/internal/cluster/engine/process"
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/placement"
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 )
 
 // BenchmarkLease is a shared lease of a cluster that is up, from finding it to
@@ -45,7 +45,7 @@ func BenchmarkLease(b *testing.B) {
 			defer f.Close()
 			b.Run("build", func(b *testing.B) {
 				for b.Loop() {
-					if _, err := program.Build(b.Context(), a.Groups[0].Program, program.Options{Dir: a.Dir, Env: a.Env}); err != nil {
+					if _, err := gobuild.Build(b.Context(), a.Groups[0].Program, gobuild.Options{Dir: a.Dir, Env: a.Env}); err != nil {
 						b.Fatal(err)
 					}
 				}

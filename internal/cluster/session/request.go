@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/inject"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
@@ -18,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/requirement"
@@ -148,9 +148,9 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	s.inspector.ListenSoon(s.plans.Package())
 	report := o.report
 	report.Wants(name)
-	flags := program.OwnFlags
+	flags := gobuild.OwnFlags
 	if n.merged.Programs() != nil || o.terms.Preemptible && len(n.config.Instrument) > 0 {
-		flags = program.TestFlags
+		flags = gobuild.TestFlags
 	}
 	request := manager.Request{
 		Test: name, Package: s.plans.Package(), Requirement: n.merged, Faults: n.faults, Disks: n.disks, Config: n.config, Short: testing.Short(), OwnTestMain: s.plans.OwnMain(),

@@ -14,7 +14,6 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/engine/process"
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/session/bootstrap"
 	"github.com/distkit/dist/internal/cluster/session/recording"
@@ -24,6 +23,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/unused"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/config/preset"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/internal/sys/testflag"
@@ -203,7 +203,7 @@ func (s *Session) End(code int) int {
 		code = 1
 	}
 	s.shared.report.Close(m, s.shared.recording.Close(code))
-	program.Unpin()
+	gobuild.Unpin()
 	process.ForgetParent()
 	return code
 }

@@ -13,13 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/cluster/session/unused"
 	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/testflag"
@@ -45,12 +45,12 @@ func (s *Session) LinkSimulator() error {
 
 // execWithSimulator returns only if it fails.
 func (s *Session) execWithSimulator() error {
-	if !program.IsRunByGoTest() {
+	if !gobuild.IsRunByGoTest() {
 		return errors.New("go test has not just built it, so its sources may have changed")
 	}
 	noRoot := func() (string, error) { return "", errors.New("there is no cache directory: set HOME") }
-	options := program.Options{Dir: workdir.Start(), Flags: program.TestFlags(testing.CoverMode()), Root: noRoot}
-	x, err := program.BuildWithImport(context.Background(), s.plans.Package(), simulation.Package, options)
+	options := gobuild.Options{Dir: workdir.Start(), Flags: gobuild.TestFlags(testing.CoverMode()), Root: noRoot}
+	x, err := gobuild.BuildWithImport(context.Background(), s.plans.Package(), simulation.Package, options)
 	if err != nil {
 		return err
 	}

@@ -25,9 +25,11 @@ import (
 	"github.com/distkit/dist/internal/cluster/placement"
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel"
 	"github.com/distkit/dist/internal/sim/machine"
+	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -82,16 +84,16 @@ func (s *simulator) Disk(dir string) *volume.Volume {
 // Executable returns a file that stands for a linked program. It has only the descriptions of the program's sites.
 func (s *simulator) Executable(p *config.Program) *program.Executable {
 	if p == nil {
-		return &program.Executable{Path: machine.Job.Args[0]}
+		return &program.Executable{Executable: gobuild.Executable{Path: machine.Job.Args[0]}}
 	}
 	endIfPlain()
-	name := program.LinkName(p)
+	name := simbuild.LinkName(p)
 	if !machine.IsLinked(name) || support.Program(p) != nil {
 		machine.Finish(job.Report{Needs: p.Name})
 	}
 	file := path.Join(job.BinDir, name, p.Name)
 	machine.InKernel(func() { machine.Kernel.FS.Install(file, syscall.S_IFREG|0o755, machine.Job.Sites[name]) })
-	return &program.Executable{Path: file, Key: name}
+	return &program.Executable{Executable: gobuild.Executable{Path: file, Key: name}}
 }
 
 func (s *simulator) Run(ctx context.Context, c engine.Command) (engine.Node, error) {

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )
 
@@ -109,7 +109,7 @@ type cacheEntry struct {
 }
 
 // cacheFile returns the name of the entry of a package; "" if its result cannot be cached.
-func (r *run) cacheFile(p *program.SuitePackage) string {
+func (r *run) cacheFile(p *simbuild.SuitePackage) string {
 	isRepeatable := r.For == 0 && r.Seed == 0 && r.Shuffle != "on" && !r.Debug && !r.Accept
 	if r.CacheDir == "" || p.Key == "" || !isRepeatable {
 		return ""
@@ -122,7 +122,7 @@ func (r *run) cacheFile(p *program.SuitePackage) string {
 }
 
 // load returns the cached result of a package, or nil. A damaged entry is as good as none.
-func (r *run) load(p *program.SuitePackage) *Simulation {
+func (r *run) load(p *simbuild.SuitePackage) *Simulation {
 	name := r.cacheFile(p)
 	text, err := os.ReadFile(name)
 	sum, text, _ := bytes.Cut(text, []byte("\n"))

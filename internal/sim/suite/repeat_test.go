@@ -7,15 +7,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // repeated repeats some tests of one package for a virtual minute, on two cores. In a run, each takes its time and has its verdict.
 func repeated(t *testing.T, lengths map[string]time.Duration, passes func(name string, names []string) bool) *Package {
-	p, isRunning := &Package{built: sim.Package{SuitePackage: new(program.SuitePackage)}}, false
+	p, isRunning := &Package{built: sim.Package{SuitePackage: new(simbuild.SuitePackage)}}, false
 	runner := func(_ context.Context, names []string) (*transcript.Package, error) {
 		if isRunning {
 			t.Error("two processes of one package")

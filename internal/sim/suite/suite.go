@@ -16,10 +16,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal"
-	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/cause"
+	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/progress"
@@ -167,10 +168,10 @@ func (r *run) build(ctx context.Context) ([]*Package, error) {
 		r.Progress(line)
 	})
 	defer done()
-	what := program.Suite{Patterns: r.Patterns, Simulator: internal.Simulator(), Machine: internal.Machine, Debug: r.Debug, Dir: r.TempDir}
+	what := simbuild.Suite{Patterns: r.Patterns, Simulator: internal.Simulator(), Machine: internal.Machine, Debug: r.Debug, Dir: r.TempDir}
 	what.Check, what.Vet = !r.isReplay(), r.Vet
 	var cached sync.Map // by the path of the package
-	what.IsCached = func(p *program.SuitePackage) bool {
+	what.IsCached = func(p *simbuild.SuitePackage) bool {
 		result := r.load(p)
 		if result != nil {
 			cached.Store(p.Path, result)
@@ -178,7 +179,7 @@ func (r *run) build(ctx context.Context) ([]*Package, error) {
 		return result != nil
 	}
 	env := append(slices.Clip(r.Env), "GOFLAGS="+r.GoFlags+" ") // never empty, or the build would ask the go command again
-	built, err := sim.BuildSuite(ctx, what, program.Options{Dir: r.Dir, Env: env, Flags: program.Flags{Args: slices.Clone(r.BuildFlags)}})
+	built, err := sim.BuildSuite(ctx, what, gobuild.Options{Dir: r.Dir, Env: env, Flags: gobuild.Flags{Args: slices.Clone(r.BuildFlags)}})
 	var packages []*Package
 	for _, b := range built {
 		p := &Package{Path: b.Path, Dir: b.Dir, HasTests: b.HasTests, built: b, known: r.knownOf(b.Path), ended: make(chan struct{})}

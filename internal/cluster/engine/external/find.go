@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/engine"
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/text/progress"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -78,15 +78,15 @@ func (s Source) find(ctx context.Context, name string, root func() (string, erro
 
 // build builds an engine. If the tests' module requires the engine, it builds that version. Otherwise it builds the version of
 // dist, or from dist's directory if dist is a local checkout.
-func (s Source) build(ctx context.Context, name string, root func() (string, error)) (*program.Executable, error) {
+func (s Source) build(ctx context.Context, name string, root func() (string, error)) (*gobuild.Executable, error) {
 	pkg := module + "/engines/" + name
 	// The executable is static whatever GOFLAGS says, because an engine may run it in containers.
-	o := program.Options{Dir: s.Dir, Env: s.Env, Root: root, Flags: program.Flags{
+	o := gobuild.Options{Dir: s.Dir, Env: s.Env, Root: root, Flags: gobuild.Flags{
 		Args: []string{"-buildmode=exe", "-race=false", "-msan=false", "-asan=false", "-cover=false", "-overlay=", "-toolexec=", "-pgo=off"},
 		Env:  []string{"CGO_ENABLED=0"},
 	}}
-	build := func(pkg string) (*program.Executable, error) {
-		return program.Build(ctx, &config.Program{Name: name, Package: pkg}, o)
+	build := func(pkg string) (*gobuild.Executable, error) {
+		return gobuild.Build(ctx, &config.Program{Name: name, Package: pkg}, o)
 	}
 	modules, err := s.list(ctx, module, pkg)
 	if err != nil {
@@ -110,7 +110,7 @@ func (s Source) build(ctx context.Context, name string, root func() (string, err
 	}
 
 	dist.Version = cmp.Or(dist.Version, wire.ModuleVersion()) // no module here requires dist
-	at := func(version string) (*program.Executable, error) {
+	at := func(version string) (*gobuild.Executable, error) {
 		// The engine's go.mod requires some commit of dist, which need not have been published.
 		o.With = []string{module + "=" + dist.Path + "@" + dist.Version}
 		if dist.Path != module { // a fork

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/wire"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/stamp"
 )
 
@@ -70,7 +70,7 @@ func (s Source) recall(name string) string {
 }
 
 // remember caches a result for recall. If that fails, the go command is asked again next time.
-func (s Source) remember(ctx context.Context, name string, x *program.Executable, begin time.Time) {
+func (s Source) remember(ctx context.Context, name string, x *gobuild.Executable, begin time.Time) {
 	file := s.foundFile(name)
 	mains, err := s.list(ctx)
 	if file == "" || err != nil {

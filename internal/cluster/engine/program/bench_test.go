@@ -6,19 +6,8 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/testenv/buildtest"
 )
-
-// BenchmarkBuild is a build that has nothing to do.
-func BenchmarkBuild(b *testing.B) {
-	ownCache(b)
-	dir := module(b, files())
-	old(b, dir)
-	p, o := &config.Program{Name: "kv", Package: "./cmd/kv"}, Options{Dir: dir}
-	mustBuild(b, p, o)
-	for b.Loop() {
-		mustBuild(b, p, o)
-	}
-}
 
 // BenchmarkStart is from nothing to ready, and to the end.
 func BenchmarkStart(b *testing.B) {
@@ -27,7 +16,7 @@ func BenchmarkStart(b *testing.B) {
 	for b.Loop() {
 		n, err := Start(b.Context(), e, s)
 		if err != nil {
-			b.Fatal(explain(err))
+			b.Fatal(buildtest.Explain(err))
 		}
 		n.Kill()
 	}

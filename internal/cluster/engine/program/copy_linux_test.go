@@ -12,7 +12,9 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/testenv/buildtest"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -41,7 +43,7 @@ func tree(t *testing.T, dir string) (lines []string) {
 }
 
 func TestCopy(t *testing.T) {
-	from := module(t, map[string]string{"seed/run": "{{run", "seed/sub/key": "hidden", "seed/templated": "hidden", "key": "key"})
+	from := buildtest.Module(t, map[string]string{"seed/run": "{{run", "seed/sub/key": "hidden", "seed/templated": "hidden", "key": "key"})
 	in := func(name string) string { return filepath.Join(from, name) }
 	mustDo(t, os.Chmod(in("seed/run"), 0o777), os.Chmod(in("key"), 0o400), os.Chmod(in("seed/sub"), 0o775), os.Mkdir(in("seed/empty"), 0o500),
 		os.Symlink("nowhere", in("seed/link")), os.Symlink("seed", in("alias")))
@@ -69,16 +71,16 @@ func TestCopy(t *testing.T) {
 }
 
 func TestCopyIsInput(t *testing.T) {
-	from := module(t, map[string]string{"sub/a": "1"})
+	from := buildtest.Module(t, map[string]string{"sub/a": "1"})
 	a := filepath.Join(from, "sub", "a")
 	p := &config.Program{Name: "db", Command: []string{"sh"}, Copy: map[string]string{"seed": from}}
-	last := mustBuild(t, p, Options{})
+	last := mustBuild(t, p, gobuild.Options{})
 	for _, input := range []string{from, filepath.Dir(a), a} {
 		if !slices.Contains(last.Inputs, input) {
 			t.Errorf("the inputs %q lack %s", last.Inputs, input)
 		}
 	}
-	if again := mustBuild(t, p, Options{}); again.Copied != last.Copied {
+	if again := mustBuild(t, p, gobuild.Options{}); again.Copied != last.Copied {
 		t.Error("the fingerprint has changed, and the sources have not")
 	}
 	for what, change := range map[string]func() error{
@@ -87,15 +89,15 @@ func TestCopyIsInput(t *testing.T) {
 		"a new file": func() error { return os.WriteFile(a+"b", nil, 0o600) },
 	} {
 		mustDo(t, change())
-		x := mustBuild(t, p, Options{})
+		x := mustBuild(t, p, gobuild.Options{})
 		if x.Copied == last.Copied || x.Key != last.Key {
 			t.Errorf("after %s: %+v, before: %+v", what, x, last)
 		}
 		last = x
 	}
 	mustDo(t, syscall.Mkfifo(filepath.Join(from, "pipe"), 0o600))
-	_, err := Build(t.Context(), p, Options{})
-	wantError(t, err, diagnostics.ConfigInvalid, "pipe is not a regular file")
+	_, err := Build(t.Context(), p, gobuild.Options{}, nil)
+	buildtest.WantError(t, err, diagnostics.ConfigInvalid, "pipe is not a regular file")
 }
 
 func TestFilesOfUser(t *testing.T) {
@@ -104,7 +106,7 @@ func TestFilesOfUser(t *testing.T) {
 	}
 	e, ctx := newEngine(t), t.Context()
 	s := spec(t, "", func(p *config.Program) {
-		p.User, p.Copy = "12:34", map[string]string{"seed": module(t, map[string]string{"sub/a": ""})}
+		p.User, p.Copy = "12:34", map[string]string{"seed": buildtest.Module(t, map[string]string{"sub/a": ""})}
 	})
 	root, err := e.Root()
 	s.node().Dir = filepath.Join(root, "node-1")

@@ -16,6 +16,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
@@ -89,7 +90,7 @@ func (s *Spec) SetFailpoint(ctx context.Context, name, terms string) error {
 // race detector. If such a program also imports its own gofail, FailpointHits fails: reading the counter would be reported as a
 // race.
 func (s *Spec) FailpointHits(ctx context.Context, name string, race bool) (int64, error) {
-	count, err := s.askGofail(ctx, "GET", name+safeCount, "")
+	count, err := s.askGofail(ctx, "GET", name+gobuild.SafeCount, "")
 	if errors.As(err, new(refusal)) && !race {
 		count, err = s.askGofail(ctx, "GET", name+"/count", "")
 	}

@@ -4,25 +4,20 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	_ "embed"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/forkexec"
-	"github.com/distkit/dist/internal/text/progress"
-	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 //go:embed httpsprobe.go
@@ -35,69 +30,11 @@ func BuildProbe(ctx context.Context, r *config.Ready, root func() (string, error
 	if r.HTTPS == "" && r.GRPC == "" {
 		return nil
 	}
-	_, err := httpsProbe(ctx, root)
+	_, err := gobuild.Probe(ctx, probeSource, root)
 	if r.HTTPS == "" && r.Cert == "" { // the server may not use TLS
 		return ctx.Err()
 	}
 	return err
-}
-
-// httpsProbe returns the executable of httpsprobe.go. It is built once, and needs no modules.
-func httpsProbe(ctx context.Context, root func() (string, error)) (string, error) {
-	b := &build{
-		p: &config.Program{Name: "https-probe", Package: fmt.Sprintf("%x", sha256.Sum256(probeSource))},
-		// The tests' flags do not apply. An empty GOFLAGS would leave the flags of go env -w in effect.
-		o: &Options{Env: append(os.Environ(), "GOWORK=off", "GOFLAGS=-buildvcs=false"), Root: root},
-	}
-	x, err := b.orPrebuilt(ctx, func(ctx context.Context) (*Executable, error) {
-		path, err := b.compileProbe(ctx)
-		return &Executable{Path: path}, err
-	})
-	return x.Path, err
-}
-
-func (b *build) compileProbe(ctx context.Context) (path string, err error) {
-	fail := func(err error, details ...string) (string, error) {
-		if ctx.Err() != nil {
-			return "", ctx.Err()
-		}
-		return "", &engine.Error{Failure: diagnostics.Failure{
-			Phase: diagnostics.PhasePrepare, Code: diagnostics.ProgramProbe, Op: "build the HTTPS probe", Err: err, Details: details,
-		}}
-	}
-	if b.gob, err = lookPath("go", "", b.o.Env); err != nil {
-		return fail(errors.New("the go command is not in PATH"))
-	}
-	if dir, err := b.dir(); err == nil { // nodes that start together need not queue for the lock
-		if path, _, ok := b.kept(dir); ok {
-			return path, nil
-		}
-	}
-	ctx, stop := progress.Show(ctx, "building the HTTPS probe", progress.Stderr)
-	defer stop()
-	dir, unlock, err := b.lock(ctx)
-	if err != nil {
-		return "", err
-	}
-	defer unlock()
-	if path, _, ok := b.kept(dir); ok {
-		return path, nil
-	}
-	// An old go version in go.mod keeps accepting ciphers and certificates that later versions reject.
-	if err := errors.Join(
-		os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module probe\n\ngo 1.21\n"), 0o600),
-		os.WriteFile(filepath.Join(dir, "main.go"), probeSource, 0o600),
-	); err != nil {
-		return fail(err)
-	}
-	b.o.Dir = dir
-	if out, err := b.command(ctx, "build", "-ldflags=-s -w", "-o", outputOf(dir), "main.go").CombinedOutput(); err != nil {
-		return fail(fmt.Errorf("go build: %w", err), lines(out)...)
-	}
-	if path, _, err = b.keep(dir); err != nil {
-		return fail(err)
-	}
-	return path, nil
 }
 
 // askHTTPS is like askHTTP, over TLS.
@@ -123,7 +60,7 @@ func (c *check) overTLS(ctx context.Context, addr, protocol string, request []by
 		return err
 	}
 	defer conn.Close()
-	probe, err := httpsProbe(ctx, c.engine.Root)
+	probe, err := gobuild.Probe(ctx, probeSource, c.engine.Root)
 	if err != nil && ctx.Err() == nil {
 		return hopeless{err}
 	}

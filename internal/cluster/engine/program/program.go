@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine/launch"
 	"github.com/distkit/dist/internal/cluster/network/namespaces"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/noproxy"
 	"github.com/distkit/dist/internal/sys/simulated"
@@ -126,7 +127,7 @@ func (s *Spec) env(x *config.Expanded) []string {
 		if s.Away != nil {
 			env = engine.Elsewhere(env)
 		} else {
-			env = withSearchPath(env, s.Program.Path)
+			env = gobuild.WithSearchPath(env, s.Program.Path)
 		}
 		env = append(env[:len(env):len(env)], "PWD="+s.node().Dir)
 	}
@@ -198,7 +199,7 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 		entrypoint, args = x.Entrypoint[0], slices.Concat(x.Entrypoint[1:], x.Args)
 	}
 	if s.Program.Package != "" { // the executable is in a directory of dist
-		used(s.Executable.Path)
+		gobuild.MarkUsed(s.Executable.Path)
 	}
 	st := &start{Spec: s, check: s.check(e, x, true), entrypoint: entrypoint, args: args, begin: time.Now(), oom: host.OOMKills()}
 	st.stranger = st.check.answered(ctx, st.check.addrs)
@@ -634,7 +635,7 @@ func newLog(e engine.Engine) (string, error) {
 func runToEnd(ctx context.Context, e engine.Engine, c engine.Command) (result, error) {
 	c.Path, c.Args = c.Args[0], c.Args[1:]
 	if c.Container == nil && c.Away == nil { // otherwise names mean what they mean there
-		path, err := lookPath(c.Path, c.Dir, c.Env)
+		path, err := gobuild.LookPath(c.Path, c.Dir, c.Env)
 		if err != nil {
 			return result{}, fmt.Errorf("%s: %w", path, err)
 		}

@@ -23,8 +23,10 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/engine/process"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/buildtest"
 	"github.com/distkit/dist/internal/testenv/freeaddr"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -143,8 +145,6 @@ func play(role string, args []string) {
 		}
 		os.WriteFile("child", []byte(strconv.Itoa(child.Process.Pid)), 0o600)
 		forever()
-	case "build":
-		playBuild(args[0])
 	case "wipe":
 		if len(args) > 0 && args[0] == "fail" {
 			fmt.Println("cannot wipe", os.Getenv("GREETING"))
@@ -191,7 +191,7 @@ func spec(t testing.TB, role string, change func(p *config.Program)) Spec {
 	if change != nil {
 		change(p)
 	}
-	x, err := Build(t.Context(), p, Options{Dir: t.TempDir()})
+	x, err := Build(t.Context(), p, gobuild.Options{Dir: t.TempDir()}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -206,34 +206,10 @@ func startNode(t testing.TB, e engine.Engine, s Spec) engine.Node {
 	t.Helper()
 	n, err := Start(t.Context(), e, s)
 	if err != nil {
-		t.Fatal(explain(err))
+		t.Fatal(buildtest.Explain(err))
 	}
 	t.Cleanup(func() { n.Kill() })
 	return n
-}
-
-// explain is the diagnosis of an error, as people see it.
-func explain(err error) string {
-	e, ok := errors.AsType[*engine.Error](err)
-	if !ok {
-		return fmt.Sprintf("%T: %v", err, err)
-	}
-	d := diagnostics.Diagnose(e.Failure)
-	return fmt.Sprintf("%s\n%s\ncause: %s\n%s", d.Code, d.Problem, d.Cause, strings.Join(d.Evidence, "\n"))
-}
-
-// wantError checks for a code, and for texts that the diagnosis has to have.
-func wantError(t *testing.T, err error, code diagnostics.Code, texts ...string) {
-	t.Helper()
-	if err == nil {
-		t.Fatalf("no error; want %s", code)
-	}
-	got := explain(err)
-	for _, text := range append(texts, string(code)+"\n") {
-		if !strings.Contains(got, text) {
-			t.Errorf("the diagnosis lacks %q:\n%s", text, got)
-		}
-	}
 }
 
 func TestReady(t *testing.T) {
@@ -254,12 +230,12 @@ func TestReady(t *testing.T) {
 			s := spec(t, test.role, test.change)
 			n := startNode(t, e, s)
 			if err := Healthy(t.Context(), e, s, n); err != nil {
-				t.Errorf("not healthy: %s", explain(err))
+				t.Errorf("not healthy: %s", buildtest.Explain(err))
 			}
 			if killed, err := Stop(t.Context(), s, n); killed || err != nil {
 				t.Errorf("Stop: killed %v, error %v", killed, err)
 			}
-			wantError(t, Healthy(t.Context(), e, s, n), diagnostics.NodeSignal, "signal: terminated")
+			buildtest.WantError(t, Healthy(t.Context(), e, s, n), diagnostics.NodeSignal, "signal: terminated")
 		})
 	}
 }
@@ -284,7 +260,7 @@ func TestEnds(t *testing.T) {
 			s := spec(t, test.role, nil)
 			s.Ready = 0
 			_, err := Start(ctx, newEngine(t), s)
-			wantError(t, err, test.code, test.texts...)
+			buildtest.WantError(t, err, test.code, test.texts...)
 			if ctx.Err() != nil {
 				t.Error("it was not told before the time was over")
 			}
@@ -300,7 +276,7 @@ func TestAddressTaken(t *testing.T) {
 	}
 	defer stranger.Close()
 	_, err = Start(t.Context(), newEngine(t), s)
-	wantError(t, err, diagnostics.AddrInUse, stranger.Addr().String())
+	buildtest.WantError(t, err, diagnostics.AddrInUse, stranger.Addr().String())
 }
 
 // A program that takes only a port, and listens on it everywhere, is in the way of
@@ -319,7 +295,7 @@ func TestListensEverywhere(t *testing.T) {
 		s.View.Nodes = append(s.View.Nodes[:i], config.NodeView{Name: fmt.Sprintf("node-%d", i+1), Dir: t.TempDir(), Listen: addrs, Addr: addrs})
 	}
 	_, err = Start(t.Context(), newEngine(t), s)
-	wantError(t, err, diagnostics.AddrInUse, "it listens on port "+port+" of every address")
+	buildtest.WantError(t, err, diagnostics.AddrInUse, "it listens on port "+port+" of every address")
 }
 
 // A stranger is not taken for a program that is slow.
@@ -340,7 +316,7 @@ func TestAddressTakenFromSlow(t *testing.T) {
 				time.AfterFunc(1500*time.Millisecond, func() { os.WriteFile(filepath.Join(s.node().Dir, "told"), nil, 0o600) })
 			}
 			_, err = Start(t.Context(), e, s)
-			wantError(t, err, diagnostics.AddrInUse, stranger.Addr().String())
+			buildtest.WantError(t, err, diagnostics.AddrInUse, stranger.Addr().String())
 		})
 	}
 }
@@ -380,7 +356,7 @@ func TestNotReady(t *testing.T) {
 			if n != nil {
 				t.Fatal("a node that was never ready")
 			}
-			wantError(t, err, diagnostics.ProgramNotReady, test.texts...)
+			buildtest.WantError(t, err, diagnostics.ProgramNotReady, test.texts...)
 			if e, ok := errors.AsType[*engine.Error](err); ok && syscall.Kill(e.PID, 0) == nil {
 				t.Errorf("its process %d still runs", e.PID)
 			}
@@ -401,7 +377,7 @@ func TestExecReady(t *testing.T) {
 		t.Errorf("the command was run with %q, %v; want %q", text, err, want)
 	}
 	if err := Healthy(t.Context(), e, s, n); err != nil {
-		t.Error(explain(err))
+		t.Error(buildtest.Explain(err))
 	}
 }
 
@@ -412,7 +388,7 @@ func TestExecMissing(t *testing.T) {
 	defer cancel()
 	s.Ready = 0
 	_, err := Start(ctx, newEngine(t), s)
-	wantError(t, err, diagnostics.ExecNotFound, "no-such-command-kv was not found")
+	buildtest.WantError(t, err, diagnostics.ExecNotFound, "no-such-command-kv was not found")
 	if ctx.Err() != nil {
 		t.Error("it was waited for")
 	}
@@ -440,7 +416,7 @@ func TestContextDeadline(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), readyTimeout)
 	defer cancel()
 	_, err := Start(ctx, e, s)
-	wantError(t, err, diagnostics.ProgramNotReady, "connection refused") // what was waited for is worth knowing
+	buildtest.WantError(t, err, diagnostics.ProgramNotReady, "connection refused") // what was waited for is worth knowing
 }
 
 // TestBecomesHealthy waits through answers that say no, and a log that is not
@@ -456,10 +432,10 @@ func TestBecomesHealthy(t *testing.T) {
 	})
 	n := startNode(t, e, s)
 	if err := Healthy(t.Context(), e, s, n); err != nil {
-		t.Error(explain(err))
+		t.Error(buildtest.Explain(err))
 	}
 	os.Remove(healthy)
-	wantError(t, Healthy(t.Context(), e, s, n), diagnostics.ProgramUnhealthy, `HTTP 500 Internal Server Error: "no leader yet"`, "asked: GET http://")
+	buildtest.WantError(t, Healthy(t.Context(), e, s, n), diagnostics.ProgramUnhealthy, `HTTP 500 Internal Server Error: "no leader yet"`, "asked: GET http://")
 }
 
 // TestLogOfBefore: a line that an earlier process of the node has printed says
@@ -471,9 +447,9 @@ func TestLogOfBefore(t *testing.T) {
 	n.Kill()
 	s.Program.Env["PROGRAM_TEST_ROLE"] = "exit"
 	_, err := Start(t.Context(), e, s)
-	wantError(t, err, diagnostics.NodeExitEarly, "cannot find the database")
-	if strings.Contains(explain(err), "ready to serve") {
-		t.Errorf("the diagnosis quotes an earlier process:\n%s", explain(err))
+	buildtest.WantError(t, err, diagnostics.NodeExitEarly, "cannot find the database")
+	if strings.Contains(buildtest.Explain(err), "ready to serve") {
+		t.Errorf("the diagnosis quotes an earlier process:\n%s", buildtest.Explain(err))
 	}
 }
 
@@ -584,15 +560,15 @@ func TestReset(t *testing.T) {
 		p.Env["GREETING"] = "{{.Name}}"
 	})
 	if err := Reset(t.Context(), e, s); err != nil {
-		t.Fatal(explain(err))
+		t.Fatal(buildtest.Explain(err))
 	}
 	if _, err := os.Stat(filepath.Join(s.View.Nodes[0].Dir, "wiped")); err != nil {
 		t.Error(err)
 	}
 	s.Program.Reset.Exec[1] = "fail"
-	wantError(t, Reset(t.Context(), e, s), diagnostics.ProgramReset, "exit status 5", "its last message: cannot wipe node-1", "command: "+shell(os.Args[0], nil)+" fail")
+	buildtest.WantError(t, Reset(t.Context(), e, s), diagnostics.ProgramReset, "exit status 5", "its last message: cannot wipe node-1", "command: "+shell(os.Args[0], nil)+" fail")
 	s.Program.Reset.Exec[0] = "no-such-command-kv"
-	wantError(t, Reset(t.Context(), e, s), diagnostics.ProgramReset, "no-such-command-kv: executable file not found")
+	buildtest.WantError(t, Reset(t.Context(), e, s), diagnostics.ProgramReset, "no-such-command-kv: executable file not found")
 	s.Program.Reset.Exec = nil
 	if err := Reset(t.Context(), e, s); err != nil {
 		t.Error(err)
@@ -609,15 +585,15 @@ func TestAttached(t *testing.T) {
 	v := config.View{Nodes: []config.NodeView{{Name: "node-1", Addr: map[string]string{"client": l.Addr().String()}}}}
 	a := &config.Attach{Name: "staging"}
 	if err := Attached(t.Context(), e, a, v); err != nil {
-		t.Error(explain(err))
+		t.Error(buildtest.Explain(err))
 	}
 	a.Ready.Exec = []string{"sh", "-c", "test $0 = " + l.Addr().String(), `{{.Addr "client"}}`}
 	if err := Attached(t.Context(), e, a, v); err != nil {
-		t.Error(explain(err))
+		t.Error(buildtest.Explain(err))
 	}
 	a.Ready = config.Ready{TCP: "client"}
 	l.Close()
-	wantError(t, Attached(t.Context(), e, a, v), diagnostics.ClusterUnreachable, "connection refused", "asked: a connection to "+l.Addr().String())
+	buildtest.WantError(t, Attached(t.Context(), e, a, v), diagnostics.ClusterUnreachable, "connection refused", "asked: a connection to "+l.Addr().String())
 }
 
 // TestHTTP has servers that do not behave.

@@ -21,7 +21,9 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/buildtest"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -35,7 +37,7 @@ func dialTo(addr string) func(ctx context.Context, network, _ string) (net.Conn,
 
 func TestHTTPS(t *testing.T) {
 	testenv.NeedExtended(t)
-	ownCache(t)
+	buildtest.OwnCache(t)
 	e := newEngine(t)
 	var asked atomic.Int32
 	serve := func(auth tls.ClientAuthType) *httptest.Server {
@@ -70,20 +72,20 @@ func TestHTTPS(t *testing.T) {
 		return Attached(ctx, e, &config.Attach{Ready: config.Ready{HTTPS: "client", Path: path, Timeout: patience}}, v)
 	}
 	if err := attached(t.Context(), secure, "/health"); err != nil {
-		t.Error(explain(err))
+		t.Error(buildtest.Explain(err))
 	}
-	wantError(t, attached(t.Context(), secure, "/"), diagnostics.ClusterUnreachable, "asked: GET https://", `HTTP 503 Service Unavailable: "no leader yet"`)
-	wantError(t, attached(t.Context(), mutual, "/"), diagnostics.ClusterUnreachable, "TLS failed", "certificate required: set ready.cert")
+	buildtest.WantError(t, attached(t.Context(), secure, "/"), diagnostics.ClusterUnreachable, "asked: GET https://", `HTTP 503 Service Unavailable: "no leader yet"`)
+	buildtest.WantError(t, attached(t.Context(), mutual, "/"), diagnostics.ClusterUnreachable, "TLS failed", "certificate required: set ready.cert")
 	if err := (&check{}).askHTTP(t.Context(), secure.Listener.Addr().String(), "/"); !errors.As(err, new(hopeless)) {
 		t.Errorf("plain HTTP to a server with TLS: %v, want an error that ends the wait", err)
 	}
-	wantError(t, attached(t.Context(), clear, "/"), diagnostics.ClusterUnreachable, "TLS failed", "does not look like a TLS handshake")
+	buildtest.WantError(t, attached(t.Context(), clear, "/"), diagnostics.ClusterUnreachable, "TLS failed", "does not look like a TLS handshake")
 	if err := (&check{ready: new(config.Ready), engine: e}).askHTTPS(t.Context(), clear.Listener.Addr().String(), "/"); !errors.As(err, new(noTLS)) {
 		t.Errorf("HTTPS to a server without TLS: %v, want a noTLS", err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	wantError(t, attached(ctx, secure, "/silent"), diagnostics.ClusterUnreachable, "no response in time")
+	buildtest.WantError(t, attached(ctx, secure, "/silent"), diagnostics.ClusterUnreachable, "no response in time")
 
 	named := serve(tls.NoClientCert)
 	named.TLS.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
@@ -96,14 +98,14 @@ func TestHTTPS(t *testing.T) {
 	hosts.HandleFunc("api.test/", func(http.ResponseWriter, *http.Request) {})
 	named.Config.Handler = hosts
 	named.StartTLS()
-	wantError(t, attached(t.Context(), named, "/"), diagnostics.ClusterUnreachable, "TLS failed", "set ready.server_name")
+	buildtest.WantError(t, attached(t.Context(), named, "/"), diagnostics.ClusterUnreachable, "TLS failed", "set ready.server_name")
 	if err := (&check{ready: &config.Ready{ServerName: "api.test"}, engine: e}).askHTTPS(t.Context(), named.Listener.Addr().String(), "/"); err != nil {
 		t.Errorf("with a server name: %v", err)
 	}
 
 	t.Setenv("PATH", "")
-	_, err := Build(t.Context(), s.Program, Options{})
-	wantError(t, err, diagnostics.ProgramProbe, "the go command is not in PATH")
+	_, err := Build(t.Context(), s.Program, gobuild.Options{}, nil)
+	buildtest.WantError(t, err, diagnostics.ProgramProbe, "the go command is not in PATH")
 }
 
 // A processDaemon runs containers as processes, and counts the HEALTHCHECKs.
@@ -134,23 +136,23 @@ func TestHealthcheck(t *testing.T) {
 	if n := d.probes.Load(); n != 2 {
 		t.Errorf("ready after %d runs of the HEALTHCHECK, want 2", n)
 	}
-	wantError(t, Healthy(t.Context(), d, s, n), diagnostics.ProgramUnhealthy, "the image's HEALTHCHECK: /bin/sh: exit status 1: warming up")
+	buildtest.WantError(t, Healthy(t.Context(), d, s, n), diagnostics.ProgramUnhealthy, "the image's HEALTHCHECK: /bin/sh: exit status 1: warming up")
 
 	d, s = container("both", config.Ready{}, "/no/such/check")
 	_, err := Start(t.Context(), d, s)
-	wantError(t, err, diagnostics.ProgramNotReady, "the image's HEALTHCHECK: ", "/no/such/check")
+	buildtest.WantError(t, err, diagnostics.ProgramNotReady, "the image's HEALTHCHECK: ", "/no/such/check")
 
 	d, s = container("silent", config.Ready{}, "/bin/true")
 	s.Ready = 50 * time.Millisecond
 	_, err = Start(t.Context(), d, s)
-	wantError(t, err, diagnostics.ProgramNotReady, "connection refused")
+	buildtest.WantError(t, err, diagnostics.ProgramNotReady, "connection refused")
 
 	// A "ready" setting replaces it, also for later checks.
 	for _, ready := range []config.Ready{{TCP: "client"}, {Log: "waiting for peers"}} {
 		d, s := container(map[bool]string{true: "listen", false: "silent"}[ready.Log == ""], ready, "/bin/false")
 		s.Program.Ports = nil
 		if err := Healthy(t.Context(), d, s, startNode(t, d, s)); err != nil {
-			t.Error(explain(err))
+			t.Error(buildtest.Explain(err))
 		}
 	}
 }
@@ -222,7 +224,7 @@ func TestPostgresRecovery(t *testing.T) {
 	}
 	e := newEngine(t)
 	if err := Prepare(t.Context(), e, s); err != nil {
-		t.Fatal(explain(err))
+		t.Fatal(buildtest.Explain(err))
 	}
 	var n engine.Node
 	started := make(chan error, 1)
@@ -238,17 +240,17 @@ func TestPostgresRecovery(t *testing.T) {
 			if err == nil {
 				n.Kill()
 			}
-			t.Fatalf("Start returned during the recovery: %s", explain(err))
+			t.Fatalf("Start returned during the recovery: %s", buildtest.Explain(err))
 		case <-time.After(minPause):
 			b, _ := os.ReadFile(s.Log)
 			text = string(b)
 		}
 	}
 	if err := Reset(t.Context(), e, s); err != nil {
-		t.Error(explain(err))
+		t.Error(buildtest.Explain(err))
 	}
 	if err := <-started; err != nil {
-		t.Fatal(explain(err))
+		t.Fatal(buildtest.Explain(err))
 	}
 	defer Stop(t.Context(), s, n)
 	if out, err := exec.Command(bin+"psql", "-X", "-c", "select 1", "postgres://postgres@"+s.node().Listen["client"]).CombinedOutput(); err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/testenv/buildtest"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -38,8 +39,8 @@ func TestResetByRequest(t *testing.T) {
 		View:    config.View{Nodes: []config.NodeView{{Name: "node-1", Listen: map[string]string{"client": l.Addr().String()}}}},
 	}
 	if err := Reset(t.Context(), nil, s); err != nil {
-		t.Error(explain(err))
+		t.Error(buildtest.Explain(err))
 	}
 	s.Program.Reset.Send = "FLUSH\r\n"
-	wantError(t, Reset(t.Context(), nil, s), diagnostics.ProgramReset, `the answer "-ERR unknown command\r\n" does not match ^\+OK`, `"FLUSH\r\n"`)
+	buildtest.WantError(t, Reset(t.Context(), nil, s), diagnostics.ProgramReset, `the answer "-ERR unknown command\r\n" does not match ^\+OK`, `"FLUSH\r\n"`)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -51,7 +52,7 @@ func listedInputs(listed []string) (list inputs.List) {
 		case input == flagsInput: // TestFlags reads it, and its effect is in the executable's Key
 		case strings.HasPrefix(input, "$"):
 			list = append(list, input)
-		case existing(input, "") == "": // it may be misspelled
+		case gobuild.Existing(input, "") == "": // it may be misspelled
 			list = append(list, inputs.Unknown)
 		default:
 			list = append(list, inputs.Tree(input)...)
@@ -121,7 +122,7 @@ func besidePatterns(templates []string, beside string) (patterns []string) {
 // patternInputs returns the inputs that a result of besidePatterns stands for. expand returns those of one path.
 func patternInputs(beside, pattern string, expand func(path string) inputs.List) inputs.List {
 	dir, rest := splitPattern(pattern)
-	if rest == "" || existing(beside, pattern) != "" {
+	if rest == "" || gobuild.Existing(beside, pattern) != "" {
 		return expand(filepath.Join(beside, pattern))
 	}
 	matches := matchingPaths(beside, pattern)
@@ -150,7 +151,7 @@ func splitPattern(pattern string) (dir, rest string) {
 
 // matchingPaths returns the paths that match a pattern relative to root, whose own name may contain wildcard characters.
 func matchingPaths(root, pattern string) (paths []string) {
-	if existing(root, pattern) != "" {
+	if gobuild.Existing(root, pattern) != "" {
 		return []string{filepath.Join(root, pattern)}
 	}
 	dir, rest := splitPattern(pattern)
@@ -174,6 +175,6 @@ func CacheInputs(p *config.Program) inputs.List {
 // an *engine.Error.
 func InputDigest(s Spec) (digest string, complete bool, err error) {
 	list, err := runInputs(s.Program, s.View.Beside)
-	digest = s.Executable.Key + list.Digest((&Options{Env: s.Env}).getenv)
+	digest = s.Executable.Key + list.Digest((&gobuild.Options{Env: s.Env}).Getenv)
 	return digest, s.Program.Inputs != nil && !slices.Contains(list, inputs.Unknown), err
 }

@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/gobuild"
+	"github.com/distkit/dist/internal/sys/inputs"
+	"github.com/distkit/dist/internal/testenv/buildtest"
 )
 
 func TestRunInputs(t *testing.T) {
-	dir := module(t, map[string]string{"db/1.sql": "", "my conf": "", "loop/a": "", "node-1.conf": ""})
+	dir := buildtest.Module(t, map[string]string{"db/1.sql": "", "my conf": "", "loop/a": "", "node-1.conf": ""})
 	if err := os.Symlink(".", dir+"/loop/self"); err != nil {
 		t.Fatal(err)
 	}
@@ -25,11 +28,11 @@ func TestRunInputs(t *testing.T) {
 		{config.Program{Init: [][]string{{"cat", "{{.Beside}}/node-{{ .Index }}.conf"}}}, dir + ",node-1.conf"},
 		{config.Program{Args: []string{"{{.Beside}}/db/{{.Index}}.sql"}}, "db,db/1.sql"},
 		{config.Program{Args: []string{"{{.Beside}}/{{.Name}}/a", "{{.Beside}}/my {{.Name}}"}}, dir + ",loop/a,my conf"},
-		{config.Program{Args: []string{"{{.Beside}}/{{if .Index}}a{{else}}b{{end}}.conf"}}, Uncached},
-		{config.Program{Args: []string{"{{.Beside}}/db/$FILE"}}, Uncached},
-		{config.Program{Init: [][]string{{"ls", "{{.Beside}}/{{.Name}}"}}}, Uncached},
+		{config.Program{Args: []string{"{{.Beside}}/{{if .Index}}a{{else}}b{{end}}.conf"}}, inputs.Unknown},
+		{config.Program{Args: []string{"{{.Beside}}/db/$FILE"}}, inputs.Unknown},
+		{config.Program{Init: [][]string{{"ls", "{{.Beside}}/{{.Name}}"}}}, inputs.Unknown},
 		{config.Program{Inputs: &[]string{dir + "/loop", "$MODE"}}, "$MODE,loop,loop/a,loop/self"},
-		{config.Program{Inputs: &[]string{dir + "/typo"}}, Uncached},
+		{config.Program{Inputs: &[]string{dir + "/typo"}}, inputs.Unknown},
 	} {
 		list, err := runInputs(&test.p, dir)
 		if got := strings.ReplaceAll(strings.Join(list, ","), dir+"/", ""); got != test.want || err != nil {
@@ -40,13 +43,13 @@ func TestRunInputs(t *testing.T) {
 
 // A running cluster fits a test only while Copied is the same.
 func TestChangedInputs(t *testing.T) {
-	dir := module(t, map[string]string{"schema": ""})
+	dir := buildtest.Module(t, map[string]string{"schema": ""})
 	p := &config.Program{Command: []string{"true", "{{.Beside}}/schema"}, Inputs: &[]string{"$MODE"}}
-	first := mustBuild(t, p, Options{Dir: dir})
-	write(t, dir, map[string]string{"schema": "edited"})
-	edited := mustBuild(t, p, Options{Dir: dir})
+	first := mustBuild(t, p, gobuild.Options{Dir: dir})
+	buildtest.Write(t, dir, map[string]string{"schema": "edited"})
+	edited := mustBuild(t, p, gobuild.Options{Dir: dir})
 	t.Setenv("MODE", "other")
-	if set := mustBuild(t, p, Options{Dir: dir}); first.Copied == edited.Copied || edited.Copied == set.Copied {
+	if set := mustBuild(t, p, gobuild.Options{Dir: dir}); first.Copied == edited.Copied || edited.Copied == set.Copied {
 		t.Errorf("the fingerprints are %s, %s and %s", first.Copied, edited.Copied, set.Copied)
 	}
 }
@@ -58,7 +61,7 @@ func TestCacheInputs(t *testing.T) {
 		{Package: "./kv", Inputs: &[]string{}}:           false,
 		{Package: "./kv", Inputs: &[]string{"$GOFLAGS"}}: true,
 	} {
-		if got := !slices.Contains(CacheInputs(p), Uncached); got != want {
+		if got := !slices.Contains(CacheInputs(p), inputs.Unknown); got != want {
 			t.Errorf("package %q with the inputs %v: cached is %t, want %t", p.Package, p.Inputs, got, want)
 		}
 	}

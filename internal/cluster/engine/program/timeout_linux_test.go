@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/testenv/buildtest"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -75,7 +76,7 @@ func TestTimeoutNamesStep(t *testing.T) {
 		ctx := expiring{at: time.Now()}
 		ctx.Context, ctx.expire = context.WithCancel(t.Context())
 		err := tt.do(ctx, slowDaemon{newEngine(t), tt.step, ctx.expire}, s)
-		wantError(t, err, diagnostics.TimeStart, tt.want)
+		buildtest.WantError(t, err, diagnostics.TimeStart, tt.want)
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("%v is no context.DeadlineExceeded", err)
 		}

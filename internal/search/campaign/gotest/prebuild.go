@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/source"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/harness"
 	"github.com/distkit/dist/internal/sys/prebuilt"
@@ -34,7 +35,7 @@ func (s subject) prebuild(trials harness.Test, plans corpus.Corpus) error {
 	if err != nil {
 		return err
 	}
-	r := &lease.Request{Dir: source.WorkDir, Flags: program.TestFlags(testing.CoverMode()), Groups: []lease.Group{{}}}
+	r := &lease.Request{Dir: source.WorkDir, Flags: gobuild.TestFlags(testing.CoverMode()), Groups: []lease.Group{{}}}
 	if c.File != "" {
 		r.Dir = filepath.Dir(c.File)
 	}

@@ -1,0 +1,159 @@
+package simbuild
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+
+	"github.com/distkit/dist/internal/gobuild"
+	"github.com/distkit/dist/internal/text/lazy"
+)
+
+// This file lists the packages of a Suite. If all results are cached, that is all the work of a run, so it usually takes one go list.
+
+// A packageGraph is the output of go list -deps -test, by import path.
+type packageGraph map[string]*gobuild.Package
+
+// list sets env and sources, and returns the packages that the patterns match, in the order of go test.
+func (s *suiteBuild) list(ctx context.Context) ([]*SuitePackage, error) {
+	var envErr error
+	var wg sync.WaitGroup
+	wg.Go(func() { s.env, envErr = s.user.Environment(ctx, "GOTMPDIR") })
+	graph, err := listGraph(ctx, s.user, s.Patterns)
+	wg.Wait()
+	if envErr != nil {
+		return nil, s.user.BuildError(gobuild.Stderr(envErr), envErr)
+	}
+	if err := s.Supports(s.env.GOOS, s.env.GOARCH, s.env.Version); err != nil {
+		return nil, NotSimulable(err.Error())
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.sources = newSourceReader(s.user.Overlay)
+	var packages []*SuitePackage
+	for _, path := range slices.Sorted(maps.Keys(graph)) {
+		if root := graph[path]; root.Match != nil && root.ForTest == "" {
+			if path == "command-line-arguments" {
+				return nil, NotSimulable("files cannot be simulated by themselves: name their package, and select tests with -run")
+			}
+			packages = append(packages, graph.suitePackage(root, s.env.Version, s.user.Options.Flags))
+		}
+	}
+	if err := s.addImports(packages); err != nil {
+		return nil, err
+	}
+	return packages, s.listSimulated(ctx, filter(packages, s.mayHaveMoreSources))
+}
+
+func listGraph(ctx context.Context, b *gobuild.Builder, patterns []string) (packageGraph, error) {
+	const fields = gobuild.ListFields + ",ForTest,Match,IgnoredGoFiles,IgnoredOtherFiles"
+	out, err := b.Command(ctx, slices.Concat([]string{"list", "-e", "-deps", "-test", fields}, gobuild.ListArgs(b.Options.Flags.Args), []string{"--"}, patterns)...).Output()
+	if err != nil {
+		return nil, b.BuildError(gobuild.Stderr(err), err)
+	}
+	graph := make(packageGraph)
+	for decoder := json.NewDecoder(bytes.NewReader(out)); decoder.More(); {
+		p := new(gobuild.Package)
+		if err := decoder.Decode(p); err != nil {
+			return nil, b.Fail("list the packages", err)
+		}
+		graph[p.ImportPath] = p
+	}
+	return graph, nil
+}
+
+// suitePackage describes a package by all that its tests import.
+func (g packageGraph) suitePackage(root *gobuild.Package, goVersion string, f gobuild.Flags) *SuitePackage {
+	p := &SuitePackage{Path: root.ImportPath, Dir: root.Dir, GoVersion: goVersion, root: root, real: g.closure(root.ImportPath)}
+	if root.Error != nil {
+		p.HasTests, p.Err = true, NotSimulable(root.Error.Err) // go test explains that better
+	}
+	main := g[p.Path+".test"]
+	if main == nil {
+		return p
+	}
+	p.HasTests, p.Tests = true, testsOf(main)
+	for _, pkg := range p.real {
+		p.UsesDist = p.UsesDist || pkg.IsDist()
+		if err := checkCgo(pkg, f); err != nil {
+			p.Err = err
+		}
+	}
+	return p
+}
+
+// closure returns a package and all that it and its tests import, apart from the standard library. It leaves out the main package
+// that the go command generates from them, unless that has an error.
+func (g packageGraph) closure(path string) (all []*gobuild.Package) {
+	main := g[path+".test"]
+	seen := make(map[*gobuild.Package]bool)
+	var visit func(*gobuild.Package)
+	visit = func(pkg *gobuild.Package) {
+		if pkg == nil || seen[pkg] || pkg.Standard && pkg.Error == nil {
+			return
+		}
+		seen[pkg] = true
+		if pkg != main || pkg.Error != nil {
+			all = append(all, pkg)
+		}
+		for _, imported := range pkg.Imports {
+			visit(g[imported])
+		}
+	}
+	visit(g[path])
+	visit(main)
+	return all
+}
+
+// mayHaveMoreSources reports whether the simulated build of a package may compile a file that the real one does not.
+func (s *suiteBuild) mayHaveMoreSources(p *SuitePackage) bool {
+	return p.HasTests && p.Err == nil && (p.UsesDist || s.sources.mayGain(p))
+}
+
+// listSimulated lists some packages again, as the simulated build sees them.
+func (s *suiteBuild) listSimulated(ctx context.Context, packages []*SuitePackage) error {
+	if len(packages) == 0 {
+		return nil
+	}
+	b := s.forSimulation()
+	selectSimulatedFiles(b)
+	if err := s.useImports(b); err != nil {
+		return err
+	}
+	graph, err := listGraph(ctx, b, pathsOf(packages))
+	if err != nil {
+		return err
+	}
+	for _, p := range packages {
+		if p.simulated = graph.closure(p.Path); p.UsesDist {
+			p.Err = s.checkImport(p)
+		}
+	}
+	return nil
+}
+
+func pathsOf(packages []*SuitePackage) (paths []string) {
+	for _, p := range packages {
+		paths = append(paths, p.Path)
+	}
+	return paths
+}
+
+// tableRow matches a row in the tables of the main file that go test generates.
+var tableRow = lazy.Regexp(`(?m)^\s*\{"((?:Test|Fuzz|Example)[^"]*)", _x?test\.`)
+
+// testsOf reads the names of tests from their main package. go list writes no file for tests that it cannot parse.
+func testsOf(main *gobuild.Package) (names []string) {
+	for _, name := range main.GoFiles {
+		source, _ := os.ReadFile(name)
+		for _, row := range tableRow().FindAllSubmatch(source, -1) {
+			names = append(names, string(row[1]))
+		}
+	}
+	return names
+}
