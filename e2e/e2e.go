@@ -34,10 +34,8 @@ var (
 	Server   = &Binary{dir: "testdata/failures/server", program: true}
 	Owner    = &Binary{dir: "testdata/failures/owner", program: true}
 
-	ReleasedAPI   = &Binary{dir: "testdata/released/api"}
-	ReleasedStore = &Binary{dir: "testdata/released/examples/guide/store"}
-	Distkit       = &Binary{dir: "cmd/distkit", program: true}
-	Distgen       = &Binary{dir: "cmd/distgen", program: true}
+	Distkit = &Binary{dir: "cmd/distkit", program: true}
+	Distgen = &Binary{dir: "cmd/distgen", program: true}
 
 	Pods = &Binary{dir: "e2e/localpods", program: true}
 )

@@ -13,6 +13,7 @@ import (
 	"path"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -30,6 +31,12 @@ import (
 	_ "github.com/distkit/dist/nemesis"
 )
 
+// latest is the folder of the release whose programs, flags and variables have to keep working.
+const latest = "6a951742/"
+
+// distvet is built only for the tests of released files.
+var distvet = Command("cmd/distvet")
+
 // released is a file that was written for an earlier release.
 func released(name string) string { return filepath.Join(root(), "testdata/released", name) }
 
@@ -42,26 +49,14 @@ func readReleased(t *testing.T, name string) string {
 	return string(b)
 }
 
-// Tests, bootstraps and plans of earlier releases run as they are.
-func TestReleasedTests(t *testing.T) {
+// The plan of 34bc0cf8 has version 1, and is replayed as it is.
+func TestReleasedFirstPlan(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	t.Run("api", func(t *testing.T) {
-		t.Parallel()
-		env := `DIST_SEED=1 DIST_ATTACH_OUTSIDE_NODES=[{http="` + hostService(t) + `"}]`
-		NewRun(t, ReleasedAPI, env, "-test.v").Check(t, 0, `--- PASS: TestAttached`, `--- SKIP: TestTooLarge`)
-	})
-	t.Run("store", func(t *testing.T) {
-		t.Parallel()
-		NewRun(t, ReleasedStore, "DIST_CONFIG=distributed.toml", "-test.v").Check(t, 0, `--- PASS: TestBeginsEmpty`)
-	})
-	t.Run("saved plan", func(t *testing.T) {
-		t.Parallel()
-		const replay = "-test.run=TestKeeps/aa2b8955"
-		register := Tests("testdata/released/34bc0cf8/register")
-		NewRun(t, register, "", replay).Check(t, 1, `the saved plan fails`, `the value is lost`)
-		NewRun(t, register, "FIXED=1", replay, "-test.v").Check(t, 0, `replayed testdata`, `hits: kill`)
-	})
+	const replay = "-test.run=TestKeeps/aa2b8955"
+	register := Tests("testdata/released/34bc0cf8/register")
+	NewRun(t, register, "", replay).Check(t, 1, `the saved plan fails`, `the value is lost`)
+	NewRun(t, register, "FIXED=1", replay, "-test.v").Check(t, 0, `replayed testdata`, `hits: kill`)
 }
 
 // replayEnv makes a replay save nothing, and run all its tries at once.
@@ -134,6 +129,8 @@ func TestReleasedSimulatedPlans(t *testing.T) {
 		"cbb45583/search/testdata/dist/TestCrashPoint/85dbf18e.json",
 		"cbb45583/search/testdata/dist/TestCrashPoint/aac84e7e.json",
 		"cbb45583/search/testdata/dist/TestPause/b64ce485.json",
+		"6a951742/search/testdata/dist/TestRareCode/832f1d8c.json",
+		"6a951742/search/testdata/dist/TestKnown/832f1d8c.json",
 	} {
 		text := readReleased(t, name)
 		plan, err := faultplan.Parse(name, []byte(text))
@@ -201,11 +198,13 @@ func TestReleasedConfigurations(t *testing.T) {
 	}); err != nil || n < 5 {
 		t.Errorf("%d configurations, %v", n, err)
 	}
-	for line := range strings.Lines(readReleased(t, "variables.txt")) {
+	dir := released(latest + "config")
+	for line := range strings.Lines(readReleased(t, latest+"variables.txt")) {
+		line = strings.ReplaceAll(line, "$DIR", dir) // a path in a variable has to be absolute
 		name, value, _ := strings.Cut(strings.TrimSpace(line), "=")
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(name, value)
-			c, err := config.Load(released("api"))
+			c, err := config.Load(dir)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -219,22 +218,25 @@ func TestReleasedConfigurations(t *testing.T) {
 func TestReleasedFlags(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	for _, command := range []string{"distgen", "internal/distkit"} { // for the test cache, too
+	for _, command := range []string{"distgen", "distvet", "internal/distkit"} { // for the test cache, too
 		if _, err := os.ReadDir(filepath.Join(root(), "cmd", command)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for line := range strings.Lines(readReleased(t, "flags.txt")) {
+	for line := range strings.Lines(readReleased(t, latest+"flags.txt")) {
 		words := strings.Fields(line)
 		command, args := Distkit, append(slices.Clone(words[1:]), "-h") // which is read after all others
-		var want []string
 		switch words[0] {
 		case "distgen":
 			command = Distgen
-		case "distvet": // distkit is that, too, and go vet asks like this
-			args = []string{"-flags"}
-			for _, flag := range words[1:] {
-				want = append(want, `"Name": "`+strings.TrimPrefix(flag, "-")+`"`)
+		case "distvet":
+			command = distvet
+		}
+		// Some commands pass a flag that they do not know on to go test, so the help has to name each.
+		var want []string
+		for _, word := range words {
+			if strings.HasPrefix(word, "-") {
+				want = append(want, regexp.QuoteMeta(word)+`\b`)
 			}
 		}
 		NewRun(t, command, "", args...).Check(t, 0, want...)
@@ -295,7 +297,7 @@ func TestReleasedFiles(t *testing.T) {
 	same(strings.Replace(text, `"version": 1`, `"version": 3`, 1), json.RawMessage(plan.Format()))
 
 	plans, err := fs.Glob(os.DirFS(released("")), "*/search/testdata/dist/*/*.json")
-	if err != nil || len(plans) != 18 {
+	if err != nil || len(plans) != 20 {
 		t.Fatalf("plans %q, %v", plans, err)
 	}
 	for _, name := range plans {

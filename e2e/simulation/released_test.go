@@ -16,6 +16,7 @@ import (
 var (
 	releasedV4 = e2e.Tests("testdata/released/c6e1504b/search")
 	releasedV5 = e2e.Tests("testdata/released/799609a9/search")
+	releasedV6 = e2e.Tests("testdata/released/6a951742/search")
 )
 
 // releasedStorms has plans of version 5 too, from the first release with storms and InProcess.
@@ -160,4 +161,26 @@ func TestReleasedInProcess(t *testing.T) {
 		}
 		p.run(pattern, env+" FIXED=1", 0, `--- PASS: `+strings.Trim(pattern, "^$"))
 	}
+}
+
+// The plans of 6a951742 have version 6: their crash point names code, and stays armed throughout the step before it.
+func TestReleasedPlansOfVersion6(t *testing.T) {
+	t.Parallel()
+	const simulated = "DIST_SIMULATE=on " // real processes ignore the code that a crash point names
+	const fixed, hit = simulated + "FIXED=1 DIST_STRICT=1", `hits: .*kill-at [1-9]`
+	t.Run("rare code", func(t *testing.T) {
+		const plan = "TestRareCode/832f1d8c"
+		p := newReleasedProject(t, releasedV6)
+		// A replay adapts the plan only if its own point does not bring the failure back.
+		p.run(plan, simulated+noShrink, 1, `--- FAIL: `+plan, `the saved plan fails`, `the job is lost`, `!adapted:`)
+		p.run(plan, fixed, 0, `--- PASS: `+plan, hit)
+	})
+	t.Run("known", func(t *testing.T) {
+		const plan = "TestKnown/832f1d8c"
+		p := newReleasedProject(t, releasedV6)
+		p.run(plan, simulated+"DIST_STRICT=1", 0, `--- SKIP: `+plan, `a crash in requeue loses the job`)
+		p.run(plan, fixed, 0, `--- PASS: `+plan, hit)
+		// The mark does not cover another check of the same function.
+		p.run(plan, simulated+noShrink+"OTHER=1", 1, `--- FAIL: `+plan, `the index is corrupt`)
+	})
 }

@@ -4,6 +4,7 @@ package suites
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"testing"
 
@@ -12,13 +13,13 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-const released = "../../testdata/released/cbb45583/"
+const released = "../../testdata/released/"
 
-// newReleasedShop returns a copy of the module that cbb45583 has simulated.
-func newReleasedShop(t *testing.T) shop {
+// newReleasedShop returns a copy of a module that an earlier release has simulated.
+func newReleasedShop(t *testing.T, name string) shop {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	archive, err := txtar.ParseFile(released + "flaky.txtar")
+	archive, err := txtar.ParseFile(released + name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +27,7 @@ func newReleasedShop(t *testing.T) shop {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := shop{t: t, dir: testenv.StableDir(t, "a released shop"), temp: t.TempDir()}
+	s := shop{t: t, dir: testenv.StableDir(t, t.Name()), temp: t.TempDir()}
 	if err := os.CopyFS(s.dir, files); err != nil {
 		t.Fatal(err)
 	}
@@ -36,8 +37,8 @@ func newReleasedShop(t *testing.T) shop {
 // Each command that distkit simulate printed in cbb45583 still shows its failure. A command has only a seed, so this
 // fails if a change makes a seed draw other variations or another schedule.
 func TestReleasedCommands(t *testing.T) {
-	s := newReleasedShop(t)
-	printed, err := os.ReadFile(released + "simulate.txt")
+	s := newReleasedShop(t, "cbb45583/flaky.txtar")
+	printed, err := os.ReadFile(released + "cbb45583/simulate.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,4 +71,22 @@ func TestReleasedCommands(t *testing.T) {
 			s.run(`"$DISTKIT" `+args, 1, `--- FAIL: `+test, failure)
 		})
 	}
+}
+
+// The file that distkit simulate -accept wrote in 6a951742 still covers a failure, a warning and a failure on real Go.
+func TestReleasedKnownFailures(t *testing.T) {
+	s := newReleasedShop(t, "6a951742/known.txtar")
+	writeFile(t, filepath.Join(s.dir, "known.toml"), readFile(t, released+"6a951742/known.toml"))
+	// With this many seeds, the test does not depend on what the seeds in the file draw.
+	const flags = "-count=20"
+
+	r := s.runJSON("", flags, 1)
+	r.expect("TestDeposits", fateRed, `a deposit is lost`)
+	r.expect("TestFlush", fateWarning, `the flush has not ended`)
+	r.expect("TestTool", fateRealRed, `the tool has failed`)
+
+	r = s.runJSON("", flags+" -strict -known=known.toml", 0)
+	r.expect("TestDeposits", fateKnown, `known: .*a deposit is lost`)
+	r.expect("TestFlush", fateKnown, `known: .*the flush has not ended`)
+	r.expect("TestTool", fateKnown+", real Go", `known: .*the tool has failed`)
 }
