@@ -1,6 +1,6 @@
 //go:build linux
 
-package e2e
+package e2e_test
 
 import (
 	"bytes"
@@ -17,10 +17,11 @@ import (
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
-// kept are the runs of which artifacts are there.
-func (r *Run) kept(t *testing.T) []artifacts.Run {
+// keptBy are the runs of which artifacts are there.
+func keptBy(t *testing.T, r *e2e.Run) []artifacts.Run {
 	t.Helper()
 	runs, err := artifacts.Runs(filepath.Join(r.Cache, "dist", "artifacts"))
 	if err != nil {
@@ -32,9 +33,9 @@ func (r *Run) kept(t *testing.T) []artifacts.Run {
 // A test that fails names the directory in which everything is that is known.
 func TestArtifacts(t *testing.T) {
 	t.Parallel()
-	r := NewRun(t, Suite, "SOME_TOKEN=hunter2 DIST_ARTIFACTS_DIRS=true", "-test.run=TestFailing|TestOneCrash|TestTwo")
+	r := e2e.NewRun(t, e2e.Suite, "SOME_TOKEN=hunter2 DIST_ARTIFACTS_DIRS=true", "-test.run=TestFailing|TestOneCrash|TestTwo")
 	out := r.Check(t, 1)
-	runs := r.kept(t)
+	runs := keptBy(t, r)
 	named := regexp.MustCompile(`(?m)^ +\S+: dist: artifacts: (.*)$`).FindAllStringSubmatch(out, -1)
 	if len(runs) != 1 || len(named) != 2 || named[0][1] != runs[0].Dir || named[1][1] != runs[0].Dir {
 		t.Fatalf("kept are %v, named %q\n%s", runs, named, out)
@@ -77,7 +78,7 @@ func TestArtifacts(t *testing.T) {
 	}) {
 		t.Errorf("facts: %+v", facts)
 	}
-	rec := Recorded(t, runs[0].Events)
+	rec := e2e.Recorded(t, runs[0].Events)
 	if rec.Bad > 0 {
 		t.Errorf("%d bad lines", rec.Bad)
 	}
@@ -108,7 +109,7 @@ func TestArtifacts(t *testing.T) {
 // A run that is kept makes room for itself, however few there are.
 func TestKeepsLittle(t *testing.T) {
 	t.Parallel()
-	r := NewRun(t, Suite, "", "-test.run=TestFailing")
+	r := e2e.NewRun(t, e2e.Suite, "", "-test.run=TestFailing")
 	old := filepath.Join(r.Cache, "dist", "artifacts", "dist-20260102-030405-old-1")
 	if err := os.MkdirAll(old, 0o700); err != nil {
 		t.Fatal(err)
@@ -127,7 +128,7 @@ func TestKeepsLittle(t *testing.T) {
 		}
 	}
 	r.Check(t, 1)
-	if runs := r.kept(t); len(runs) != 1 || runs[0].Dir == old {
+	if runs := keptBy(t, r); len(runs) != 1 || runs[0].Dir == old {
 		t.Errorf("kept: %v", runs)
 	}
 }
@@ -150,7 +151,7 @@ func TestKeep(t *testing.T) {
 	} {
 		t.Run(test.keep+" "+test.tests, func(t *testing.T) {
 			t.Parallel()
-			r := NewRun(t, Suite, "DIST_ARTIFACTS_KEEP="+test.keep, "-test.run=^"+test.tests+"$", "-test.v")
+			r := e2e.NewRun(t, e2e.Suite, "DIST_ARTIFACTS_KEEP="+test.keep, "-test.run=^"+test.tests+"$", "-test.v")
 			told := "dist: artifacts: "
 			if !test.kept {
 				told = "!" + told
@@ -159,24 +160,24 @@ func TestKeep(t *testing.T) {
 			if named := strings.Contains(out, "=== ATTR  "+test.tests+" dist.artifacts "); named != test.kept {
 				t.Errorf("an attribute names the directory: %v\n%s", named, out)
 			}
-			if runs := r.kept(t); (len(runs) == 1) != test.kept {
+			if runs := keptBy(t, r); (len(runs) == 1) != test.kept {
 				t.Errorf("kept: %v", runs)
 			}
 		})
 	}
 	t.Run("off", func(t *testing.T) {
 		t.Parallel()
-		r := NewRun(t, Suite, "DIST_CLUSTER_MODE=off DIST_ARTIFACTS_KEEP=always", "-test.run=^TestTwo$")
+		r := e2e.NewRun(t, e2e.Suite, "DIST_CLUSTER_MODE=off DIST_ARTIFACTS_KEEP=always", "-test.run=^TestTwo$")
 		r.Check(t, 0)
-		if runs := r.kept(t); len(runs) > 0 {
+		if runs := keptBy(t, r); len(runs) > 0 {
 			t.Errorf("kept: %v", runs)
 		}
 	})
 	t.Run("often", func(t *testing.T) {
 		t.Parallel()
-		r := NewRun(t, Suite, "", "-test.run=^TestTwo$", times("-test.count=%d", 10))
+		r := e2e.NewRun(t, e2e.Suite, "", "-test.run=^TestTwo$", times("-test.count=%d", 10))
 		r.Check(t, 0)
-		if runs := r.kept(t); len(runs) > 0 {
+		if runs := keptBy(t, r); len(runs) > 0 {
 			t.Errorf("kept: %v", runs)
 		}
 	})
@@ -185,9 +186,9 @@ func TestKeep(t *testing.T) {
 // A panic takes the test binary with it, but not what is known.
 func TestArtifactsOfAPanic(t *testing.T) {
 	t.Parallel()
-	r := NewRun(t, Suite, "SUITE_PANIC=1", "-test.run=^TestHang$")
+	r := e2e.NewRun(t, e2e.Suite, "SUITE_PANIC=1", "-test.run=^TestHang$")
 	r.Cmd.Run()
-	runs := r.kept(t)
+	runs := keptBy(t, r)
 	if len(runs) != 1 || !strings.Contains(r.Out.String(), "dist: artifacts: "+runs[0].Dir) {
 		t.Fatalf("%v\n%s", runs, &r.Out)
 	}
@@ -196,7 +197,7 @@ func TestArtifactsOfAPanic(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	rec := Recorded(t, runs[0].Events)
+	rec := e2e.Recorded(t, runs[0].Events)
 	if last := rec.Events[len(rec.Events)-1]; rec.Bad > 0 || !slices.ContainsFunc(rec.Events, func(e events.Event) bool { return e.Kind == events.Test && e.Outcome == events.Failed }) {
 		t.Errorf("%d bad lines, the last event is %+v", rec.Bad, last)
 	}
@@ -205,7 +206,7 @@ func TestArtifactsOfAPanic(t *testing.T) {
 // What was going on is there also when the test process is killed.
 func TestEventsOfTheKilled(t *testing.T) {
 	t.Parallel()
-	r := NewRun(t, Suite, "", "-test.run=^TestStuck$", "-test.v")
+	r := e2e.NewRun(t, e2e.Suite, "", "-test.run=^TestStuck$", "-test.v")
 	r.Start(t)
 	pending := func(rec *events.Record) (calls int) {
 		for _, e := range rec.Events {
@@ -216,7 +217,7 @@ func TestEventsOfTheKilled(t *testing.T) {
 		return calls
 	}
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if runs := r.kept(t); len(runs) == 1 && runs[0].Events != "" {
+		if runs := keptBy(t, r); len(runs) == 1 && runs[0].Events != "" {
 			if rec, err := events.Open(runs[0].Events); err == nil && pending(rec) == 2 {
 				break
 			}
@@ -227,8 +228,8 @@ func TestEventsOfTheKilled(t *testing.T) {
 	}
 	r.Cmd.Process.Kill()
 	r.Cmd.Wait()
-	runs := r.kept(t)
-	rec := Recorded(t, runs[0].Events)
+	runs := keptBy(t, r)
+	rec := e2e.Recorded(t, runs[0].Events)
 	kinds := make(map[events.Kind]int)
 	for _, e := range rec.Events {
 		kinds[e.Kind]++
@@ -253,10 +254,10 @@ func TestNothingCanBeKept(t *testing.T) {
 	for name, dir := range map[string]string{"a file": file, "nobody can write there": "/proc/dist"} {
 		t.Run(name, func(t *testing.T) {
 			env := "DIST_ARTIFACTS_KEEP=always"
-			good := NewRun(t, Suite, env, "-test.run=^TestTwo$")
+			good := e2e.NewRun(t, e2e.Suite, env, "-test.run=^TestTwo$")
 			good.Cmd.Env = append(good.Cmd.Env, "DIST_ARTIFACTS_DIR="+dir)
 			good.Check(t, 0)
-			bad := NewRun(t, Suite, env, "-test.run=^TestFailing$")
+			bad := e2e.NewRun(t, e2e.Suite, env, "-test.run=^TestFailing$")
 			bad.Cmd.Env = append(bad.Cmd.Env, "DIST_ARTIFACTS_DIR="+dir)
 			bad.Check(t, 1, "as intended", `dist: no artifacts: keep artifacts: mkdir`)
 		})
@@ -268,11 +269,11 @@ func TestNothingCanBeKept(t *testing.T) {
 func TestEventsOfNetworkFaults(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	r := NewRun(t, Programs, "DIST_ARTIFACTS_KEEP=always", "-test.run=^TestDatagrams$")
+	r := e2e.NewRun(t, e2e.Programs, "DIST_ARTIFACTS_KEEP=always", "-test.run=^TestDatagrams$")
 	r.Check(t, 0)
 	var got []string
 	var ended []uint64
-	for _, e := range Recorded(t, r.kept(t)[0].Events).Events {
+	for _, e := range e2e.Recorded(t, keptBy(t, r)[0].Events).Events {
 		if e.Kind == events.Fault {
 			got = append(got, e.What+", "+e.Text)
 			var op fault.Op

@@ -1,6 +1,6 @@
 //go:build linux
 
-package e2e
+package e2e_test
 
 import (
 	"os"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 func TestAssertions(t *testing.T) {
@@ -29,7 +30,7 @@ func TestAssertions(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			NewRun(t, Programs, test.env, "-test.v", "-test.run=TestAssert"+test.run).Check(t, 1, test.want...)
+			e2e.NewRun(t, e2e.Programs, test.env, "-test.v", "-test.run=TestAssert"+test.run).Check(t, 1, test.want...)
 		})
 	}
 	t.Run("another user", func(t *testing.T) {
@@ -37,7 +38,7 @@ func TestAssertions(t *testing.T) {
 		if os.Geteuid() != 0 {
 			t.Skip("needs root")
 		}
-		r := NewRun(t, Programs, "DIST_PROGRAM_KV_USER=65534:65534", "-test.run=TestAssertRestarted")
+		r := e2e.NewRun(t, e2e.Programs, "DIST_PROGRAM_KV_USER=65534:65534", "-test.run=TestAssertRestarted")
 		for _, dir := range []string{r.Tmp, filepath.Dir(r.Tmp)} {
 			if err := os.Chmod(dir, 0o711); err != nil {
 				t.Fatal(err)
@@ -47,17 +48,17 @@ func TestAssertions(t *testing.T) {
 	})
 	t.Run("distkit up", func(t *testing.T) {
 		t.Parallel()
-		up := NewRun(t, Distkit, "", "up", "kept", "-nodes=1")
-		up.Cmd.Dir, up.Cmd.Env = Programs.Dir(), append(up.Cmd.Env, Programs.prebuiltPrograms(t)...)
-		beside := func(b *Binary, args ...string) *Run {
-			r := NewRun(t, b, "", args...)
-			r.Cmd.Dir, r.Cmd.Env = Programs.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp, "SUITE_PIDS="+up.PIDs)
+		up := e2e.NewRun(t, e2e.Distkit, "", "up", "kept", "-nodes=1")
+		up.Cmd.Dir, up.Cmd.Env = e2e.Programs.Dir(), append(up.Cmd.Env, e2e.Programs.PrebuiltPrograms(t)...)
+		beside := func(b *e2e.Binary, args ...string) *e2e.Run {
+			r := e2e.NewRun(t, b, "", args...)
+			r.Cmd.Dir, r.Cmd.Env = e2e.Programs.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp, "SUITE_PIDS="+up.PIDs)
 			return r
 		}
-		defer func() { beside(Distkit, "down", "-all").Check(t, 0, `ended kept-`) }()
+		defer func() { beside(e2e.Distkit, "down", "-all").Check(t, 0, `ended kept-`) }()
 		if err := up.Cmd.Run(); err != nil {
 			t.Fatalf("%v\n%s", err, up.Out.String())
 		}
-		beside(Programs, "-test.v", "-test.run=TestAssertProgram").Check(t, 1, append([]string{`owned by distkit up`, `!: started`}, twice...)...)
+		beside(e2e.Programs, "-test.v", "-test.run=TestAssertProgram").Check(t, 1, append([]string{`owned by distkit up`, `!: started`}, twice...)...)
 	})
 }

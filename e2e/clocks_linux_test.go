@@ -1,4 +1,4 @@
-package e2e
+package e2e_test
 
 import (
 	"os"
@@ -12,9 +12,10 @@ import (
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
-var clocks = Tests("testdata/clocks")
+var clocks = e2e.Tests("testdata/clocks")
 
 func TestClocks(t *testing.T) {
 	testenv.NeedExtended(t)
@@ -24,17 +25,17 @@ func TestClocks(t *testing.T) {
 	}
 	t.Run("ordinary user", func(t *testing.T) {
 		t.Parallel()
-		asOrdinaryUser(t, NewRun(t, clocks, "", "-test.v")).Check(t, 0, `PASS: TestStep`, `PASS: TestNotDumpable`,
+		asOrdinaryUser(t, e2e.NewRun(t, clocks, "", "-test.v")).Check(t, 0, `PASS: TestStep`, `PASS: TestNotDumpable`,
 			`rate set to 2: only Go programs get it, not process \d+ \(sleep\)`, `a clock rate does not apply to .*nanosleep`,
 			`slows down every system call of a node in which \S+ has a seccomp filter of its own`)
-		NewRun(t, clocks, "", "-test.v", "-test.run=^TestSystemCallsWithDisk$").Check(t, 0, `!slows down`)
+		e2e.NewRun(t, clocks, "", "-test.v", "-test.run=^TestSystemCallsWithDisk$").Check(t, 0, `!slows down`)
 		for test, env := range map[string]string{"^TestSystemCallsWithNetwork$": "", "^TestSearch$": "DIST_EXPLORE=300ms"} {
-			out := asOrdinaryUser(t, NewRun(t, clocks, env, "-test.v", "-test.run="+test)).Check(t, 0, `!slows down`)
+			out := asOrdinaryUser(t, e2e.NewRun(t, clocks, env, "-test.v", "-test.run="+test)).Check(t, 0, `!slows down`)
 			if n := strings.Count(out, "does not move file timestamps"); n != 1 {
 				t.Errorf("the log names the limits of a clock fault %d times, want once:\n%s", n, out)
 			}
 		}
-		asOrdinaryUser(t, NewRun(t, clocks, "BYPASS=1", "-test.run=Bypassed")).Check(t, 1,
+		asOrdinaryUser(t, e2e.NewRun(t, clocks, "BYPASS=1", "-test.run=Bypassed")).Check(t, 1,
 			`DIST-FAULT-INEFFECTIVE`, `a process of node-1 bypassed its clock fault: process \d+ \(date\)`, `dumpable`)
 	})
 	t.Run("root", func(t *testing.T) {
@@ -42,12 +43,12 @@ func TestClocks(t *testing.T) {
 		if os.Geteuid() != 0 {
 			t.Skip("this takes root")
 		}
-		open := NewRun(t, clocks, "", "-test.v", "-test.run=Nobody|PowerOff")
+		open := e2e.NewRun(t, clocks, "", "-test.v", "-test.run=Nobody|PowerOff")
 		os.Chmod(filepath.Dir(open.Tmp), 0o755) // for the node's user
 		open.Check(t, 0, `PASS: TestRestartAsNobody`)
 
 		// Root in a container lacks this capability.
-		r := NewRun(t, clocks, "", "-test.v", "-test.run=Nobody")
+		r := e2e.NewRun(t, clocks, "", "-test.v", "-test.run=Nobody")
 		launcher.OnDisposableThread(func() {
 			unix.Prctl(unix.PR_CAPBSET_DROP, unix.CAP_SYS_PTRACE, 0, 0, 0)
 			r.Cmd.Run()
@@ -57,18 +58,18 @@ func TestClocks(t *testing.T) {
 	t.Run("namespaces", func(t *testing.T) {
 		t.Parallel()
 		needNamespaces(t)
-		NewRun(t, clocks, "DIST_NETWORK_FAULTS=namespaces", "-test.v", "-test.run=WithNetwork").Check(t, 0, `network faults by namespaces`, `clock stepped by`)
+		e2e.NewRun(t, clocks, "DIST_NETWORK_FAULTS=namespaces", "-test.v", "-test.run=WithNetwork").Check(t, 0, `network faults by namespaces`, `clock stepped by`)
 	})
 	t.Run("distkit up", func(t *testing.T) {
 		t.Parallel()
-		up := NewRun(t, Distkit, "", "up", "kept", "-nodes=1")
+		up := e2e.NewRun(t, e2e.Distkit, "", "up", "kept", "-nodes=1")
 		up.Cmd.Dir = clocks.Dir()
-		beside := func(b *Binary, args ...string) *Run {
-			r := NewRun(t, b, "", args...)
+		beside := func(b *e2e.Binary, args ...string) *e2e.Run {
+			r := e2e.NewRun(t, b, "", args...)
 			r.Cmd.Dir, r.Cmd.Env = clocks.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp, "SUITE_PIDS="+up.PIDs)
 			return r
 		}
-		defer func() { beside(Distkit, "down", "-all").Check(t, 0, `ended kept-`) }()
+		defer func() { beside(e2e.Distkit, "down", "-all").Check(t, 0, `ended kept-`) }()
 		if err := up.Cmd.Run(); err != nil {
 			t.Fatalf("%v\n%s", err, up.Out.String())
 		}
@@ -77,7 +78,7 @@ func TestClocks(t *testing.T) {
 }
 
 // asOrdinaryUser makes a run use the user nobody if it would run as root. Root's own files may then be inaccessible.
-func asOrdinaryUser(t *testing.T, r *Run) *Run {
+func asOrdinaryUser(t *testing.T, r *e2e.Run) *e2e.Run {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		return r

@@ -1,11 +1,12 @@
 //go:build linux
 
-package e2e
+package e2e_test
 
 import (
 	"testing"
 
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -17,21 +18,21 @@ func TestFailpointsOfAnother(t *testing.T) {
 	if manager.RaceEnabled {
 		build = append(build, "-race")
 	}
-	up := NewRun(t, Distkit, "", append([]string{"up", "failing", "-nodes=1", "--"}, build...)...)
-	world := func(b *Binary, args ...string) *Run {
-		r := NewRun(t, b, "", args...)
-		r.Cmd.Dir, r.Cmd.Env = Programs.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp, "SUITE_PIDS="+up.PIDs)
+	up := e2e.NewRun(t, e2e.Distkit, "", append([]string{"up", "failing", "-nodes=1", "--"}, build...)...)
+	world := func(b *e2e.Binary, args ...string) *e2e.Run {
+		r := e2e.NewRun(t, b, "", args...)
+		r.Cmd.Dir, r.Cmd.Env = e2e.Programs.Dir(), append(r.Cmd.Env, "XDG_CACHE_HOME="+up.Cache, "TMPDIR="+up.Tmp, "SUITE_PIDS="+up.PIDs)
 		return r
 	}
-	up.Cmd.Dir = Programs.Dir()
+	up.Cmd.Dir = e2e.Programs.Dir()
 	defer func() {
-		world(Distkit, "down", "-all").Check(t, 0, `ended failing-`)
+		world(e2e.Distkit, "down", "-all").Check(t, 0, `ended failing-`)
 		up.Clean(t)
 	}()
 	if err := up.Cmd.Run(); err != nil {
 		t.Fatalf("%v\n%s", err, up.Out.String())
 	}
-	world(Programs, "-test.run=^TestFailpoint(Left|Gone|Schedule)$", "-test.v").Check(t, 0,
+	world(e2e.Programs, "-test.run=^TestFailpoint(Left|Gone|Schedule)$", "-test.v").Check(t, 0,
 		`(?s)FailpointLeft.*: reused node-1 .*FailpointGone.*: reused node-1 `)
-	world(Programs, "-test.run=^TestFailpointCrash$").Check(t, 1, `it panicked between calls: a crash of its own`)
+	world(e2e.Programs, "-test.run=^TestFailpointCrash$").Check(t, 1, `it panicked between calls: a crash of its own`)
 }

@@ -1,4 +1,4 @@
-package e2e
+package e2e_test
 
 import (
 	"cmp"
@@ -9,11 +9,12 @@ import (
 
 	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 var (
-	nouserns        = Command("e2e/nouserns")
-	fusermountSuite = Tests("testdata/fusermount")
+	nouserns        = e2e.Command("e2e/nouserns")
+	fusermountSuite = e2e.Tests("testdata/fusermount")
 )
 
 // TestFusermount uses disks as an ordinary user who cannot mount in a user namespace.
@@ -26,7 +27,7 @@ func TestFusermount(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can take user namespaces away")
 	}
-	path := func(t *testing.T, b *Binary) string {
+	path := func(t *testing.T, b *e2e.Binary) string {
 		path, err := b.Path()
 		if err != nil {
 			t.Fatal(err)
@@ -43,8 +44,8 @@ func TestFusermount(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run := func(t *testing.T, args ...string) *Run {
-		r := NewRun(t, nouserns, "DIST_NETWORK_FAULTS=auto DIST_EXPLORE= DIST_SEED= DIST_ENGINE_DOCKER=", args...)
+	run := func(t *testing.T, args ...string) *e2e.Run {
+		r := e2e.NewRun(t, nouserns, "DIST_NETWORK_FAULTS=auto DIST_EXPLORE= DIST_SEED= DIST_ENGINE_DOCKER=", args...)
 		r.Cmd.Dir, r.Cmd.Env = filepath.Dir(suite), append(r.Cmd.Env, "DIST_CONFIG="+config, "TMPDIR=/tmp")
 		if err := r.Cmd.Run(); r.Cmd.ProcessState == nil {
 			t.Fatal(err)
@@ -57,7 +58,7 @@ func TestFusermount(t *testing.T) {
 
 	t.Run("suite", func(t *testing.T) {
 		t.Parallel()
-		run(t, "-deny=mount", suite, "-test.v", "-distkit="+path(t, Distkit)).CheckEnded(t, 0, `PASS: TestCrashes `, `PASS: TestDiskErrors `, `PASS: TestExplore `, `PASS: TestKilled/all,_clean`)
+		run(t, "-deny=mount", suite, "-test.v", "-distkit="+path(t, e2e.Distkit)).CheckEnded(t, 0, `PASS: TestCrashes `, `PASS: TestDiskErrors `, `PASS: TestExplore `, `PASS: TestKilled/all,_clean`)
 	})
 	t.Run("no user namespaces", func(t *testing.T) {
 		t.Parallel()
@@ -76,7 +77,7 @@ func TestFusermount(t *testing.T) {
 			os.WriteFile(filepath.Join(plans, "plan.json"), []byte(`{"version": 2, "seed": 1, "tries": 1, "steps": [{"kind": "power-off", "nodes": ["all"]}]}`), 0o644)); err != nil {
 			t.Fatal(err)
 		}
-		locked := func(policy string) *Run {
+		locked := func(policy string) *e2e.Run {
 			script := `cd "$0" && DIST_FALLBACK_UNAVAILABLE=$1 DIST_CI_UNAVAILABLE=$1 DIST_REPORT=$HOME "$2" '-test.run=^TestExplore$/plan' && cat "$HOME"/*.json`
 			return run(t, "-hide=/dev/fuse", "-deny=create", "/bin/sh", "-c", script, dir, policy, suite)
 		}
@@ -85,7 +86,7 @@ func TestFusermount(t *testing.T) {
 	})
 	t.Run("doctor", func(t *testing.T) {
 		t.Parallel()
-		r := run(t, path(t, Distkit), "doctor")
+		r := run(t, path(t, e2e.Distkit), "doctor")
 		if wrong := r.Wrong(`ok +disks .*\n +mounted with fusermount3, because .*permission denied`); wrong != nil {
 			t.Errorf("%s\n%s", wrong, &r.Out)
 		}

@@ -1,13 +1,14 @@
-package e2e
+package e2e_test
 
 import (
 	"strings"
 	"testing"
 
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
-var kinds = Tests("testdata/kinds")
+var kinds = e2e.Tests("testdata/kinds")
 
 // TestKinds observes every kind of fault with each backend, and in pods. engines/docker does the
 // same in containers.
@@ -15,20 +16,20 @@ func TestKinds(t *testing.T) {
 	t.Parallel()
 	t.Run("links", func(t *testing.T) {
 		t.Parallel()
-		out := NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`, `!not covered.*keep-alives`)
+		out := e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`, `!not covered.*keep-alives`)
 		wantDialLimitOnce(t, out)
 	})
 	t.Run("namespaces", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		t.Parallel()
 		needNamespaces(t)
-		out := NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`, `not covered.*keep-alives`)
+		out := e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`, `not covered.*keep-alives`)
 		wantDialLimitOnce(t, out)
 	})
 	t.Run("pods", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		t.Parallel()
-		out := inPods(t, NewRun(t, kinds, "DIST_NETWORK_FAULTS=auto", "-test.v", "-place=pod")).Check(t, 0, `dist.backend kubernetes`, `!SKIP`, `not covered.*keep-alives`)
+		out := inPods(t, e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=auto", "-test.v", "-place=pod")).Check(t, 0, `dist.backend kubernetes`, `!SKIP`, `not covered.*keep-alives`)
 		wantDialLimitOnce(t, out)
 	})
 }
@@ -36,7 +37,7 @@ func TestKinds(t *testing.T) {
 // wantDialLimitOnce checks the log of a test with several faults that miss dials.
 func wantDialLimitOnce(t *testing.T, out string) {
 	t.Helper()
-	log := Said(t, out, "TestDials")
+	log := e2e.Said(t, out, "TestDials")
 	if n := strings.Count(log, "dist: this fault does not slow or block a dial"); n != 1 {
 		t.Errorf("the log says %d times that dials are not slow, want once:\n%s", n, log)
 	}

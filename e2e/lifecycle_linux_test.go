@@ -1,4 +1,4 @@
-package e2e
+package e2e_test
 
 import (
 	"os"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // TestLifecycle checks which exits and late failures fail a test, and what lasts through restarts.
@@ -39,7 +40,7 @@ func TestLifecycle(t *testing.T) {
 	} {
 		t.Run(strings.TrimSpace(test.run+" "+test.needs), func(t *testing.T) {
 			t.Parallel()
-			r := NewRun(t, Programs, test.env, "-test.run=^Test"+test.run+"$", "-test.v")
+			r := e2e.NewRun(t, e2e.Programs, test.env, "-test.run=^Test"+test.run+"$", "-test.v")
 			switch test.needs {
 			case "pods":
 				inPods(t, r)

@@ -1,4 +1,4 @@
-package e2e
+package e2e_test
 
 import (
 	"bufio"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/network/namespaces"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // needNamespaces skips a test where nodes can have no networks of their own, unless
@@ -37,7 +38,7 @@ func TestNetworkOfPrograms(t *testing.T) {
 			if by == "namespaces" {
 				needNamespaces(t)
 			}
-			NewRun(t, Programs, "DIST_NETWORK_FAULTS="+by, "-test.run=^TestNetwork(Cut|Isolated|OneWay|Reset|Sever|Data)$", "-test.v").Check(t, 0,
+			e2e.NewRun(t, e2e.Programs, "DIST_NETWORK_FAULTS="+by, "-test.run=^TestNetwork(Cut|Isolated|OneWay|Reset|Sever|Data)$", "-test.v").Check(t, 0,
 				`--- PASS: TestNetworkCut`, `--- PASS: TestNetworkIsolated`, `--- PASS: TestNetworkOneWay`, `--- PASS: TestNetworkReset`, `--- PASS: TestNetworkSever`, `--- PASS: TestNetworkData`,
 				`network faults by `+by)
 		})
@@ -84,22 +85,22 @@ func TestHostPorts(t *testing.T) {
 	env := fmt.Sprintf("DIST_NETWORK_HOST_PORTS=[%s,%d] HOST_THERE=%s HOST_NOBODY=%s ", port, nobody.LocalAddr().(*net.UDPAddr).Port, there, nobody.LocalAddr())
 	for _, test := range []struct {
 		name   string
-		of     *Binary
+		of     *e2e.Binary
 		env    string
 		status int
 		want   []string
 	}{
-		{"nodes of the test binary", Suite, env + "DIST_NETWORK_FAULTS=namespaces", 0, []string{`network faults by namespaces`}},
-		{"programs", Programs, env + "DIST_NETWORK_FAULTS=namespaces", 0, []string{`network faults by namespaces`}},
-		{"nodes of the test binary, by links", Suite, env + "DIST_NETWORK_FAULTS=links", 0, []string{`network faults by links`}},
-		{"programs, by links", Programs, env + "DIST_NETWORK_FAULTS=links", 0, []string{`network faults by links`}},
-		{"not asked for", Suite, "DIST_NETWORK_FAULTS=namespaces HOST_THERE=" + there, 1, []string{`connection refused`}},
-		{"no port", Suite, "DIST_NETWORK_FAULTS=namespaces DIST_NETWORK_HOST_PORTS=[0] HOST_THERE=" + there, 1,
+		{"nodes of the test binary", e2e.Suite, env + "DIST_NETWORK_FAULTS=namespaces", 0, []string{`network faults by namespaces`}},
+		{"programs", e2e.Programs, env + "DIST_NETWORK_FAULTS=namespaces", 0, []string{`network faults by namespaces`}},
+		{"nodes of the test binary, by links", e2e.Suite, env + "DIST_NETWORK_FAULTS=links", 0, []string{`network faults by links`}},
+		{"programs, by links", e2e.Programs, env + "DIST_NETWORK_FAULTS=links", 0, []string{`network faults by links`}},
+		{"not asked for", e2e.Suite, "DIST_NETWORK_FAULTS=namespaces HOST_THERE=" + there, 1, []string{`connection refused`}},
+		{"no port", e2e.Suite, "DIST_NETWORK_FAULTS=namespaces DIST_NETWORK_HOST_PORTS=[0] HOST_THERE=" + there, 1,
 			[]string{`DIST-CONFIG-INVALID`, `DIST_NETWORK_HOST_PORTS has an element 1 that is 0; it must be an integer from 1 to 65535`}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			NewRun(t, test.of, test.env, "-test.run=^TestNetworkHost$", "-test.v").Check(t, test.status, test.want...)
+			e2e.NewRun(t, test.of, test.env, "-test.run=^TestNetworkHost$", "-test.v").Check(t, test.status, test.want...)
 		})
 	}
 }
@@ -118,24 +119,24 @@ func TestAutoFaults(t *testing.T) {
 	if out, err := probe.CombinedOutput(); err != nil {
 		t.Skipf("what cannot be had here cannot be taken away: %v\n%s", err, out)
 	}
-	run := func(t *testing.T, of *Binary, script, tests string) *Run {
+	run := func(t *testing.T, of *e2e.Binary, script, tests string) *e2e.Run {
 		bin, err := of.Path()
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := Prepare(t, "DIST_NETWORK_FAULTS=auto", within(script+as, bin, "-test.run=^"+tests+"$", "-test.v"))
+		r := e2e.Prepare(t, "DIST_NETWORK_FAULTS=auto", within(script+as, bin, "-test.run=^"+tests+"$", "-test.v"))
 		r.Cmd.Dir = of.Dir()
 		return r
 	}
 	t.Run("namespaces", func(t *testing.T) {
 		needNamespaces(t)
 		const told = `network faults by namespaces \(links: it cannot be found out here which process a connection comes from\)`
-		run(t, Programs, noLinks, "TestNetwork(Cut|Isolated)").Check(t, 0, told, `--- PASS: TestNetworkCut `, `--- PASS: TestNetworkIsolated `)
-		run(t, Suite, noLinks, "TestNetworkSeen").Check(t, 0, told)
+		run(t, e2e.Programs, noLinks, "TestNetwork(Cut|Isolated)").Check(t, 0, told, `--- PASS: TestNetworkCut `, `--- PASS: TestNetworkIsolated `)
+		run(t, e2e.Suite, noLinks, "TestNetworkSeen").Check(t, 0, told)
 	})
 	t.Run("nothing", func(t *testing.T) {
 		const none = "echo 0 >/proc/sys/user/max_net_namespaces && "
-		run(t, Programs, none+noLinks, "TestNetworkCut").Check(t, 1,
+		run(t, e2e.Programs, none+noLinks, "TestNetworkCut").Check(t, 1,
 			`!network faults by`, `partition .*: a fault between nodes is unsupported here: .*"namespaces", and no networks could be made for them: .*no space left on device.*; nor by links: it cannot be found out here which process a connection comes from`)
 	})
 }

@@ -1,12 +1,13 @@
 //go:build linux
 
-package e2e
+package e2e_test
 
 import (
 	"fmt"
 	"testing"
 
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // TestQuota: parallel tests keep to max_nodes_on_machine, and exceed it only to get out of a deadlock.
@@ -25,7 +26,7 @@ func TestQuota(t *testing.T) {
 	} {
 		t.Run(test.run, func(t *testing.T) {
 			t.Parallel()
-			NewRun(t, Programs, fmt.Sprint("DIST_RESOURCES_MAX_NODES_ON_MACHINE=", test.quota),
+			e2e.NewRun(t, e2e.Programs, fmt.Sprint("DIST_RESOURCES_MAX_NODES_ON_MACHINE=", test.quota),
 				"-test.v", "-test.timeout=3m", "-test.run=^Test"+test.run, fmt.Sprint("-test.parallel=", test.parallel)).Check(t, test.status, test.want...)
 		})
 	}

@@ -1,11 +1,12 @@
 //go:build linux
 
-package e2e
+package e2e_test
 
 import (
 	"testing"
 
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 func TestPlainTestsFindNoLeaks(t *testing.T) {
@@ -13,13 +14,13 @@ func TestPlainTestsFindNoLeaks(t *testing.T) {
 	// Not parallel: goleak waits for less than half a second.
 	t.Run("in order", func(t *testing.T) {
 		// What needs no goroutines is still kept, across the plain tests.
-		NewRun(t, Plain, "", "-test.v", "-test.timeout=3m").Check(t, 0,
+		e2e.NewRun(t, e2e.Plain, "", "-test.v", "-test.timeout=3m").Check(t, 0,
 			`TestReuseAgain dist.outcome reuse`, `TestProgramKilled dist.outcome reuse`, `PASS: TestOwnCheck`)
 	})
 	t.Run("shuffled", func(t *testing.T) {
-		NewRun(t, Plain, "", "-test.timeout=3m", "-test.shuffle=on", times("-test.count=%d", 2)).Check(t, 0)
+		e2e.NewRun(t, e2e.Plain, "", "-test.timeout=3m", "-test.shuffle=on", times("-test.count=%d", 2)).Check(t, 0)
 	})
 	t.Run("while nodes start", func(t *testing.T) {
-		NewRun(t, Plain, "PLAIN_SLOW_NODES=1", "-test.v", "-test.timeout=3m", "-test.run=TestFirst|TestNever").Check(t, 0, `PASS: TestFirst`)
+		e2e.NewRun(t, e2e.Plain, "PLAIN_SLOW_NODES=1", "-test.v", "-test.timeout=3m", "-test.run=TestFirst|TestNever").Check(t, 0, `PASS: TestFirst`)
 	})
 }

@@ -1,4 +1,4 @@
-package e2e
+package e2e_test
 
 import (
 	"bytes"
@@ -15,17 +15,18 @@ import (
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 	"github.com/distkit/dist/internal/testenv/podstory"
 )
 
 // inPods makes the nodes of a run start in pods.
-func inPods(t *testing.T, r *Run) *Run {
+func inPods(t *testing.T, r *e2e.Run) *e2e.Run {
 	t.Helper()
 	needNamespaces(t)
 	if _, err := exec.LookPath("ip"); err != nil {
 		t.Skipf("the pods of this test need ip, of iproute2: %v", err)
 	}
-	path, err := Pods.Path()
+	path, err := e2e.Pods.Path()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,22 +40,22 @@ func TestPods(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name string
-		of   *Binary
+		of   *e2e.Binary
 		env  string
 		run  string
 		want []string
 	}{
-		{"nodes of the test binary", Suite, "", "Three|Two|NodeLeavesAndIsMissed|Methods|Datagrams", []string{`dist.backend kubernetes`, `PASS: TestThree`, `!pid`}},
-		{"programs", Programs, "", "Call|Args|Again|Prepared1|UpgradeTakenBack|Mixed|Waits", []string{`PASS: TestPrepared1`, `PASS: TestMixed`}},
-		{"faults of networks", Programs, "", "Network(Cut|OneWay|Reset|Sever|Data)|Datagrams", []string{`PASS: TestNetworkCut`, `PASS: TestDatagrams`}},
-		{"several nodes in a pod", Programs, "DIST_KUBERNETES_PODS=2", "Network(Cut|Reset)", []string{`PASS: TestNetworkCut`}},
-		{"Replace", Tests("e2e/damage"), "", "Replace", []string{`PASS: TestReplace`}},
-		{"Serve", Tests("e2e/serve"), "", "Restarts.*|Lifetime|Try", []string{`dist.backend kubernetes`, `PASS: TestRestarts/schedule`, `PASS: TestRestartsBySearch`}},
-		{"failpoints", Programs, "", "Failpoint(s|Schedule|Left)", []string{`PASS: TestFailpoints`}},
+		{"nodes of the test binary", e2e.Suite, "", "Three|Two|NodeLeavesAndIsMissed|Methods|Datagrams", []string{`dist.backend kubernetes`, `PASS: TestThree`, `!pid`}},
+		{"programs", e2e.Programs, "", "Call|Args|Again|Prepared1|UpgradeTakenBack|Mixed|Waits", []string{`PASS: TestPrepared1`, `PASS: TestMixed`}},
+		{"faults of networks", e2e.Programs, "", "Network(Cut|OneWay|Reset|Sever|Data)|Datagrams", []string{`PASS: TestNetworkCut`, `PASS: TestDatagrams`}},
+		{"several nodes in a pod", e2e.Programs, "DIST_KUBERNETES_PODS=2", "Network(Cut|Reset)", []string{`PASS: TestNetworkCut`}},
+		{"Replace", e2e.Tests("e2e/damage"), "", "Replace", []string{`PASS: TestReplace`}},
+		{"Serve", e2e.Tests("e2e/serve"), "", "Restarts.*|Lifetime|Try", []string{`dist.backend kubernetes`, `PASS: TestRestarts/schedule`, `PASS: TestRestartsBySearch`}},
+		{"failpoints", e2e.Programs, "", "Failpoint(s|Schedule|Left)", []string{`PASS: TestFailpoints`}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			inPods(t, NewRun(t, test.of, test.env, "-test.run=^Test("+test.run+")$", "-test.v")).Check(t, 0, test.want...)
+			inPods(t, e2e.NewRun(t, test.of, test.env, "-test.run=^Test("+test.run+")$", "-test.v")).Check(t, 0, test.want...)
 		})
 	}
 }
@@ -67,10 +68,10 @@ func TestPodsEnd(t *testing.T) {
 	for _, name := range []string{"test binary", "both"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := inPods(t, NewRun(t, Suite, "", "-test.run=Hang"))
+			r := inPods(t, e2e.NewRun(t, e2e.Suite, "", "-test.run=Hang"))
 			r.Start(t)
-			r.told(t)
-			pods := r.inPods(t)
+			toldBy(t, r)
+			pods := podsOf(t, r)
 			if len(pods) < 9 { // three agents, three nodes, and a process that each has started
 				t.Errorf("there are %d processes in pods", len(pods))
 			}
@@ -83,9 +84,9 @@ func TestPodsEnd(t *testing.T) {
 			for _, pid := range killed {
 				syscall.Kill(pid, syscall.SIGKILL)
 			}
-			for deadline := time.Now().Add(time.Minute); len(r.inPods(t)) > 0; time.Sleep(time.Millisecond) {
+			for deadline := time.Now().Add(time.Minute); len(podsOf(t, r)) > 0; time.Sleep(time.Millisecond) {
 				if time.Now().After(deadline) {
-					t.Fatalf("still there after a minute: %d", r.inPods(t))
+					t.Fatalf("still there after a minute: %d", podsOf(t, r))
 				}
 			}
 			r.Clean(t)
@@ -96,18 +97,18 @@ func TestPodsEnd(t *testing.T) {
 // TestPodsLost makes pods disappear during a call to one of their nodes.
 func TestPodsLost(t *testing.T) {
 	t.Parallel()
-	r := inPods(t, NewRun(t, Suite, "", "-test.run=Lost"))
+	r := inPods(t, e2e.NewRun(t, e2e.Suite, "", "-test.run=Lost"))
 	r.Start(t)
-	r.told(t)
-	for _, pid := range r.inPods(t) {
+	toldBy(t, r)
+	for _, pid := range podsOf(t, r) {
 		syscall.Kill(pid, syscall.SIGKILL)
 	}
 	r.Cmd.Wait()
 	r.CheckEnded(t, 1, `the pod of node-1 is gone   \[DIST-NODE-POD-GONE\]\n +cause: +local-\d: its program has ended: signal: killed`, `!MiB`)
 }
 
-// inPods returns the processes of the run that are in pods.
-func (r *Run) inPods(t *testing.T) (pids []int) {
+// podsOf returns the processes of the run that are in pods.
+func podsOf(t *testing.T, r *e2e.Run) (pids []int) {
 	t.Helper()
 	all, err := host.PIDs()
 	if err != nil {
@@ -131,7 +132,7 @@ func TestPodsEnvironment(t *testing.T) {
 	const warning = `look like secrets are sent to the pods: [^;]*`
 	t.Run("all", func(t *testing.T) {
 		t.Parallel()
-		out := inPods(t, NewRun(t, Programs, env, "-test.run=^TestEnvironment$", "-test.v", "-test.count=2")).Check(t, 0,
+		out := inPods(t, e2e.NewRun(t, e2e.Programs, env, "-test.run=^TestEnvironment$", "-test.v", "-test.count=2")).Check(t, 0,
 			`node sees <blue,hunter2>`, `command sees <blue,hunter2,>`, `command sees <blue,hunter2,copied-1>`,
 			warning+`CI_TOKEN[^=]*pass_env`, "!"+warning+`(APP_COLOUR|hunter2)`)
 		if n := strings.Count(out, " CI_TOKEN"); n != 1 {
@@ -140,7 +141,7 @@ func TestPodsEnvironment(t *testing.T) {
 	})
 	t.Run("pass_env", func(t *testing.T) {
 		t.Parallel()
-		inPods(t, NewRun(t, Programs, env+"DIST_KUBERNETES_PASS_ENV=APP_*", "-test.run=^TestEnvironment$", "-test.v")).Check(t, 0,
+		inPods(t, e2e.NewRun(t, e2e.Programs, env+"DIST_KUBERNETES_PASS_ENV=APP_*", "-test.run=^TestEnvironment$", "-test.v")).Check(t, 0,
 			`node sees <blue,>`, `command sees <blue,,>`, `command sees <blue,,copied-1>`, `!hunter2`, "!"+warning)
 	})
 }
@@ -153,8 +154,8 @@ func TestSearchInPods(t *testing.T) {
 	if slices.Contains(gobuild.OwnFlags("").Env, "CGO_ENABLED=1") {
 		cgo = "CGO_ENABLED=1"
 	}
-	r := inPods(t, NewRun(t, Distkit, cgo))
-	podstory.Run(t, r.Cmd.Path, root(), filepath.Join(testenv.StableDir(t, "search-in-pods"), "a project"), podstory.Cluster{
+	r := inPods(t, e2e.NewRun(t, e2e.Distkit, cgo))
+	podstory.Run(t, r.Cmd.Path, e2e.Root(), filepath.Join(testenv.StableDir(t, "search-in-pods"), "a project"), podstory.Cluster{
 		Env: append(r.Cmd.Env, "DIST_CLUSTER_ENGINE=process"),
 		Pods: func() (agents []string) {
 			processes, _ := os.ReadDir("/proc")

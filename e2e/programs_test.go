@@ -1,6 +1,6 @@
 //go:build linux
 
-package e2e
+package e2e_test
 
 import (
 	"bufio"
@@ -15,13 +15,14 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // TestPrograms runs the tests of testdata/programs, whose nodes run a program.
 func TestPrograms(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	if _, err := Programs.Path(); err != nil {
+	if _, err := e2e.Programs.Path(); err != nil {
 		t.Fatal(err)
 	}
 	const good = "^Test(Again|Starts|Fresh.|Shared[12]|Faults|Call|Mixed|Dir)$"
@@ -118,7 +119,7 @@ func TestPrograms(t *testing.T) {
 			}
 			// Tests that share wait for each other, also with GOMAXPROCS=1.
 			args := append([]string{"-test.parallel=2"}, test.args...)
-			NewRun(t, Programs, test.env, args...).Check(t, test.status, test.want...)
+			e2e.NewRun(t, e2e.Programs, test.env, args...).Check(t, test.status, test.want...)
 		})
 	}
 }
@@ -152,16 +153,16 @@ func TestProgramFallbacks(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			NewRun(t, Programs, "PROGRAMS_FLAKY="+t.TempDir()+":"+test.flaky+" "+test.env, test.args...).Check(t, test.status, test.want...)
+			e2e.NewRun(t, e2e.Programs, "PROGRAMS_FLAKY="+t.TempDir()+":"+test.flaky+" "+test.env, test.args...).Check(t, test.status, test.want...)
 		})
 	}
 }
 
 // TestProgramKilled shows that nothing is left of a program's nodes.
 func TestProgramKilled(t *testing.T) {
-	r := NewRun(t, Programs, "", "-test.run=Hang", "-test.v")
+	r := e2e.NewRun(t, e2e.Programs, "", "-test.run=Hang", "-test.v")
 	r.Start(t)
-	pids, fds := r.watched(t)
+	pids, fds := watch(t, r)
 	r.Cmd.Process.Kill()
 	allGone(t, pids, fds)
 	r.Clean(t)
@@ -170,7 +171,7 @@ func TestProgramKilled(t *testing.T) {
 // TestAttach has tests use a cluster that somebody else runs.
 func TestAttach(t *testing.T) {
 	testenv.NeedExtended(t)
-	bin, err := command("testdata/programs/server").Path()
+	bin, err := e2e.SharedCommand("testdata/programs/server").Path()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -194,10 +195,10 @@ func TestAttach(t *testing.T) {
 		nodes = append(nodes, fmt.Sprintf(`{kv=%q}`, addr))
 	}
 	env := "DIST_ATTACH_OUTSIDE_NODES=[" + strings.Join(nodes, ",") + "]"
-	NewRun(t, Programs, env, "-test.run=Attached$", "-test.v").Check(t, 0, `cluster outside: .*is already running`)
-	NewRun(t, Programs, env+" DIST_CLUSTER_MODE=manual", "-test.run=Attached$").Check(t, 0)
-	NewRun(t, Programs, env, "-test.run=AttachedFault").Check(t, 1, `kill node-1: the node belongs to the attached cluster outside`)
-	NewRun(t, Programs, env, "-test.run=AttachedNoPort").Check(t, 1, `Cluster.Addrs\("raft"\): \[attach\.outside\] of distributed\.toml has no address for this port`)
+	e2e.NewRun(t, e2e.Programs, env, "-test.run=Attached$", "-test.v").Check(t, 0, `cluster outside: .*is already running`)
+	e2e.NewRun(t, e2e.Programs, env+" DIST_CLUSTER_MODE=manual", "-test.run=Attached$").Check(t, 0)
+	e2e.NewRun(t, e2e.Programs, env, "-test.run=AttachedFault").Check(t, 1, `kill node-1: the node belongs to the attached cluster outside`)
+	e2e.NewRun(t, e2e.Programs, env, "-test.run=AttachedNoPort").Check(t, 1, `Cluster.Addrs\("raft"\): \[attach\.outside\] of distributed\.toml has no address for this port`)
 }
 
 // TestEditProgram shows that a program is an input of the tests that use it, and
@@ -206,7 +207,7 @@ func TestEditProgram(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "a module")
-	if err := os.CopyFS(dir, os.DirFS(Programs.Dir())); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(e2e.Programs.Dir())); err != nil {
 		t.Fatal(err)
 	}
 	read := func(name ...string) string {
@@ -231,7 +232,7 @@ func TestEditProgram(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	gomod, gosum, err := testenv.Module("example.com/programs", root())
+	gomod, gosum, err := testenv.Module("example.com/programs", e2e.Root())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -247,7 +248,7 @@ func TestEditProgram(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "a.test") // which is linked again only where it changes
 	test := func(status int, want ...string) {
 		t.Helper()
-		r := Prepare(t, "GOWORK=off DIST_FALLBACK_UNAVAILABLE=skip DIST_PROGRAM_KV_INPUTS=$GOFLAGS", exec.Command("go", "test", "-vet=off", "-o="+binary, "-run=Starts", "."))
+		r := e2e.Prepare(t, "GOWORK=off DIST_FALLBACK_UNAVAILABLE=skip DIST_PROGRAM_KV_INPUTS=$GOFLAGS", exec.Command("go", "test", "-vet=off", "-o="+binary, "-run=Starts", "."))
 		r.Cmd.Dir = dir
 		r.Cmd.Env = append(r.Cmd.Env, "XDG_CACHE_HOME="+cache, "TMPDIR="+tmp)
 		r.Cache, r.Tmp = cache, tmp

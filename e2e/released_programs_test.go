@@ -1,6 +1,6 @@
 //go:build linux
 
-package e2e
+package e2e_test
 
 import (
 	"errors"
@@ -18,8 +18,9 @@ import (
 	"golang.org/x/mod/modfile"
 	"golang.org/x/tools/txtar"
 
-	"github.com/distkit/dist/internal/disk/volume"
+	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // userModule is the module path that the bootstraps in programs.txtar name.
@@ -31,7 +32,7 @@ func TestReleasedPrograms(t *testing.T) {
 	t.Parallel()
 	archive := txtar.Parse([]byte(readReleased(t, latest+"programs.txtar")))
 	dir := writeUserModule(t, archive)
-	inModule := func(r *Run) *Run {
+	inModule := func(r *e2e.Run) *e2e.Run {
 		r.Cmd.Dir = dir
 		// No flag changes how packages are compiled, or dist would be compiled a second time.
 		r.Cmd.Env = append(r.Cmd.Env, "GOWORK=off", "GOFLAGS=-mod=mod -buildvcs=false -ldflags=-s", testenv.LazyGC)
@@ -61,7 +62,7 @@ func TestReleasedPrograms(t *testing.T) {
 				}
 			}
 			skip := "-skip=^(" + strings.Join(skipped, "|") + ")$"
-			r := inModule(Prepare(t, "DIST_SEED=1", exec.Command("go", "test", "-v", "-count=1", "-vet=off", skip, "./"+pkg)))
+			r := inModule(e2e.Prepare(t, "DIST_SEED=1", exec.Command("go", "test", "-v", "-count=1", "-vet=off", skip, "./"+pkg)))
 			// Under root, PostgreSQL runs as another user, who has to reach the node's directory.
 			if err := errors.Join(os.Chmod(filepath.Dir(r.Tmp), 0o711), os.Chmod(r.Tmp, 0o711)); err != nil {
 				t.Fatal(err)
@@ -70,12 +71,12 @@ func TestReleasedPrograms(t *testing.T) {
 		})
 	}
 	t.Run("bootstraps are current", func(t *testing.T) {
-		inModule(NewRun(t, Distgen, "", "-diff", "./...")).Check(t, 0)
+		inModule(e2e.NewRun(t, e2e.Distgen, "", "-diff", "./...")).Check(t, 0)
 		tool, err := distvet.Path()
 		if err != nil {
 			t.Fatal(err)
 		}
-		inModule(Prepare(t, "", exec.Command("go", "vet", "-vettool="+tool, "./..."))).Check(t, 0)
+		inModule(e2e.Prepare(t, "", exec.Command("go", "vet", "-vettool="+tool, "./..."))).Check(t, 0)
 	})
 }
 
@@ -110,11 +111,11 @@ func writeUserModule(t *testing.T, archive *txtar.Archive) string {
 			t.Fatal(err)
 		}
 	}
-	gomod, gosum, err := testenv.Module(userModule, root())
+	gomod, gosum, err := testenv.Module(userModule, e2e.Root())
 	check(err)
 	own, err := modfile.Parse("go.mod", gomod, nil)
 	check(err)
-	text, err := os.ReadFile(filepath.Join(root(), "examples/go.mod"))
+	text, err := os.ReadFile(filepath.Join(e2e.Root(), "examples/go.mod"))
 	check(err)
 	examples, err := modfile.Parse("examples/go.mod", text, nil)
 	check(err)
@@ -123,7 +124,7 @@ func writeUserModule(t *testing.T, archive *txtar.Archive) string {
 			gomod = fmt.Appendf(gomod, "require %s %s\n", r.Mod.Path, r.Mod.Version)
 		}
 	}
-	sums, err := os.ReadFile(filepath.Join(root(), "examples/go.sum"))
+	sums, err := os.ReadFile(filepath.Join(e2e.Root(), "examples/go.sum"))
 	check(err)
 
 	files, err := txtar.FS(archive)

@@ -1,6 +1,6 @@
 //go:build linux
 
-package e2e
+package e2e_test
 
 import (
 	"compress/gzip"
@@ -25,6 +25,7 @@ import (
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 
 	// The test cache does not see what the go command builds for tests.
 	_ "github.com/distkit/dist/internal/report"
@@ -35,10 +36,10 @@ import (
 const latest = "6a951742/"
 
 // distvet is built only for the tests of released files.
-var distvet = Command("cmd/distvet")
+var distvet = e2e.Command("cmd/distvet")
 
 // released is a file that was written for an earlier release.
-func released(name string) string { return filepath.Join(root(), "testdata/released", name) }
+func released(name string) string { return filepath.Join(e2e.Root(), "testdata/released", name) }
 
 func readReleased(t *testing.T, name string) string {
 	t.Helper()
@@ -54,26 +55,26 @@ func TestReleasedFirstPlan(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	const replay = "-test.run=TestKeeps/aa2b8955"
-	register := Tests("testdata/released/34bc0cf8/register")
-	NewRun(t, register, "", replay).Check(t, 1, `the saved plan fails`, `the value is lost`)
-	NewRun(t, register, "FIXED=1", replay, "-test.v").Check(t, 0, `replayed testdata`, `hits: kill`)
+	register := e2e.Tests("testdata/released/34bc0cf8/register")
+	e2e.NewRun(t, register, "", replay).Check(t, 1, `the saved plan fails`, `the value is lost`)
+	e2e.NewRun(t, register, "FIXED=1", replay, "-test.v").Check(t, 0, `replayed testdata`, `hits: kill`)
 }
 
 // replayEnv makes a replay save nothing, and run all its tries at once.
 const replayEnv = "DIST_EXPLORE_SHRINK=0 DIST_EXPLORE_PARALLEL=3 "
 
 // replayReleased checks that a saved plan reproduces its failure, and that it passes with the given hits once the bug is fixed.
-func replayReleased(t *testing.T, search *Binary, env, plan, hits string, failure ...string) {
+func replayReleased(t *testing.T, search *e2e.Binary, env, plan, hits string, failure ...string) {
 	t.Helper()
-	NewRun(t, search, env, "-test.run="+plan).Check(t, 1, append(failure, `the saved plan fails`)...)
-	NewRun(t, search, env+" FIXED=1", "-test.run="+plan, "-test.v").Check(t, 0, `--- PASS: `+plan, hits)
+	e2e.NewRun(t, search, env, "-test.run="+plan).Check(t, 1, append(failure, `the saved plan fails`)...)
+	e2e.NewRun(t, search, env+" FIXED=1", "-test.run="+plan, "-test.v").Check(t, 0, `--- PASS: `+plan, hits)
 }
 
 // The plans of d7a71d89 mean what they meant.
 func TestReleasedPlans(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	search := Tests("testdata/released/d7a71d89/search")
+	search := e2e.Tests("testdata/released/d7a71d89/search")
 	t.Run("action", func(t *testing.T) {
 		t.Parallel()
 		replayReleased(t, search, replayEnv, "TestAction/4b916d1f", `hits: tidy 6\n`, `node-1 has lost its value: <nil>`)
@@ -89,9 +90,9 @@ func TestReleasedPlans(t *testing.T) {
 	})
 	t.Run("known", func(t *testing.T) {
 		t.Parallel()
-		NewRun(t, search, replayEnv, "-test.run=TestKnown", "-test.v").Check(t, 0,
+		e2e.NewRun(t, search, replayEnv, "-test.run=TestKnown", "-test.v").Check(t, 0,
 			`--- SKIP: TestKnown/0d5b3f2b`, `a restart trips over the lock file`, `1 trial hit a known failure`)
-		NewRun(t, search, replayEnv+"OTHER=1", "-test.run=TestKnown").Check(t, 1, `the index is corrupt`)
+		e2e.NewRun(t, search, replayEnv+"OTHER=1", "-test.run=TestKnown").Check(t, 1, `the index is corrupt`)
 	})
 }
 
@@ -99,7 +100,7 @@ func TestReleasedPlans(t *testing.T) {
 func TestReleasedPlansWithStatements(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	search := Tests("testdata/released/9bd9a933/search")
+	search := e2e.Tests("testdata/released/9bd9a933/search")
 	t.Run("choice", func(t *testing.T) {
 		t.Parallel()
 		replayReleased(t, search, replayEnv, "TestChoice/7e51a944", `hits: kill 3, restart 3\n`, `the value is not in its memory`)
@@ -107,9 +108,9 @@ func TestReleasedPlansWithStatements(t *testing.T) {
 	t.Run("known", func(t *testing.T) {
 		t.Parallel()
 		const replay = "-test.run=TestKnown/06c10420"
-		NewRun(t, search, replayEnv, replay, "-test.v").Check(t, 0, `--- SKIP: TestKnown/06c10420`, `a restart trips over the lock file`)
+		e2e.NewRun(t, search, replayEnv, replay, "-test.v").Check(t, 0, `--- SKIP: TestKnown/06c10420`, `a restart trips over the lock file`)
 		// The mark does not cover a panic with the same message, in the same function, at another statement.
-		NewRun(t, search, replayEnv+"OTHER=1", replay).Check(t, 1, `--- FAIL: TestKnown/06c10420`, `search_test.go:57`)
+		e2e.NewRun(t, search, replayEnv+"OTHER=1", replay).Check(t, 1, `--- FAIL: TestKnown/06c10420`, `search_test.go:57`)
 	})
 }
 
@@ -163,7 +164,7 @@ func TestReleasedShard(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	merge := NewRun(t, Distkit, "GITHUB_STEP_SUMMARY=", "merge", "-o", t.TempDir(), released("9bd9a933/shard"))
+	merge := e2e.NewRun(t, e2e.Distkit, "GITHUB_STEP_SUMMARY=", "merge", "-o", t.TempDir(), released("9bd9a933/shard"))
 	merge.Cmd.Dir = module
 	merge.Check(t, 1, `TestChoice: 3 trials`, `TestKnown: 11 trials`, `hits: kill 20, restart 20`,
 		`new: TestChoice: search_test.go:46: the value is not in its memory`, `known: TestKnown: a restart trips over the lock file`,
@@ -219,16 +220,16 @@ func TestReleasedFlags(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, command := range []string{"distgen", "distvet", "internal/distkit"} { // for the test cache, too
-		if _, err := os.ReadDir(filepath.Join(root(), "cmd", command)); err != nil {
+		if _, err := os.ReadDir(filepath.Join(e2e.Root(), "cmd", command)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for line := range strings.Lines(readReleased(t, latest+"flags.txt")) {
 		words := strings.Fields(line)
-		command, args := Distkit, append(slices.Clone(words[1:]), "-h") // which is read after all others
+		command, args := e2e.Distkit, append(slices.Clone(words[1:]), "-h") // which is read after all others
 		switch words[0] {
 		case "distgen":
-			command = Distgen
+			command = e2e.Distgen
 		case "distvet":
 			command = distvet
 		}
@@ -239,7 +240,7 @@ func TestReleasedFlags(t *testing.T) {
 				want = append(want, regexp.QuoteMeta(word)+`\b`)
 			}
 		}
-		NewRun(t, command, "", args...).Check(t, 0, want...)
+		e2e.NewRun(t, command, "", args...).Check(t, 0, want...)
 	}
 }
 
@@ -275,8 +276,8 @@ func TestReleasedFiles(t *testing.T) {
 		same(head, rec.Header)
 		same(line, rec.Events[0])
 	}
-	NewRun(t, Distkit, "", "report", "-json", released("run")).Check(t, 0, `"test": "TestLeader",\s+"outcome": "failed"`, `"code": "DIST-NODE-EXIT"`)
-	NewRun(t, Distkit, "", "report", "-o", "-", released("run")).Check(t, 0, `<html`, `TestLeader`)
+	e2e.NewRun(t, e2e.Distkit, "", "report", "-json", released("run")).Check(t, 0, `"test": "TestLeader",\s+"outcome": "failed"`, `"code": "DIST-NODE-EXIT"`)
+	e2e.NewRun(t, e2e.Distkit, "", "report", "-o", "-", released("run")).Check(t, 0, `<html`, `TestLeader`)
 
 	owner := filepath.Join(t.TempDir(), "up.owner")
 	text := readReleased(t, "up.owner")
@@ -343,6 +344,6 @@ func TestReleasedFiles(t *testing.T) {
 		for i := range was {
 			same(was[i], json.RawMessage(is[i]))
 		}
-		NewRun(t, Distkit, "", "check", released(history)).Check(t, 1, verdict...)
+		e2e.NewRun(t, e2e.Distkit, "", "check", released(history)).Check(t, 1, verdict...)
 	}
 }

@@ -1,4 +1,4 @@
-package e2e
+package e2e_test
 
 import (
 	"os"
@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // No name of a host is looked up: neither that of this machine nor "localhost"
@@ -24,9 +25,9 @@ func TestNoNamesAreResolved(t *testing.T) {
 		t.Skipf("needs a mount namespace: %v %s", err, out)
 	}
 	for _, b := range []struct {
-		*Binary
+		*e2e.Binary
 		run string
-	}{{Suite, "-test.run=^Test(Three|Two|Parallel.)$"}, {Programs, "-test.run=Starts|Faults"}} {
+	}{{e2e.Suite, "-test.run=^Test(Three|Two|Parallel.)$"}, {e2e.Programs, "-test.run=Starts|Faults"}} {
 		bin, err := b.Path()
 		if err != nil {
 			t.Fatal(err)
@@ -36,7 +37,7 @@ func TestNoNamesAreResolved(t *testing.T) {
 		done
 		! getent hosts localhost || exit 9
 		exec "$0" "$@"`
-		r := Prepare(t, "", exec.Command(argv[0], append(argv[1:], "sh", "-c", script, bin, b.run)...))
+		r := e2e.Prepare(t, "", exec.Command(argv[0], append(argv[1:], "sh", "-c", script, bin, b.run)...))
 		r.Cmd.Dir = b.Dir()
 		r.Check(t, 0, `PASS`)
 	}
@@ -47,7 +48,7 @@ func TestArtifactsForCI(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "job artifacts")
-	r := NewRun(t, Suite, "CI=true "+stopTimeout, "-test.run=CleanupBlocks")
+	r := e2e.NewRun(t, e2e.Suite, "CI=true "+stopTimeout, "-test.run=CleanupBlocks")
 	r.Cmd.Env = append(r.Cmd.Env, "DIST_ARTIFACTS_DIR="+dir)
 	out := r.Check(t, 1, `DIST-NODE-HUNG`, `all goroutines: `)
 	m := regexp.MustCompile(`all goroutines: (.*)`).FindStringSubmatch(out)

@@ -1,6 +1,6 @@
 //go:build linux
 
-package e2e
+package e2e_test
 
 import (
 	"encoding/json"
@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -25,7 +26,7 @@ const good = "^Test(Plain|Three|Two|Parallel.)$"
 func TestSuite(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	if _, err := Suite.Path(); err != nil {
+	if _, err := e2e.Suite.Path(); err != nil {
 		t.Fatal(err)
 	}
 	for _, test := range []struct {
@@ -113,15 +114,15 @@ func TestSuite(t *testing.T) {
 			if strings.Contains(test.env, "DIST_NETWORK_FAULTS=namespaces") && !strings.Contains(test.env, "DIST_NETWORK_ADDRESSES=ports") {
 				needNamespaces(t)
 			}
-			NewRun(t, Suite, test.env, test.args...).Check(t, test.status, test.want...)
+			e2e.NewRun(t, e2e.Suite, test.env, test.args...).Check(t, test.status, test.want...)
 		})
 	}
 	t.Run("race on a node", func(t *testing.T) {
 		if !manager.RaceEnabled {
 			t.Skip("needs -race")
 		}
-		NewRun(t, Suite, "", "-test.run=^TestRace$").Check(t, 1, `DIST-NODE-RACE`, `WARNING: DATA RACE`, `suite.race`)
-		NewRun(t, Suite, "", "-test.run=RaceThenKill").Check(t, 1, `DIST-NODE-RACE`, `suite.race`)
+		e2e.NewRun(t, e2e.Suite, "", "-test.run=^TestRace$").Check(t, 1, `DIST-NODE-RACE`, `WARNING: DATA RACE`, `suite.race`)
+		e2e.NewRun(t, e2e.Suite, "", "-test.run=RaceThenKill").Check(t, 1, `DIST-NODE-RACE`, `suite.race`)
 	})
 }
 
@@ -156,7 +157,7 @@ func TestFallbacks(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			env := "SUITE_FLAKY=" + t.TempDir() + ":" + test.flaky + " " + test.env
-			NewRun(t, Suite, env, test.args...).Check(t, test.status, test.want...)
+			e2e.NewRun(t, e2e.Suite, env, test.args...).Check(t, test.status, test.want...)
 		})
 	}
 }
@@ -167,7 +168,7 @@ func TestKilledAtTheEnd(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	count := 10 * *repeat
-	out := NewRun(t, Suite, "", "-test.run=KilledAtTheEnd", "-test.v", fmt.Sprintf("-test.count=%d", count)).Check(t, 1, `DIST-NODE-EXIT-UNNOTICED`, `signal: killed`)
+	out := e2e.NewRun(t, e2e.Suite, "", "-test.run=KilledAtTheEnd", "-test.v", fmt.Sprintf("-test.count=%d", count)).Check(t, 1, `DIST-NODE-EXIT-UNNOTICED`, `signal: killed`)
 	// Where the node is slow to kill itself, it has stopped before.
 	if n := strings.Count(out, "--- FAIL: TestKilledAtTheEnd"); n < count/2 {
 		t.Errorf("%d of %d failed\n%s", n, count, out)
@@ -180,7 +181,7 @@ func TestKilledBeforeRestart(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	count := 5 * *repeat
-	out := NewRun(t, Suite, "", "-test.run=KilledBeforeRestart", "-test.v", fmt.Sprintf("-test.count=%d", count)).Check(t, 1, `DIST-NODE-EXIT-UNNOTICED`, `signal: killed`)
+	out := e2e.NewRun(t, e2e.Suite, "", "-test.run=KilledBeforeRestart", "-test.v", fmt.Sprintf("-test.count=%d", count)).Check(t, 1, `DIST-NODE-EXIT-UNNOTICED`, `signal: killed`)
 	if n := strings.Count(out, "--- FAIL: TestKilledBeforeRestart"); n != count {
 		t.Errorf("%d of %d failed\n%s", n, count, out)
 	}
@@ -202,7 +203,7 @@ func TestToldOnce(t *testing.T) {
 		{"some skipped", "DIST_CLUSTER_MAX_NODES=2", []string{"-test.run=TooLarge|Optional", "-test.count=2", "-test.v"}, 1, 1, 3},
 		{"bad configuration", "DIST_CLUSTER_MAX_NODES=many", []string{"-test.run=" + good}, 1, 1, 4},
 	} {
-		out := NewRun(t, Suite, test.env, test.args...).Check(t, test.status)
+		out := e2e.NewRun(t, e2e.Suite, test.env, test.args...).Check(t, test.status)
 		whole, short := strings.Count(out, "remedy: "), strings.Count(out, "full diagnosis: see Test")
 		if whole != test.whole || short != test.short {
 			t.Errorf("%s: %d tell all, %d refer to them, want %d and %d\n%s", test.name, whole, short, test.whole, test.short, out)
@@ -214,7 +215,7 @@ func TestToldOnce(t *testing.T) {
 // crashes and two that lose their connection to it.
 func TestOneCause(t *testing.T) {
 	t.Parallel()
-	out := NewRun(t, Suite, "", "-test.run=TestOneCrash").Check(t, 1,
+	out := e2e.NewRun(t, e2e.Suite, "", "-test.run=TestOneCrash").Check(t, 1,
 		`dist: cannot call suite.meet on node-1: node-1 panicked`,
 		`cause: +the first of them`,
 		`followed: call suite.meet on node-2: .*(EOF|reset)`,
@@ -235,7 +236,7 @@ func TestOverdue(t *testing.T) {
 	// dist gives a node half a second to send its stacks. Repeat only a run that records that the node missed it.
 	const maxRuns = 3
 	for run := 1; ; run++ {
-		r := NewRun(t, Suite, "", "-test.run=Overdue")
+		r := e2e.NewRun(t, e2e.Suite, "", "-test.run=Overdue")
 		r.Check(t, 1, `call suite.block on node-2: context deadline exceeded`)
 		files, _ := filepath.Glob(filepath.Join(r.Cache, "dist", "artifacts", "dist-*", "TestOverdue*.stacks.txt"))
 		if len(files) != 1 {
@@ -278,7 +279,7 @@ func TestHungNodes(t *testing.T) {
 				`node-4 \(pid \d+\) answers; no call is running on it`,
 			)
 			// A tenth of -timeout is for asking nodes and telling what they say. This leaves them a second to answer.
-			r := NewRun(t, Suite, "GODEBUG=asyncpreemptoff=1 "+test.env, append(test.args, "-test.run=TestStuck", "-test.timeout=20s")...)
+			r := e2e.NewRun(t, e2e.Suite, "GODEBUG=asyncpreemptoff=1 "+test.env, append(test.args, "-test.run=TestStuck", "-test.timeout=20s")...)
 			out := r.Check(t, 2, want...)
 			runs, _ := filepath.Glob(filepath.Join(r.Cache, "dist", "artifacts", "dist-*"))
 			if strings.HasPrefix(test.name, "not") {
@@ -313,7 +314,7 @@ func TestHungAtTheEnd(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	want := []string{`DIST-NODE-HUNG`, `node-2 \(pid \d+\) answers`, `a cleanup is at .+suite_test.go:\d+ \[chan receive\], in suite.waitForever`, `!node-1 (does not|is not responding)`}
-	out := NewRun(t, Suite, stopTimeout, "-test.run=CleanupBlocks").Check(t, 1, want...)
+	out := e2e.NewRun(t, e2e.Suite, stopTimeout, "-test.run=CleanupBlocks").Check(t, 1, want...)
 	if m := regexp.MustCompile(`all goroutines: (.*)`).FindStringSubmatch(out); m == nil {
 		t.Error("no file")
 	} else if _, err := os.Stat(m[1]); err != nil {
@@ -321,8 +322,8 @@ func TestHungAtTheEnd(t *testing.T) {
 	}
 }
 
-// told are the processes that TestHang tells of.
-func (r *Run) told(t *testing.T) (pids []int) {
+// toldBy are the processes that TestHang tells of.
+func toldBy(t *testing.T, r *e2e.Run) (pids []int) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); ; {
 		b, err := os.ReadFile(r.PIDs)
@@ -339,10 +340,10 @@ func (r *Run) told(t *testing.T) (pids []int) {
 	}
 }
 
-// watched are these processes, held by pidfds.
-func (r *Run) watched(t *testing.T) (pids, fds []int) {
+// watch are these processes, held by pidfds.
+func watch(t *testing.T, r *e2e.Run) (pids, fds []int) {
 	t.Helper()
-	pids = r.told(t)
+	pids = toldBy(t, r)
 	for _, pid := range pids {
 		fd, err := unix.PidfdOpen(pid, 0)
 		if err != nil {
@@ -380,9 +381,9 @@ func allGone(t *testing.T, pids, fds []int) {
 // Nodes (one of them stopped), a child in a node's process group and one in a
 // session of its own: none outlives the test binary.
 func TestKillTestBinary(t *testing.T) {
-	r := NewRun(t, Suite, "", "-test.run=Hang")
+	r := e2e.NewRun(t, e2e.Suite, "", "-test.run=Hang")
 	r.Start(t)
-	pids, fds := r.watched(t)
+	pids, fds := watch(t, r)
 	r.Cmd.Process.Kill()
 	allGone(t, pids, fds)
 	r.Clean(t)
@@ -392,10 +393,10 @@ func TestKillTestBinary(t *testing.T) {
 func TestKillGoCommand(t *testing.T) {
 	testenv.NeedExtended(t)
 	bin := t.TempDir()
-	t.Cleanup(testenv.ReuseBinaries("go test "+Suite.Dir(), bin))
-	r := Prepare(t, "", exec.Command("go", "test", "-ldflags=-s -w", "-o="+bin+"/", "-run=Hang", "."))
+	t.Cleanup(testenv.ReuseBinaries("go test "+e2e.Suite.Dir(), bin))
+	r := e2e.Prepare(t, "", exec.Command("go", "test", "-ldflags=-s -w", "-o="+bin+"/", "-run=Hang", "."))
 	r.Start(t)
-	pids, fds := r.watched(t)
+	pids, fds := watch(t, r)
 	r.Cmd.Process.Kill()
 	allGone(t, pids, fds)
 	r.Clean(t)
@@ -403,12 +404,12 @@ func TestKillGoCommand(t *testing.T) {
 
 // A binary that is run by hand and loses its parent goes on.
 func TestDetachedBinaryGoesOn(t *testing.T) {
-	bin, err := Suite.Path()
+	bin, err := e2e.Suite.Path()
 	if err != nil {
 		t.Fatal(err)
 	}
 	done := filepath.Join(t.TempDir(), "status")
-	r := Prepare(t, "", exec.Command("sh", "-c", `("$0" -test.run=Three; echo $? > "$1") >/dev/null 2>&1 &`, bin, done))
+	r := e2e.Prepare(t, "", exec.Command("sh", "-c", `("$0" -test.run=Three; echo $? > "$1") >/dev/null 2>&1 &`, bin, done))
 	if err := r.Cmd.Run(); err != nil {
 		t.Fatal(err)
 	}
@@ -430,9 +431,9 @@ func TestDetachedBinaryGoesOn(t *testing.T) {
 // ^C at the terminal reaches the foreground process group, of which nodes are
 // no part. They go all the same.
 func TestInterrupt(t *testing.T) {
-	r := NewRun(t, Suite, "", "-test.run=Hang")
+	r := e2e.NewRun(t, e2e.Suite, "", "-test.run=Hang")
 	r.Start(t)
-	pids, fds := r.watched(t)
+	pids, fds := watch(t, r)
 	r.Cmd.Process.Signal(os.Interrupt)
 	allGone(t, pids, fds)
 	r.Clean(t)
@@ -444,7 +445,7 @@ func TestFuzzing(t *testing.T) {
 	}
 	t.Parallel()
 	// What is found to be interesting would be made smaller for a minute.
-	r := Prepare(t, "", exec.Command("go", "test", "-run=^$", "-fuzz=FuzzSeeds", times("-fuzztime=%dx", 20), "-fuzzminimizetime=1x", "-parallel=2", "."))
+	r := e2e.Prepare(t, "", exec.Command("go", "test", "-run=^$", "-fuzz=FuzzSeeds", times("-fuzztime=%dx", 20), "-fuzzminimizetime=1x", "-parallel=2", "."))
 	r.Check(t, 0, `PASS`)
 }
 
@@ -454,9 +455,9 @@ func TestFourAtOnce(t *testing.T) {
 	cache, tmp := t.TempDir(), t.TempDir()
 	var wg sync.WaitGroup
 	for range 4 {
-		r := NewRun(t, Suite, "XDG_CACHE_HOME="+cache+" TMPDIR="+tmp, "-test.run="+good, "-test.skip=Plain", times("-test.count=%d", 1))
+		r := e2e.NewRun(t, e2e.Suite, "XDG_CACHE_HOME="+cache+" TMPDIR="+tmp, "-test.run="+good, "-test.skip=Plain", times("-test.count=%d", 1))
 		wg.Go(func() { r.Check(t, 0) })
 	}
 	wg.Wait()
-	(&Run{Cache: cache, Tmp: tmp}).Clean(t)
+	(&e2e.Run{Cache: cache, Tmp: tmp}).Clean(t)
 }

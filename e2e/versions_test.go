@@ -1,6 +1,6 @@
 //go:build linux
 
-package e2e
+package e2e_test
 
 import (
 	"os"
@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // TestVersions upgrades a cluster node by node from one tag of a repository to the next,
@@ -19,7 +20,7 @@ func TestVersions(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(Programs.Dir())); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(e2e.Programs.Dir())); err != nil {
 		t.Fatal(err)
 	}
 	read := func(name string) string {
@@ -60,6 +61,6 @@ func TestVersions(t *testing.T) {
 	release("v2.0.0")
 	write("server/main.go", "package main\n\nbroken\n")
 	write("distributed.toml", strings.NewReplacer(`"./server"`, `"./server@v1.0.0"`, `"./server2"`, `"./server@v2.0.0"`).Replace(read("distributed.toml")))
-	NewRun(t, Programs, "DIST_CONFIG="+filepath.Join(dir, "distributed.toml"), "-test.run=Upgrade1", "-test.v").
+	e2e.NewRun(t, e2e.Programs, "DIST_CONFIG="+filepath.Join(dir, "distributed.toml"), "-test.run=Upgrade1", "-test.v").
 		Check(t, 0, `node-2 restarted as kv2 in`, `PASS: TestUpgrade1`)
 }

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 	"github.com/distkit/dist/runtime/manager"
 )
 

@@ -21,8 +21,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // A world is where one failure happens: what is run, and what is done to it.

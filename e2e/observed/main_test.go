@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/distkit/dist/e2e"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 func TestMain(m *testing.M) { os.Exit(e2e.Main(m)) }

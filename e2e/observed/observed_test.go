@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 	"github.com/distkit/dist/runtime/manager"
 )
 

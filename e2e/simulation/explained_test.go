@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal/report"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 func wantText(t *testing.T, text []byte, want ...string) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/e2e"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // The tests of earlier releases, by the version of their plans.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/e2e"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 func TestBubblesKeepTheirPromises(t *testing.T) {

@@ -18,13 +18,13 @@ import (
 
 	"golang.org/x/tools/txtar"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // newModule returns a copy of a module in testdata. Unlike that of newShop, the test may edit it.

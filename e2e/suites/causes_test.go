@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal/sim/record"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // resultOf returns the lines of a test's failure in the summary, from its headline to its replay.

@@ -23,9 +23,9 @@ import (
 	"golang.org/x/tools/txtar"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal/sim/suite"
 	"github.com/distkit/dist/internal/testenv"
+	"github.com/distkit/dist/internal/testenv/e2e"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 

@@ -18,8 +18,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/internal/sim/suite"
+	"github.com/distkit/dist/internal/testenv/e2e"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/engines/docker/e2e/images"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // Wherever the docker command finds a daemon, an image is built and a container starts.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/moby/moby/client"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/engines/docker/e2e/images"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 func TestOutOfMemory(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/engines/docker/e2e/images"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // Failures of containers are reported with their true cause, and a remedy.

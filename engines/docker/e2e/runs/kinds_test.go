@@ -5,8 +5,8 @@ package runs
 import (
 	"testing"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/engines/docker/e2e/images"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // TestKinds observes every kind of fault in containers.

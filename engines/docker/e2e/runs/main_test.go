@@ -8,7 +8,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/distkit/dist/e2e"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // The executables that the tests run. Their directories are relative to this module.

@@ -15,10 +15,10 @@ import (
 
 	"github.com/moby/moby/client"
 
-	"github.com/distkit/dist/e2e"
 	"github.com/distkit/dist/engines/docker/e2e/images"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 // up starts containers that stay up for tests, and returns a function that runs other commands in the same environment.

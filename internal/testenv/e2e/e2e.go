@@ -1,4 +1,4 @@
-// Package e2e is for tests of what can be seen from outside: they run test
+// Package e2e serves the tests in the folder e2e, of what can be seen from outside: they run test
 // binaries and the go command, each in a world of its own, and look at what is
 // printed and what is left.
 package e2e
@@ -46,8 +46,8 @@ func Tests(dir string) *Binary { return &Binary{dir: dir} }
 // Command is the program of a package, for the tests of another module.
 func Command(dir string) *Binary { return &Binary{dir: dir, program: true} }
 
-// root is the directory of the module.
-func root() string {
+// Root is the directory of the module.
+func Root() string {
 	dir := inputs.Module()
 	if dir == "" {
 		panic("this test does not run in its module")
@@ -66,12 +66,12 @@ type Binary struct {
 }
 
 // Dir is the directory of the package.
-func (b *Binary) Dir() string { return filepath.Join(root(), b.dir) }
+func (b *Binary) Dir() string { return filepath.Join(Root(), b.dir) }
 
 // Path builds the binary if nobody has yet.
 func (b *Binary) Path() (string, error) {
 	b.once.Do(func() {
-		testenv.DependOnSources(root())
+		testenv.DependOnSources(Root())
 		var dir string
 		if dir, b.err = os.MkdirTemp("", "dist suite "); b.err != nil { // a path with spaces
 			return
@@ -92,7 +92,7 @@ func (b *Binary) Path() (string, error) {
 		}
 		save := testenv.ReuseBinaries(fmt.Sprint(b.Dir(), b.program, manager.RaceEnabled), dir)
 		build := exec.Command("go", append(args, "./"+b.dir)...)
-		build.Dir, build.Env = root(), append(os.Environ(), testenv.LazyGC)
+		build.Dir, build.Env = Root(), append(os.Environ(), testenv.LazyGC)
 		if out, err := build.CombinedOutput(); err != nil {
 			b.err = fmt.Errorf("build %s: %w\n%s", b.dir, err, out)
 			return
@@ -166,7 +166,7 @@ func NewRun(t *testing.T, b *Binary, env string, args ...string) *Run {
 	r := Prepare(t, env, exec.Command(bin, args...))
 	r.Cmd.Dir = b.Dir()
 	if b.prebuilt && !strings.Contains(env, "DIST_CONFIG=") {
-		r.Cmd.Env = append(r.Cmd.Env, b.prebuiltPrograms(t)...)
+		r.Cmd.Env = append(r.Cmd.Env, b.PrebuiltPrograms(t)...)
 	}
 	return r
 }

@@ -13,17 +13,17 @@ import (
 // commands maps the directory of a package to its *Binary.
 var commands sync.Map
 
-// command is Command, with one build for each directory.
-func command(dir string) *Binary {
+// SharedCommand is Command, with one build for each directory.
+func SharedCommand(dir string) *Binary {
 	b, _ := commands.LoadOrStore(dir, Command(dir))
 	return b.(*Binary)
 }
 
-// prebuiltPrograms returns variables that replace the packages in b's distributed.toml with
+// PrebuiltPrograms returns variables that replace the packages in b's distributed.toml with
 // executables. Otherwise each run would ask the go command about its programs, and a package
 // would be linked once for each program that names it. Programs with failpoints are left to
 // dist, since it has to instrument them.
-func (b *Binary) prebuiltPrograms(t *testing.T) (env []string) {
+func (b *Binary) PrebuiltPrograms(t *testing.T) (env []string) {
 	t.Helper()
 	c, err := config.Load(b.Dir())
 	if err != nil {
@@ -33,7 +33,7 @@ func (b *Binary) prebuiltPrograms(t *testing.T) (env []string) {
 		if p.Package == "" || p.Failpoints {
 			continue
 		}
-		path, err := command(filepath.Join(b.dir, p.Package)).Path()
+		path, err := SharedCommand(filepath.Join(b.dir, p.Package)).Path()
 		if err != nil {
 			t.Fatal(err)
 		}
