@@ -8,7 +8,8 @@ import (
 	"github.com/distkit/dist/internal/cluster/node/functions"
 	"github.com/distkit/dist/internal/cluster/session/call"
 	"github.com/distkit/dist/internal/cluster/supervisor"
-	"github.com/distkit/dist/runtime"
+	"github.com/distkit/dist/internal/cluster/wire"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -17,7 +18,7 @@ import (
 // Call Register in an init, unconditionally: the test process and the nodes
 // must have the same functions. It panics if fn is not a package-level
 // function.
-func Register[In, Out any](fn func(context.Context, In) (Out, error)) { runtime.Register(fn) }
+func Register[In, Out any](fn func(context.Context, In) (Out, error)) { functions.Register(fn) }
 
 // RegisterFunc is [Register] for a function of [Cluster.Serve] or [Cluster.Do].
 func RegisterFunc(fn func(context.Context) error) { functions.RegisterPlain(fn) }
@@ -41,7 +42,7 @@ func RegisterFuncArg[In any](fn func(context.Context, In) error) { functions.Reg
 // by the order in which they were registered. An error that is registered
 // already is passed over. RegisterErrors panics if an error is nil or cannot be
 // compared.
-func RegisterErrors(errs ...error) { runtime.RegisterErrors(errs...) }
+func RegisterErrors(errs ...error) { wire.Carry(errs...) }
 
 // These are the outcomes of a Call besides a result. errors.As finds them in the
 // error of the call.
@@ -50,12 +51,12 @@ type (
 	// that [Call] lists. Its field is:
 	//
 	//	Text string // the original error's text
-	RemoteError = runtime.RemoteError
+	RemoteError = wire.RemoteError
 	// A PanicError reports that the function panicked. Its fields are:
 	//
 	//	Value string // the argument of panic, as text
 	//	Stack string // the stack trace on the node
-	PanicError = runtime.PanicError
+	PanicError = wire.PanicError
 	// A LostError reports that the node exited before it replied. Its fields are:
 	//
 	//	Node      string
@@ -141,14 +142,14 @@ func Call[In, Out any](ctx context.Context, n *Node, fn func(context.Context, In
 	r := testOf(n)
 	r.stopIfDoomed()
 	var out Out
-	f, err := runtime.Lookup(fn)
+	f, err := functions.Lookup(fn)
 	switch {
 	case err != nil:
 		err = call.Mistake(err)
 	case n == nil:
-		err = call.Mistake(fmt.Errorf("call %s: the node is nil", runtime.ShortName(f.Name)))
+		err = call.Mistake(fmt.Errorf("call %s: the node is nil", stack.ShortName(f.Name)))
 	default:
-		out, err = runtime.Call[In, Out](ctx, n.reached(), f, in)
+		out, err = call.One[In, Out](ctx, n.reached(), f, in)
 	}
 	if r.blames(err) {
 		r.held.T().Helper()
@@ -177,9 +178,9 @@ func CallAll[In, Out any](ctx context.Context, c *Cluster, fn func(context.Conte
 		c.held.T().Helper()
 		return CallNodes(ctx, c.nodes, fn, in)
 	}
-	f, err := runtime.Lookup(fn)
+	f, err := functions.Lookup(fn)
 	if err == nil {
-		err = fmt.Errorf("call %s: the cluster is nil", runtime.ShortName(f.Name))
+		err = fmt.Errorf("call %s: the cluster is nil", stack.ShortName(f.Name))
 	}
 	if r := current(); r != nil {
 		r.held.T().Helper()
@@ -203,14 +204,14 @@ func CallNodes[In, Out any](ctx context.Context, nodes []*Node, fn func(context.
 	r := testOf(nodes...)
 	r.stopIfDoomed()
 	var outs []Out
-	f, err := runtime.Lookup(fn)
+	f, err := functions.Lookup(fn)
 	switch i := slices.Index(nodes, nil); {
 	case err != nil:
 		err = call.Mistake(err)
 	case i >= 0:
-		err = call.Mistake(fmt.Errorf("call %s: node %d of the list is nil", runtime.ShortName(f.Name), i))
+		err = call.Mistake(fmt.Errorf("call %s: node %d of the list is nil", stack.ShortName(f.Name), i))
 	default:
-		outs, err = runtime.CallAll[In, Out](ctx, called(nodes), f, in)
+		outs, err = call.All[In, Out](ctx, called(nodes), f, in)
 	}
 	if r.blames(err) {
 		r.held.T().Helper()

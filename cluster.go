@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/cluster/node/nodeproto"
+	"github.com/distkit/dist/internal/cluster/session/testlease"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/spelling"
-	"github.com/distkit/dist/runtime"
 )
 
 // A Cluster is a test's cluster, or one of its groups. It is valid until the test and its cleanups
@@ -18,7 +19,7 @@ import (
 // [Cluster.Partition], [Cluster.Isolate], [Cluster.Link], [Cluster.Links] and [Cluster.Client]
 // inject network faults, and [Cluster.Heal] ends them. See Faults in the package documentation.
 type Cluster struct {
-	held   *runtime.Held
+	held   *testlease.Held
 	tester *tester
 	nodes  []*Node
 	group  string // "": it is the whole cluster
@@ -155,14 +156,14 @@ func (c *Cluster) Leave(nodes ...*Node) { c.held.Leave(placesOf(nodes)...) }
 //	Arrived []string  // node names, and "the test"
 //	Missing []Missing // those that had not arrived, or have since exited
 //	Err     error     // the context's error; nil if a node can no longer arrive
-type BarrierError = runtime.BarrierError
+type BarrierError = nodeproto.BarrierError
 
 // Missing describes a node, or the test, that has not reached a barrier. Its fields are:
 //
 //	Node   string
 //	Reason string // where it is instead, or why it cannot arrive
 //	Stack  string // stacks of the functions running on it; "" if it does not respond
-type Missing = runtime.Missing
+type Missing = nodeproto.Missing
 
 // Try is like [Node.Try], but for the cluster and all of its nodes.
 func (c *Cluster) Try() *Cluster {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/runtime"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
 )
 
 // Eventually retries f until it passes. If limit expires first, it fails t with the last attempt's
@@ -19,5 +19,5 @@ import (
 // explore, an overloaded machine gets up to four times limit.
 func Eventually(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
-	runtime.Eventually(t, limit, f)
+	eventually.Run(t, limit, f)
 }

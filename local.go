@@ -5,6 +5,8 @@ import (
 	"iter"
 	"testing"
 
+	"github.com/distkit/dist/internal/cluster/node"
+	"github.com/distkit/dist/internal/cluster/session/call"
 	"github.com/distkit/dist/runtime"
 )
 
@@ -33,7 +35,7 @@ type Local = runtime.Local
 // Self returns the node that a function runs on. ctx must be the context that
 // the function was given, or a context derived from it. With any other context
 // Self panics and says so.
-func Self(ctx context.Context) *Local { return runtime.Self(ctx) }
+func Self(ctx context.Context) *Local { return (*Local)(node.Self(ctx)) }
 
 // T returns a testing.TB for a function that runs on a node, for use with test helpers such as
 // testify's require. ctx must be the context passed to the function, or one derived from it.
@@ -49,12 +51,12 @@ func Self(ctx context.Context) *Local { return runtime.Self(ctx) }
 // returns an error that says where. Cleanup and Context are those of [Self]: they last until the
 // test ends, not just until the function returns. So do the effects of Setenv, Chdir and TempDir. A
 // node cannot skip the test: Skip fails it.
-func T(ctx context.Context) testing.TB { return runtime.T(ctx) }
+func T(ctx context.Context) testing.TB { return node.T(ctx) }
 
 // Emit sends a value from a function on a node to the test, which reads it by [Events]. Values of one
 // goroutine arrive in their order. If the test has not read 1,024 values of this type, Emit waits until it reads one, or until ctx ends. ctx must be
 // the context that the function was given, or a context derived from it. T is restricted as the results of [Call] are.
-func Emit[T any](ctx context.Context, v T) error { return runtime.Emit(ctx, v) }
+func Emit[T any](ctx context.Context, v T) error { return node.Emit(ctx, v) }
 
 // Events returns the values of type T that functions on a node emit, also those from before the
 // call. Each value is returned once.
@@ -75,4 +77,4 @@ func Emit[T any](ctx context.Context, v T) error { return runtime.Emit(ctx, v) }
 //	for e := range dist.Events[Elected](seen, n) {
 //		...
 //	}
-func Events[T any](ctx context.Context, n *Node) iter.Seq[T] { return runtime.Events[T](ctx, n.node) }
+func Events[T any](ctx context.Context, n *Node) iter.Seq[T] { return call.Events[T](ctx, n.node) }

@@ -11,10 +11,10 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/call"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/testlease"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -25,7 +25,7 @@ import (
 // node from [Node.Try] has a nil tester, which does nothing.
 type tester struct {
 	t    testing.TB
-	held *runtime.Held
+	held *testlease.Held
 	// doomed is set when a fault could not be injected, and cleared when the test is stopped for that reason.
 	doomed *atomic.Bool
 }
@@ -36,7 +36,7 @@ var (
 )
 
 // enter registers the calling goroutine as t's goroutine until t ends.
-func enter(t testing.TB, h *runtime.Held) *tester {
+func enter(t testing.TB, h *testlease.Held) *tester {
 	s := scope.Named(h.Test())
 	me := &tester{t, h, doomed.Default(s, new(atomic.Bool))}
 	if scope.IsForeign(t) { // its FailNow may belong to another goroutine

@@ -3,12 +3,11 @@ package dist
 import (
 	"testing"
 
-	"github.com/distkit/dist/internal/cluster/session/scope"
-	"github.com/distkit/dist/internal/cluster/session/tenant"
+	"github.com/distkit/dist/internal/cluster/session"
+	"github.com/distkit/dist/internal/cluster/session/testlease"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
-	"github.com/distkit/dist/runtime"
 )
 
 // Require returns a cluster for the test, once all of its nodes are ready. The test keeps the
@@ -40,12 +39,11 @@ func Require(t testing.TB, opts ...Option) *Cluster {
 	if err != nil {
 		t.Fatalf("dist.Require: %v", finding.Finding{Kind: finding.Unusable}.Text(err.Error()))
 	}
-	h := runtime.Require(t, r)
-	leased := tenant.Current.Get(scope.Named(h.Test()))
-	faults := private.Wrap(leased.Faults.Logging(fault.Log{T: h.T(), Logf: h.Logf, Fail: h.Fail}))
+	h := testlease.Require(t, r)
+	faults := private.Wrap(h.Faults().Logging(fault.Log{T: h.T(), Logf: h.Logf, Fail: h.Fail}))
 	c := &Cluster{held: h, tester: enter(t, h), injector: faults, nodes: make([]*Node, len(h.Nodes))}
 	for i, n := range h.Nodes {
-		c.nodes[i] = &Node{held: h, tester: c.tester, injector: faults, node: n, log: leased.Logs[i], place: i, use: leased.UseOf(n.Name())}
+		c.nodes[i] = &Node{held: h, tester: c.tester, injector: faults, node: n, log: n.LogSource(), place: i, use: h.UseOf(n.Name())}
 	}
 	return c
 }
@@ -65,4 +63,4 @@ func Require(t testing.TB, opts ...Option) *Cluster {
 // test must register its check with t.Cleanup before it calls Require: a deferred
 // check runs while the test still has its cluster. Engines for containers and pods
 // are the exception: once used, they keep goroutines until Main returns.
-func Main(m interface{ Run() int }) int { return runtime.Main(m) }
+func Main(m interface{ Run() int }) int { return session.Main(m) }

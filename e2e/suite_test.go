@@ -340,7 +340,7 @@ func toldBy(t *testing.T, r *e2e.Run) (pids []int) {
 	}
 }
 
-// watch are these processes, held by pidfds.
+// watch returns these processes, held by pidfds.
 func watch(t *testing.T, r *e2e.Run) (pids, fds []int) {
 	t.Helper()
 	pids = toldBy(t, r)

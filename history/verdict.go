@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/cluster/session"
 	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/runtime"
 )
 
 // anomalies maps each checker to the name of the anomaly that it finds.
@@ -35,7 +36,7 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 		h.found.witnesses = append(h.found.witnesses, witness[In, Out]{anomalies[checker], strings.TrimSuffix(summary, ":"), shown})
 		h.mu.Unlock()
 		for _, o := range shown {
-			runtime.Operation(h.t.Name(), o.Client, h.began.Add(o.Call), o.Return-o.Call, fmt.Sprintf("%+v", o.In), fmt.Sprintf("%+v", o.Out))
+			session.Current.Recording(scope.Named(h.t.Name())).Operation(h.t.Name(), o.Client, h.began.Add(o.Call), o.Return-o.Call, fmt.Sprintf("%+v", o.In), fmt.Sprintf("%+v", o.Out))
 		}
 		failf(h.t, finding.Anomaly(checker, anomalies[checker]), "history: %s%s", label(w.Key), text)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session"
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/scope"
@@ -23,7 +24,6 @@ import (
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/sleep"
 	"github.com/distkit/dist/internal/text/nodeset"
-	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -328,7 +328,7 @@ func (s *schedule) round(ctx context.Context, round int) (err error) {
 	s.strikes = append(s.strikes, fmt.Sprintf("round %d: %s", round, strike.Name))
 	s.mu.Unlock()
 	capture.Notef(s.t, "nemesis: round %d: %s", round, strike.Name)
-	runtime.Schedule(s.t.Name(), s.seed, fmt.Sprintf("round %d: %s", round, strike.Name))
+	session.Current.Recording(scope.Named(s.t.Name())).Schedule(s.t.Name(), s.seed, fmt.Sprintf("round %d: %s", round, strike.Name))
 	if err := s.strike(ctx, strike, scene.targets, lasting); err != nil {
 		return fmt.Errorf("%s: %w", strike.Name, err)
 	}

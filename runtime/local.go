@@ -28,11 +28,6 @@ func (l *Local) lease() *node.Lease { return (*node.Lease)(l) }
 
 func (l *Local) id() *nodeproto.Identity { return l.lease().Identity() }
 
-// Self returns the node that a function runs on. ctx must be the context that
-// the function was given, or a context derived from it. Any other context makes
-// Self panic.
-func Self(ctx context.Context) *Local { return (*Local)(node.Self(ctx)) }
-
 // Name returns the node's name, "node-1" for index 0. If the test has groups of nodes, it is
 // "worker-1" for the first of the group worker.
 func (l *Local) Name() string { return l.id().Name }
@@ -97,7 +92,7 @@ func (g *LocalGroup) URL() string {
 // panics if the directory cannot be created.
 func (l *Local) Dir() string {
 	if !l.lease().Ended() {
-		// Only now: see binaryNode.Dir of package manager.
+		// Only now: see Node.DirName of package manager.
 		if err := os.MkdirAll(l.id().Dir, 0o700); err != nil {
 			panic(fmt.Sprintf("dist: Local.Dir: %v", err))
 		}
@@ -140,9 +135,6 @@ func (l *Local) addrs(method, port string) []string {
 	return addrs
 }
 
-// askForPort is what to do about a port of the test binary's nodes.
-const askForPort = "add it to ports= in the directive, or to dist.Ports"
-
 func unknownPort(method, port string, g *nodeproto.GroupIdentity) {
 	var known []string
 	for name := range g.Addrs {
@@ -157,7 +149,7 @@ func unknownPort(method, port string, g *nodeproto.GroupIdentity) {
 	if g.Group != "" {
 		of = " in group " + g.Group
 	}
-	misuse.Panic(node.Misuse(fmt.Sprintf("dist: %s(%q): the test did not ask for this port%s (%s): %s", method, port, of, has, askForPort)))
+	misuse.Panic(node.Misuse(fmt.Sprintf("dist: %s(%q): the test did not ask for this port%s (%s): %s", method, port, of, has, nodeproto.AskForPort)))
 }
 
 // Listen listens on a named port, over TCP. dist closes the listener when the
@@ -193,12 +185,6 @@ func listen[T io.Closer](l *Local, op, port, addr string, listen func(network, a
 // restarted. Functions that were added last are called first. A node that is
 // killed calls none.
 func (l *Local) Cleanup(f func()) { l.lease().Cleanup(f) }
-
-// See package dist.
-type (
-	BarrierError = nodeproto.BarrierError
-	Missing      = nodeproto.Missing
-)
 
 // Barrier waits until every node in this node's group, or in the cluster if it has no groups, has
 // called Barrier with the same name. It also waits for the test after

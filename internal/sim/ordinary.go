@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/capture"
-	"github.com/distkit/dist/internal/cluster/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/trial"
@@ -70,7 +70,7 @@ func (s *Simulator) resultOf(run job.OrdinaryRun) (trial.Result, error) {
 		fail("exits", cmp.Or(panicIn(run.Output), fmt.Sprintf("the test binary ended with %s during %s", exit, failed.Name)))
 	case verdict == transcript.Fail:
 		text := cmp.Or(panicIn(run.Output), o.Transcript.Cause, failed.Name+" failed")
-		if all := summary.Parse(run.Summary).Failures; len(all) > 0 && all[0].Text != "" {
+		if all := leaselog.Parse(run.Summary).Failures; len(all) > 0 && all[0].Text != "" {
 			text = strings.TrimPrefix(all[0].At+": "+all[0].Text, ": ")
 		}
 		fail("fails "+failed.Attr("dist.code"), trial.Failure{Text: text}.Line()) // the transcript has the rest

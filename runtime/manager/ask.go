@@ -13,7 +13,6 @@ import (
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/goflags"
-	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/requirement"
@@ -37,7 +36,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	a := lease.Request{
 		Who: r.who(), Dir: filepath.Dir(r.Config.File), Flags: r.Flags, Shared: r.Requirement.Shared, Network: r.Config.Network,
 		Quota: r.Config.Resources.MaxNodesOnMachine,
-		Local: lease.Local{Test: r.Test, Package: r.Package, Faults: r.Faults, Disks: r.Disks, Announce: r.Announce, Terms: private.Get(r).Terms},
+		Local: lease.Local{Test: r.Test, Package: r.Package, Faults: r.Faults, Disks: r.Disks, Announce: r.Announce, Terms: r.Terms},
 	}
 	a.Sinks = new(r.sinks)
 	learnSecrets(r)
@@ -108,7 +107,7 @@ func adapted(p *config.Program, g requirement.Group) *config.Program {
 
 // adapt calls adapted for a program that a node is restarted as.
 func (l *Lease) adapt(node int, p *config.Program) *config.Program {
-	groups, _ := groupsOf(l.request.Requirement, l.Size())
+	groups, _ := groupsOf(l.Request.Requirement, l.Size())
 	for _, g := range groups {
 		if g.Name == l.Nodes[node].Group() {
 			return adapted(p, g)

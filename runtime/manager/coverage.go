@@ -38,7 +38,7 @@ func (l *Lease) programOf(node string) string {
 
 // uncovered says whose coverage is lost, of the processes that have ended.
 func (l *Lease) uncovered(ended []lease.Process) (notes []string) {
-	r := &l.request
+	r := &l.Request
 	built := func(program string) bool { // by dist, and for coverage
 		p := r.Config.Programs[program]
 		if r.ProgramCoverDir == "" || p == nil || p.Package == "" || p.Failpoints {
@@ -79,7 +79,7 @@ func (l *Lease) uncovered(ended []lease.Process) (notes []string) {
 // binary's flags ask for.
 func (l *Lease) unprofiled(ended []lease.Process) (notes []string) {
 	for _, p := range ended {
-		if l.request.Profiled && l.programOf(p.Node) == "" && p.Exit.Code != 0 && p.Exit.Code != nodeproto.ExitRace {
+		if l.Request.Profiled && l.programOf(p.Node) == "" && p.Exit.Code != 0 && p.Exit.Code != nodeproto.ExitRace {
 			notes = append(notes, fmt.Sprintf("profiles of %s (pid %d) are lost: a node writes its profiles when the test ends or stops it, and this node ended by %v", p.Node, p.PID, &p.Exit))
 		}
 	}

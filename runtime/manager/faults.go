@@ -14,24 +14,18 @@ import (
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/preempt"
-	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-func (l *Lease) handles() inject.Handles {
-	h := inject.Handles{Faults: l.faults, Calls: l.held.Calls}
-	for _, n := range l.Nodes {
-		h.Logs = append(h.Logs, logOf{n})
-	}
-	return h
-}
+// Faults returns the injector of the lease's faults.
+func (l *Lease) Faults() *fault.Injector { return l.faults }
 
 // prepareFaults gives the lease its injector.
 func (l *Lease) prepareFaults(info lease.Info) {
 	l.faults = fault.New(fault.Cluster{
 		Test:      l.Test(),
 		Ready:     l.WaitHealthy,
-		Nodes:     inject.Nodes(info, l.request.Config.Programs, isAway(l.request.Config)),
+		Nodes:     inject.Nodes(info, l.Request.Config.Programs, isAway(l.Request.Config)),
 		Executors: inject.Executors(l.target()),
 		Allow:     l.allowFault,
 		Probe:     l.target().Probe,
@@ -57,7 +51,7 @@ func (l *Lease) explainExit(ctx context.Context, node int) error {
 }
 
 func (l *Lease) target() inject.Lease {
-	return inject.Lease{Lease: l.held, Config: l.request.Config, Shared: l.request.Requirement.Shared, Unprepared: l.request.unprepared(), Adapt: l.adapt}
+	return inject.Lease{Lease: l.held, Config: l.Request.Config, Shared: l.Request.Requirement.Shared, Unprepared: l.Request.unprepared(), Adapt: l.adapt}
 }
 
 // allowFault returns why the test cannot inject any fault now.
@@ -79,7 +73,7 @@ func (r *Request) unprepared() error {
 // endFaults heals the network and the disks, which the nodes' cleanups may need.
 func (l *Lease) endFaults() (notes []string, problems []lease.Problem) {
 	for _, err := range l.faults.Close() {
-		if !errors.Is(err, fault.ErrIneffective) || private.Get(l.request).MayMiss && errors.Is(err, fault.ErrMissed) {
+		if !errors.Is(err, fault.ErrIneffective) || l.Request.Terms.MayMiss && errors.Is(err, fault.ErrMissed) {
 			notes = append(notes, err.Error())
 			continue
 		}
@@ -104,7 +98,7 @@ func (l *Lease) recordOp(f fault.Event) {
 		e.Node, e.Peer = op.Nodes[0], op.Peers[0]
 	}
 	if f.Ended {
-		e.Kind, e.At, e.Hits = events.FaultDone, l.request.sinks.Events.Since(f.Began), &f.Hits
+		e.Kind, e.At, e.Hits = events.FaultDone, l.Request.sinks.Events.Since(f.Began), &f.Hits
 		l.record(e)
 		return
 	}

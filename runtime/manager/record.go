@@ -19,12 +19,12 @@ func (m *Manager) Record(r *events.Recorder, logs *events.Logs, show func(functi
 // record hands on an event of a cluster. All of them come by here.
 func (l *Lease) record(e events.Event) {
 	e.Test, e.Cluster = l.Test(), l.ID
-	l.request.sinks.Events.Add(e)
+	l.Request.sinks.Events.Add(e)
 }
 
 // recordDone is record for what has come to an end, with an error or without.
 func (l *Lease) recordDone(e events.Event, began time.Time, err error) {
-	l.record(lease.Done(l.request.sinks.Events, e, began, err))
+	l.record(lease.Done(l.Request.sinks.Events, e, began, err))
 }
 
 func (r *Request) recordDecision(d Decision) {
@@ -40,7 +40,7 @@ func (l *Lease) RecordPending() { l.held.Calls.RecordPending() }
 
 // recordLease tells of a lease that has ended.
 func (l *Lease) recordLease(left []string) {
-	e := events.Event{Kind: events.Lease, At: l.request.sinks.Events.Since(l.began), Dur: time.Since(l.began), Size: l.Size(), Reused: l.Reused(), Reason: l.Decision.Reason}
+	e := events.Event{Kind: events.Lease, At: l.Request.sinks.Events.Since(l.began), Dur: time.Since(l.began), Size: l.Size(), Reused: l.Reused(), Reason: l.Decision.Reason}
 	for _, n := range l.Nodes {
 		e.Nodes = append(e.Nodes, n.Name())
 	}

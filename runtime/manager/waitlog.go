@@ -43,3 +43,6 @@ func (n logOf) Lost(ctx context.Context) error {
 	n.lease.recordError(n.Name(), errs[0])
 	return errs[0]
 }
+
+// LogSource returns the node's log, for waiting for a line in it.
+func (n *Node) LogSource() logwatch.Source { return logOf{n} }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/runtime"
+	"github.com/distkit/dist/internal/cluster/session"
 )
 
 // calls measures round trips. With one caller a sample is the median of all of
@@ -90,7 +90,7 @@ func leases(t *testing.T) {
 	var ours, floor []float64
 	for i := range warm + n {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			if err := runtime.AwaitSpares(t.Context()); err != nil {
+			if err := session.Current.AwaitSpares(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			start := time.Now()
@@ -104,7 +104,7 @@ func leases(t *testing.T) {
 			}
 			ours = append(ours, took)
 			// Not while the next spares start: that would flatter us.
-			if err := runtime.AwaitSpares(t.Context()); err != nil {
+			if err := session.Current.AwaitSpares(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			// The first thing that a node is asked tells it also who it is. That is no part of a floor.
@@ -137,7 +137,7 @@ func stops(t *testing.T) {
 			c := dist.Require(t)
 			callAll(t, c)
 			// Spares that are on their way would be measured as well.
-			if err := runtime.AwaitSpares(t.Context()); err != nil {
+			if err := session.Current.AwaitSpares(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { start = time.Now() })

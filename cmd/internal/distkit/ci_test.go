@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/runtime"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 )
 
 // TestTellService is about what each service is told besides the summary.
@@ -24,8 +24,8 @@ func TestTellService(t *testing.T) {
 	t.Setenv("GITHUB_WORKSPACE", root)
 	t.Setenv("GITHUB_STEP_SUMMARY", page)
 	s := summed(t, false,
-		runtime.Report{Package: "m/a", Ended: true, Tests: []runtime.TestReport{{Test: "TestX", Outcome: "failed", Reason: "no room\nat all"}}},
-		runtime.Report{Package: "m/b", Ended: true, Tests: []runtime.TestReport{{Test: "TestX/sub", Outcome: "skipped", Reason: "off"}}})
+		leaselog.Report{Package: "m/a", Ended: true, Tests: []leaselog.TestReport{{Test: "TestX", Outcome: "failed", Reason: "no room\nat all"}}},
+		leaselog.Report{Package: "m/b", Ended: true, Tests: []leaselog.TestReport{{Test: "TestX/sub", Outcome: "skipped", Reason: "off"}}})
 	told := func(asJSON bool, ci string) (lines []string) {
 		var b strings.Builder
 		s.tell(&b, asJSON, ci)
@@ -90,7 +90,7 @@ func TestAnnotate(t *testing.T) {
 	if n := strings.Count(b.String(), "::error "); n != annotationsMost {
 		t.Errorf("%d errors", n)
 	}
-	s.Failures = []failedTest{{"m/a", runtime.TestFailure{Test: "TestZ", At: "z_test.go:7", Text: "k = 1;\nwant 2"}}}
+	s.Failures = []failedTest{{"m/a", leaselog.TestFailure{Test: "TestZ", At: "z_test.go:7", Text: "k = 1;\nwant 2"}}}
 	md := s.markdown()
 	for _, want := range []string{"| TestY | m/a | skipped | a \\| b \\<c\\> \\`d\\` |\n", "| TestZ | m/a | z\\_test.go:7 | k = 1; |\n"} {
 		if !strings.Contains(md, want) {
@@ -109,7 +109,7 @@ func TestTextStaysText(t *testing.T) {
 		Idle: []remark{{text, text, text}}, Lost: []remark{{text, text, text}}, refused: []refusal{{text, text, true, text, text, 1}},
 	}
 	for range 4 * maxRows {
-		s.Failures = append(s.Failures, failedTest{text, runtime.TestFailure{Test: text, At: text, Text: strings.Repeat("x", 6000)}})
+		s.Failures = append(s.Failures, failedTest{text, leaselog.TestFailure{Test: text, At: text, Text: strings.Repeat("x", 6000)}})
 	}
 	for _, asJSON := range []bool{true, false} {
 		os.Remove(page)

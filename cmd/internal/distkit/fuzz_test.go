@@ -6,13 +6,13 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/distkit/dist/runtime"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 )
 
 // FuzzReport sums up what a test binary has left: of another version of this
 // module, perhaps, or cut when the disk was full. No test is lost.
 func FuzzReport(f *testing.F) {
-	b, err := json.Marshal(runtime.Report{Package: "example.com/p_test", Ended: true, Tests: []runtime.TestReport{
+	b, err := json.Marshal(leaselog.Report{Package: "example.com/p_test", Ended: true, Tests: []leaselog.TestReport{
 		{Test: "TestX", Outcome: "leased", Nodes: 3}, {Test: "TestY", Outcome: "skipped", Reason: "a\nb | c"}, {Test: "TestZ", Outcome: "failed"},
 	}})
 	if err != nil {
@@ -28,7 +28,7 @@ func FuzzReport(f *testing.F) {
 		if err := os.WriteFile(filepath.Join(dir, "report-1.json"), b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		var r runtime.Report
+		var r leaselog.Report
 		unreadable := json.Unmarshal(b, &r)
 		s, err := summarize(dir, nil, true)
 		if (err != nil) != (unreadable != nil) {

@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/runtime"
 )
 
 const (
@@ -42,7 +42,7 @@ type progress struct {
 
 // followTests begins to follow the run that reports into dir.
 func followTests(dir string, packages []*generator.Package, s streams) (*progress, error) {
-	name := filepath.Join(dir, runtime.EventsFile)
+	name := filepath.Join(dir, leaselog.EventsFile)
 	file, err := os.OpenFile(name, os.O_RDONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("make a file for the progress of the tests: %w", err)
@@ -106,20 +106,20 @@ func (p *progress) tick(now time.Time) {
 }
 
 // read returns the events since the last time.
-func (p *progress) read() []runtime.Event {
+func (p *progress) read() []leaselog.Event {
 	b, err := io.ReadAll(p.file)
 	if err != nil || len(b) == 0 {
 		return nil
 	}
 	p.rest = append(p.rest, b...)
-	var events []runtime.Event
+	var events []leaselog.Event
 	for {
 		line, rest, ok := bytes.Cut(p.rest, []byte{'\n'})
 		if !ok {
 			return events
 		}
 		p.rest = rest
-		var e runtime.Event
+		var e leaselog.Event
 		if json.Unmarshal(line, &e) == nil { // a binary of another version may say other things
 			events = append(events, e)
 		}
@@ -155,7 +155,7 @@ func newActivity(packages []*generator.Package) *activity {
 
 // apply takes in an event. news is what somebody without a terminal should know
 // of it at once; "" for most.
-func (a *activity) apply(e runtime.Event) (news string) {
+func (a *activity) apply(e leaselog.Event) (news string) {
 	key := fmt.Sprintf("%d %s", e.PID, e.Test)
 	switch e.Kind {
 	case "begin":

@@ -20,10 +20,10 @@ import (
 
 	"github.com/creack/pty"
 
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/internal/testenv/script"
-	"github.com/distkit/dist/runtime"
 )
 
 func TestActivity(t *testing.T) {
@@ -34,22 +34,22 @@ func TestActivity(t *testing.T) {
 	}
 	a := newActivity(packages)
 	steps := []struct {
-		e          runtime.Event
+		e          leaselog.Event
 		line, news string
 	}{
-		{runtime.Event{PID: 1, Package: "m/a", Kind: "begin"}, "0 of 2 packages done", ""},
-		{runtime.Event{PID: 1, Package: "m/a", Kind: "want", Test: "TestX"}, "0 of 2 packages done, 1 starting", ""},
-		{runtime.Event{PID: 1, Package: "m/a", Kind: "leased", Test: "TestX", Nodes: 3}, "0 of 2 packages done, 1 cluster up with 3 nodes", ""},
-		{runtime.Event{PID: 2, Package: "m/b_test", Kind: "begin"}, "0 of 2 packages done, 1 cluster up with 3 nodes", ""},
-		{runtime.Event{PID: 2, Package: "m/b_test", Kind: "want", Test: "TestX"}, "0 of 2 packages done, 1 cluster up with 3 nodes, 1 starting", ""},
-		{runtime.Event{PID: 2, Package: "m/b_test", Kind: "wait", Test: "TestX", Reason: "no room\nat all"}, "0 of 2 packages done, 1 cluster up with 3 nodes, 1 waiting: no room", "TestX of m/b_test waits: no room"},
-		{runtime.Event{PID: 2, Package: "m/b_test", Kind: "leased", Test: "TestX", Nodes: 1}, "0 of 2 packages done, 2 clusters up with 4 nodes", ""},
-		{runtime.Event{PID: 1, Package: "m/a", Kind: "released", Test: "TestX"}, "0 of 2 packages done, 1 cluster up with 1 node", ""},
-		{runtime.Event{PID: 1, Package: "m/a", Kind: "want", Test: "TestY"}, "0 of 2 packages done, 1 cluster up with 1 node, 1 starting", ""},
-		{runtime.Event{PID: 1, Package: "m/a", Kind: "refused", Test: "TestY"}, "0 of 2 packages done, 1 cluster up with 1 node", ""},
-		{runtime.Event{PID: 2, Package: "m/b_test", Kind: "end"}, "1 of 2 packages done", ""}, // as if it had crashed with its lease
-		{runtime.Event{PID: 1, Package: "m/a", Kind: "something new"}, "1 of 2 packages done", ""},
-		{runtime.Event{PID: 1, Package: "m/a", Kind: "end"}, "2 of 2 packages done", ""},
+		{leaselog.Event{PID: 1, Package: "m/a", Kind: "begin"}, "0 of 2 packages done", ""},
+		{leaselog.Event{PID: 1, Package: "m/a", Kind: "want", Test: "TestX"}, "0 of 2 packages done, 1 starting", ""},
+		{leaselog.Event{PID: 1, Package: "m/a", Kind: "leased", Test: "TestX", Nodes: 3}, "0 of 2 packages done, 1 cluster up with 3 nodes", ""},
+		{leaselog.Event{PID: 2, Package: "m/b_test", Kind: "begin"}, "0 of 2 packages done, 1 cluster up with 3 nodes", ""},
+		{leaselog.Event{PID: 2, Package: "m/b_test", Kind: "want", Test: "TestX"}, "0 of 2 packages done, 1 cluster up with 3 nodes, 1 starting", ""},
+		{leaselog.Event{PID: 2, Package: "m/b_test", Kind: "wait", Test: "TestX", Reason: "no room\nat all"}, "0 of 2 packages done, 1 cluster up with 3 nodes, 1 waiting: no room", "TestX of m/b_test waits: no room"},
+		{leaselog.Event{PID: 2, Package: "m/b_test", Kind: "leased", Test: "TestX", Nodes: 1}, "0 of 2 packages done, 2 clusters up with 4 nodes", ""},
+		{leaselog.Event{PID: 1, Package: "m/a", Kind: "released", Test: "TestX"}, "0 of 2 packages done, 1 cluster up with 1 node", ""},
+		{leaselog.Event{PID: 1, Package: "m/a", Kind: "want", Test: "TestY"}, "0 of 2 packages done, 1 cluster up with 1 node, 1 starting", ""},
+		{leaselog.Event{PID: 1, Package: "m/a", Kind: "refused", Test: "TestY"}, "0 of 2 packages done, 1 cluster up with 1 node", ""},
+		{leaselog.Event{PID: 2, Package: "m/b_test", Kind: "end"}, "1 of 2 packages done", ""}, // as if it had crashed with its lease
+		{leaselog.Event{PID: 1, Package: "m/a", Kind: "something new"}, "1 of 2 packages done", ""},
+		{leaselog.Event{PID: 1, Package: "m/a", Kind: "end"}, "2 of 2 packages done", ""},
 	}
 	for i, s := range steps {
 		if a.idle() != (i == 0) {
@@ -226,7 +226,7 @@ func TestNewFooter(t *testing.T) {
 
 // TestPlainProgress is what is said where there is no terminal.
 func TestPlainProgress(t *testing.T) {
-	name := filepath.Join(t.TempDir(), runtime.EventsFile)
+	name := filepath.Join(t.TempDir(), leaselog.EventsFile)
 	w, err := os.Create(name)
 	if err != nil {
 		t.Fatal(err)

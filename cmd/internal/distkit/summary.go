@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
-	"github.com/distkit/dist/runtime"
 )
 
 // A summary is what became of the tests that need clusters, over all test
@@ -62,7 +62,7 @@ type artifactsDir struct {
 // A failedTest is one that failed, and what it said of that first.
 type failedTest struct {
 	Package string `json:"package"`
-	runtime.TestFailure
+	leaselog.TestFailure
 }
 
 // A finding is what distvet says about a place.
@@ -106,7 +106,7 @@ func summarize(dir string, packages []*generator.Package, content bool) (*summar
 		if err != nil {
 			return nil, fmt.Errorf("read the report of a test binary: %w", err)
 		}
-		var r runtime.Report
+		var r leaselog.Report
 		if err := json.Unmarshal(data, &r); err != nil {
 			return nil, fmt.Errorf("read the report of a test binary: %w", err)
 		}
@@ -196,7 +196,7 @@ func packagePath(plan string, packages []*generator.Package) string {
 }
 
 // count adds a test to those with its reason, the most frequent first.
-func count(list []reasonOf, t runtime.TestReport) []reasonOf {
+func count(list []reasonOf, t leaselog.TestReport) []reasonOf {
 	i := slices.IndexFunc(list, func(r reasonOf) bool { return r.Reason == t.Reason })
 	if i < 0 {
 		i = len(list)

@@ -9,15 +9,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/requirement"
-	"github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/manager"
 )
 
 // summed is the summary of a run of the packages m/a and m/b, whose binaries have
 // left the reports. Each package has a TestX that needs a cluster.
-func summed(t *testing.T, content bool, reports ...runtime.Report) *summary {
+func summed(t *testing.T, content bool, reports ...leaselog.Report) *summary {
 	t.Helper()
 	var packages []*generator.Package
 	for _, path := range []string{"m/a", "m/b"} {
@@ -45,45 +45,45 @@ func summed(t *testing.T, content bool, reports ...runtime.Report) *summary {
 // TestSummary is about what people read of each thing that may become of tests, and
 // what programs read of the same.
 func TestSummary(t *testing.T) {
-	leased := runtime.TestReport{Test: "TestX", Outcome: "leased"}
-	skipped := runtime.TestReport{Test: "TestX", Outcome: "skipped", Reason: "switched off\nby somebody", Code: "DIST-MODE-OFF"}
-	refused := runtime.TestReport{Test: "TestX", Outcome: "failed", Reason: "no room", Code: "DIST-SIZE-CI"}
+	leased := leaselog.TestReport{Test: "TestX", Outcome: "leased"}
+	skipped := leaselog.TestReport{Test: "TestX", Outcome: "skipped", Reason: "switched off\nby somebody", Code: "DIST-MODE-OFF"}
+	refused := leaselog.TestReport{Test: "TestX", Outcome: "failed", Reason: "no room", Code: "DIST-SIZE-CI"}
 	const one = "1 test on clusters: 0 nodes started, 0 reused, 0 replaced, ready in 0ms (p50), 0ms (p95)"
 	for _, test := range []struct {
 		name    string
 		failed  bool // go test was not content
 		unbuilt bool
-		reports []runtime.Report
+		reports []leaselog.Report
 		text    string
 		json    string // a part
 	}{
-		{name: "all well", reports: []runtime.Report{
-			{Package: "m/a", Ended: true, Tests: []runtime.TestReport{leased}, Stats: manager.Stats{Started: 1, Reused: 2}, Waits: []time.Duration{9 * time.Millisecond}},
-			{Package: "m/b_test", Ended: true, Tests: []runtime.TestReport{leased, leased}, Stats: manager.Stats{Started: 2, Replaced: 1}, Waits: []time.Duration{5 * time.Millisecond, time.Millisecond}},
+		{name: "all well", reports: []leaselog.Report{
+			{Package: "m/a", Ended: true, Tests: []leaselog.TestReport{leased}, Stats: manager.Stats{Started: 1, Reused: 2}, Waits: []time.Duration{9 * time.Millisecond}},
+			{Package: "m/b_test", Ended: true, Tests: []leaselog.TestReport{leased, leased}, Stats: manager.Stats{Started: 2, Replaced: 1}, Waits: []time.Duration{5 * time.Millisecond, time.Millisecond}},
 		},
 			text: "3 tests on clusters: 3 nodes started, 2 reused, 1 replaced, ready in 5ms (p50), 9ms (p95)",
 			json: `{"packages":2,"tests":3,"started":3,"reused":2,"replaced":1,"ready_p50_ms":5,"ready_p95_ms":9}`},
 		{name: "cached", text: "nothing has changed since the tests on clusters passed; cached: m/a m/b", json: `"cached":["m/a","m/b"]`},
-		{name: "cached, for all that is known", failed: true, reports: []runtime.Report{{Package: "m/a", Ended: true, Tests: []runtime.TestReport{leased}}},
+		{name: "cached, for all that is known", failed: true, reports: []leaselog.Report{{Package: "m/a", Ended: true, Tests: []leaselog.TestReport{leased}}},
 			text: one + "; cached, or not built: m/b", json: `"unknown":["m/b"]`},
-		{name: "ended early", failed: true, reports: []runtime.Report{{Package: "m/a"}, {Package: "m/b"}},
+		{name: "ended early", failed: true, reports: []leaselog.Report{{Package: "m/a"}, {Package: "m/b"}},
 			text: "tests on clusters were not counted; ended early: m/a m/b", json: `"unfinished":["m/a","m/b"]`},
-		{name: "not built", failed: true, unbuilt: true, reports: []runtime.Report{{Package: "m/a", Ended: true, Tests: []runtime.TestReport{leased}}, {Package: "m/b", Ended: true}},
+		{name: "not built", failed: true, unbuilt: true, reports: []leaselog.Report{{Package: "m/a", Ended: true, Tests: []leaselog.TestReport{leased}}, {Package: "m/b", Ended: true}},
 			text: one + "; tests that cannot be built are not counted", json: `"unbuilt":true`},
-		{name: "without a cluster", failed: true, reports: []runtime.Report{
-			{Package: "m/a", Ended: true, Tests: []runtime.TestReport{skipped, refused}},
-			{Package: "m/b", Ended: true, Tests: []runtime.TestReport{skipped}},
+		{name: "without a cluster", failed: true, reports: []leaselog.Report{
+			{Package: "m/a", Ended: true, Tests: []leaselog.TestReport{skipped, refused}},
+			{Package: "m/b", Ended: true, Tests: []leaselog.TestReport{skipped}},
 		},
 			text: "no test ran on a cluster; 2 skipped: switched off; 1 failed without a cluster: no room",
 			json: `"skipped":[{"reason":"switched off\nby somebody","code":"DIST-MODE-OFF","tests":2}],"failed":[{"reason":"no room","code":"DIST-SIZE-CI","tests":1}]`},
-		{name: "done in its stead", reports: []runtime.Report{
-			{Package: "m/a", Ended: true, Tests: []runtime.TestReport{leased}, Stats: manager.Stats{Retried: 1, Reduced: 1, Waited: 1, Overcommitted: 1}},
+		{name: "done in its stead", reports: []leaselog.Report{
+			{Package: "m/a", Ended: true, Tests: []leaselog.TestReport{leased}, Stats: manager.Stats{Retried: 1, Reduced: 1, Waited: 1, Overcommitted: 1}},
 			{Package: "m/b", Ended: true, Stats: manager.Stats{Retried: 1}},
 		},
 			text: one + "; 2 starts retried; 1 cluster smaller than requested; 1 test waited for room on this machine; 1 cluster over this machine's capacity",
 			json: `"retried":2,"reduced":1,"waited":1,"overcommit":1`},
-		{name: "something to look at", reports: []runtime.Report{
-			{Package: "m/b", Ended: true, Tests: []runtime.TestReport{leased}, Artifacts: "kept/b"},
+		{name: "something to look at", reports: []leaselog.Report{
+			{Package: "m/b", Ended: true, Tests: []leaselog.TestReport{leased}, Artifacts: "kept/b"},
 			{Package: "m/a", Ended: true, Artifacts: "kept/a"},
 		},
 			text: one + "\ndist: artifacts of m/a are in kept/a\ndist: artifacts of m/b are in kept/b\ndist: to see the timeline: go tool distkit report",

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/distkit/dist/internal/cluster/session"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/internal/sys/goflags"
@@ -21,7 +23,6 @@ import (
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	buildprogress "github.com/distkit/dist/internal/text/progress"
-	"github.com/distkit/dist/runtime"
 )
 
 const testHelp = `usage: go tool distkit test [flags] [packages] [-- go test flags]
@@ -85,7 +86,7 @@ var testSettings = map[string]string{
 	"max-nodes": "DIST_CLUSTER_MAX_NODES",
 	"reuse":     "DIST_CLUSTER_REUSE",
 	"engine":    "DIST_CLUSTER_ENGINE",
-	"debug":     runtime.EnvDebug,
+	"debug":     session.EnvDebug,
 }
 
 func setupTest(own *flag.FlagSet) action {
@@ -135,7 +136,7 @@ func (r *testRun) start(ctx context.Context) error {
 	}
 	defer lock.Remove()
 	defer nodefiles.RemoveAll(r.tmp)
-	if os.Getenv(runtime.EnvDebug) != "" && r.runsTests() {
+	if os.Getenv(session.EnvDebug) != "" && r.runsTests() {
 		if err := r.prepareDebugging(); err != nil {
 			return err
 		}
@@ -350,9 +351,9 @@ func (r *testRun) test(ctx context.Context) error {
 			fmt.Fprintf(r.err, "distkit test: the packages cannot share clusters of programs, so each package starts its own: %v\n", err)
 		}
 	}
-	env := own.environ(append(os.Environ(), runtime.EnvReport+"="+reports))
+	env := own.environ(append(os.Environ(), leaselog.EnvReport+"="+reports))
 	if covered != "" {
-		env = append(env, runtime.EnvCoverDir+"="+covered)
+		env = append(env, session.EnvCoverDir+"="+covered)
 	}
 	status := exitOK
 	for _, line := range lines {

@@ -139,7 +139,7 @@ kv.TestMain(0x1)
 goroutine 7 [select]:
 github.com/distkit/dist/internal/cluster/control.(*Hub).Next(0x1)
 	/dist/internal/cluster/control/talk.go:80 +0x1
-github.com/distkit/dist/runtime.(*emitted[...]).Events(0x1)
+github.com/distkit/dist/internal/cluster/session/call.(*emitted[...]).Events(0x1)
 	/dist/runtime/emit.go:49 +0x1
 kv.TestEvents(0x1)
 	/dist/runtime/emit.go:39 +0x1

@@ -17,7 +17,7 @@ func Waits(stacks string) (places []string) {
 				continue
 			}
 			name := stack.ShortName(callee.Function)
-			if callee.Within(runtimePackage) { // the functions of package dist that call it are often inlined
+			if callee.Within(callPackage) { // the user calls the iterator of dist.Events directly
 				name = "dist" + name[strings.LastIndexByte(name, '.'):]
 			}
 			if caller.File == callee.File { // a part of dist was inlined into the caller, whose line is unknown
@@ -37,7 +37,7 @@ func IsCalled(stacks, function string) bool {
 }
 
 const (
-	runtimePackage stack.Symbol = "runtime"
+	callPackage stack.Symbol = "call"
 
 	// On a node, these enclose a function that the test has called, the outermost first.
 	answeringFrame stack.Symbol = "wire.(*Conn).serve"

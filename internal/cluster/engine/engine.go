@@ -77,7 +77,7 @@ type Spec struct {
 	// closed. Its Exit is valid then.
 	Ended func(Node)
 
-	Launch launch.Sealed `cbor:"-"` // set by dist; an engine that wraps another passes it on
+	Launch launch.Options `cbor:"-"` // for the process engine; it does not travel to a pod
 }
 
 // A Command is what an engine must know to start a program.
@@ -97,7 +97,7 @@ type Command struct {
 	Container *Container // that it runs in; nil: none
 	Away      *Away      // where it is started; nil: on this machine
 
-	Launch launch.Sealed `cbor:"-"` // as in Spec
+	Launch launch.Options `cbor:"-"` // as in Spec
 }
 
 // Away is where a node is that is not on this machine.

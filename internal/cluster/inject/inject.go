@@ -5,7 +5,6 @@ package inject
 import (
 	"fmt"
 
-	"github.com/distkit/dist/internal/cluster/engine/logwatch"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/fault"
@@ -20,20 +19,6 @@ type Lease struct {
 	Unprepared error
 	// Adapt, if not nil, adds to a program the arguments and variables that the test gave a node.
 	Adapt func(node int, p *config.Program) *config.Program
-}
-
-// Handles gives access to the parts of a lease that its released methods do not expose.
-type Handles struct {
-	Faults *fault.Injector
-	Logs   []logwatch.Source // by node
-	Calls  lease.Calls
-}
-
-// Terms carries the session's requirements that the manager's released Request cannot express.
-type Terms struct {
-	lease.Terms
-	// Granted, if not nil, receives the handles before the lease is returned.
-	Granted func(Handles)
 }
 
 // Executors returns an executor for each layer.

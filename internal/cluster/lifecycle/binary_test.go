@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/clustertest"
 	"github.com/distkit/dist/internal/cluster/control"
 	"github.com/distkit/dist/internal/cluster/dump"
@@ -31,7 +32,7 @@ import (
 
 func init() {
 	distruntime.Func("meet", meet)
-	distruntime.Func("names", func(ctx context.Context, _ string) ([]string, error) { return distruntime.Self(ctx).Names(), nil })
+	distruntime.Func("names", func(ctx context.Context, _ string) ([]string, error) { return dist.Self(ctx).Names(), nil })
 	distruntime.Func("block", block)
 }
 
@@ -40,12 +41,12 @@ func meet(ctx context.Context, name string) (bool, error) {
 	if name == "" {
 		return false, errors.New("no barrier")
 	}
-	return true, distruntime.Self(ctx).Barrier(ctx, name)
+	return true, dist.Self(ctx).Barrier(ctx, name)
 }
 
 // block emits its argument, and waits until the call is canceled.
 func block(ctx context.Context, v string) (bool, error) {
-	err := distruntime.Emit(ctx, v)
+	err := dist.Emit(ctx, v)
 	if err == nil {
 		<-ctx.Done()
 	}

@@ -8,12 +8,12 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/clustertest"
 	"github.com/distkit/dist/internal/cluster/engine/process"
-	distruntime "github.com/distkit/dist/runtime"
+	"github.com/distkit/dist/internal/cluster/session"
 )
 
 func TestMain(m *testing.M) {
 	if os.Getenv(clustertest.EnvRole) == "" && process.Inherited() != nil { // a node of the test binary
-		os.Exit(distruntime.Main(m))
+		os.Exit(session.Main(m))
 	}
 	clustertest.Main(m)
 }

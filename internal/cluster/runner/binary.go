@@ -113,7 +113,7 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 	spawn := func(log string) *warm.Process {
 		return r.pool.StartDedicated(site.Engine, engine.Spec{
 			Env: append(slices.Clip(site.Env(r.pool.Env())), extra...), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
-			Launch: launch.Seal(launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks(), Binary: binary}),
+			Launch: launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks(), Binary: binary},
 		}, r.node.Group.Start)
 	}
 	id := r.identity

@@ -76,7 +76,7 @@ func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.
 	if spec.Env, err = r.preemption.begin(n, spec.Program, spec.Executable, spec.Env); err != nil {
 		return s, err
 	}
-	spec.Launch = launch.Seal(launch.Options{Clock: l.Clock.ForStart(), Trace: n.Site.PrepareLinks(), Assertions: output})
+	spec.Launch = launch.Options{Clock: l.Clock.ForStart(), Trace: n.Site.PrepareLinks(), Assertions: output}
 	spec.Spawned = func(p engine.Node) {
 		s.Node = p
 		r.assertions.spawned(spec)

@@ -133,7 +133,7 @@ func (i *inspector) inspectedTests() []inspect.Test {
 	slices.SortFunc(held, func(a, b *tenant.Tenant) int { return cmp.Or(a.Began.Compare(b.Began), cmp.Compare(a.ID, b.ID)) })
 	var tests []inspect.Test
 	for _, h := range held {
-		t := inspect.Test{Name: h.Test(), Cluster: h.ID, Program: h.Options.Program, Since: h.Began}
+		t := inspect.Test{Name: h.Test(), Cluster: h.ID, Program: h.Request.Requirement.Program, Since: h.Began}
 		for _, n := range h.Nodes {
 			node := inspect.Node{Name: n.Name(), PID: n.PID(), Running: n.Running()}
 			if n.Group() != "" {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/session/recording"
-	"github.com/distkit/dist/internal/cluster/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/artifacts"
@@ -18,7 +18,7 @@ import (
 type outlet struct {
 	recording *recording.Recording // nil if nothing is recorded
 	artifacts artifacts.Store
-	report    *summary.Writer // nil unless distkit test has asked for a report
+	report    *leaselog.Writer // nil unless distkit test has asked for a report
 	told      told
 	leases    *atomic.Int32                           // counts the leases of this kind of scope: ordinary tests, or trials
 	ask       func(acquire func(stalled func() bool)) // see stalls
@@ -66,7 +66,7 @@ func (s *Session) notCovered(test string, lines []string) {
 
 // recordingOf returns the recording, or nil if the test's configuration keeps nothing.
 func (s *Session) recordingOf(h *tenant.Tenant) *recording.Recording {
-	if h.Config.Artifacts.Keep == "never" {
+	if h.Request.Config.Artifacts.Keep == "never" {
 		return nil
 	}
 	return s.Recording(h.Scope)

@@ -50,13 +50,13 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	report := o.report
 	// Coverage is written when a node exits, and counts only if the node exits before the tests end.
 	reuse := testing.CoverMode() == "" && mayKeepIdle()
-	rec, keep := s.recordingOf(h), h.Config.Artifacts.Keep
+	rec, keep := s.recordingOf(h), h.Request.Config.Artifacts.Keep
 	var uncollected atomic.Pointer[[]error] // an abandoned teardown may still be running
 	simulation.BeforeRelease()
 	r := s.manager.Release(ctx, h.Lease, reuse, func(problems bool) bool {
 		bad := problems || failing || failed()
 		if rec != nil && (bad || keep == "always") {
-			errs := rec.Collect(h, h.Config.Artifacts.Dirs)
+			errs := rec.Collect(h, h.Request.Config.Artifacts.Dirs)
 			uncollected.Store(&errs)
 		}
 		return bad
@@ -83,7 +83,7 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	for _, what := range r.Left {
 		logf("dist: killed a process that had left its node's process group: %s", what)
 	}
-	if idle := fault.Idle(h.Faults.Applied()); idle != "" {
+	if idle := fault.Idle(h.Faults().Applied()); idle != "" {
 		r.Notes = append(r.Notes, idle)
 		report.Idle(h.Test(), idle)
 	}
@@ -111,12 +111,12 @@ func (s *Session) Finish(h *tenant.Tenant, outcome string, panicking bool) (kept
 // Owed returns what the faults of a lease had to exercise, after Release.
 func Owed(h *tenant.Tenant) (items owed.List) {
 	if !h.Scope.MayMiss { // a search accounts for each kind of fault
-		items = owedHits(h.Faults.Applied())
+		items = owedHits(h.Faults().Applied())
 	}
-	if h.Faults.DeliveredFIN() {
+	if h.Faults().DeliveredFIN() {
 		items = append(items, owed.KeepAlive.Unmet("", "a power failure behind a blocked link could not leave connections half-open"))
 	}
-	if h.Faults.AnsweredKeepAlives() {
+	if h.Faults().AnsweredKeepAlives() {
 		items = append(items, owed.KeepAlive.Unmet("", "TCP keep-alives could not fail across a severed link"))
 	}
 	return items
@@ -147,7 +147,7 @@ func needsWork(a fault.Applied) bool {
 
 // countHits adds the hits of a test's faults to its scope's tally.
 func countHits(h *tenant.Tenant) {
-	for _, a := range h.Faults.Applied() {
+	for _, a := range h.Faults().Applied() {
 		if a.Op.Kind == fault.PowerOff { // its own hits count lost bytes, and a careful store loses none
 			a.Hits = 1
 		}

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/inject"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/node/profile"
@@ -18,7 +17,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
-	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -54,7 +52,7 @@ func (r Request) Conflict(h *tenant.Tenant) error {
 		return nil
 	}
 	return r.misuse(diagnostics.UseConflict, diagnostics.Failure{Err: err, Details: []string{
-		fmt.Sprintf("%s: %s has %s", h.At, h.Test(), bootstrap.Describe(h.Options, h.Size())),
+		fmt.Sprintf("%s: %s has %s", h.At, h.Test(), bootstrap.Describe(h.Request.Requirement, h.Size())),
 		fmt.Sprintf("%s: %s asks for %s", r.At, r.Path, bootstrap.Describe(r.Options, 0)),
 	}})
 }
@@ -157,14 +155,14 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 		Flags: flags(testing.CoverMode()), CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs, Profiled: profile.Requested(),
 		Debug: lease.Debug{Nodes: n.Debugged, Tell: Tell},
 		Say:   say,
+		Terms: o.terms,
 		Announce: func(reason string) {
 			report.Waits(name, reason)
 			o.recording.Print(name, "dist: waiting: "+reason)
 			announce(reason)
 		},
 	}
-	h := &tenant.Tenant{Options: n.merged, At: n.request.At, Began: began, Config: n.config, Disks: n.disks, Scope: n.request.Scope}
-	private.Set(&request, inject.Terms{Terms: o.terms, Granted: func(handles inject.Handles) { h.Handles = handles }})
+	h := &tenant.Tenant{At: n.request.At, Began: began, Scope: n.request.Scope}
 	var err error
 	o.ask(func(stalled func() bool) {
 		request.Stalled = stalled

@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/session/bootstrap"
 	"github.com/distkit/dist/internal/cluster/session/recording"
-	"github.com/distkit/dist/internal/cluster/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/cluster/session/unused"
@@ -80,7 +80,7 @@ func (s *Session) Begin() {
 	engine := NewEngine(workdir.Start())
 	standby.Enable(engine)
 	s.dir, s.configDir = directories()
-	s.shared.report = summary.Open(s.plans.All())
+	s.shared.report = leaselog.Open(s.plans.All())
 	s.shared.leases, s.shared.ask = &s.stalls.tests, s.stalls.ask
 	owner := runsOwner()
 	s.cover = readCoverDirs()

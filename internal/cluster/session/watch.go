@@ -45,5 +45,5 @@ func (s *Session) Watch(h *tenant.Tenant, deadline time.Time, over func() bool, 
 
 // keepStacks saves the stacks of a test's nodes as an artifact, and returns the text for the test's log.
 func (s *Session) keepStacks(h *tenant.Tenant, dumps []dump.Dump) string {
-	return s.shared.keep(h.Test()+".stacks.txt", h.Config.Artifacts.Keep, watchdog.StacksFile(h.Lease, dumps))
+	return s.shared.keep(h.Test()+".stacks.txt", h.Request.Config.Artifacts.Keep, watchdog.StacksFile(h.Lease, dumps))
 }

@@ -82,7 +82,7 @@ func (p *Pool) StartDedicated(e engine.Engine, s engine.Spec, timeout time.Durat
 }
 
 func (p *Pool) startFresh(env []string, timeout time.Duration) *Process {
-	return p.start(&Process{env: Fingerprint(env)}, p.engine, engine.Spec{Env: env, Launch: launch.Seal(launch.Options{Args: p.args})}, timeout)
+	return p.start(&Process{env: Fingerprint(env)}, p.engine, engine.Spec{Env: env, Launch: launch.Options{Args: p.args}}, timeout)
 }
 
 func (p *Pool) start(proc *Process, e engine.Engine, s engine.Spec, timeout time.Duration) *Process {

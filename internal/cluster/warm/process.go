@@ -9,7 +9,6 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/engine/antithesis"
-	"github.com/distkit/dist/internal/cluster/engine/launch"
 	"github.com/distkit/dist/internal/cluster/engine/process"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/wire"
@@ -58,10 +57,10 @@ func (p *Process) start(ctx context.Context, e engine.Engine, s engine.Spec, don
 		done()
 	}
 	// A slow init must not keep a goroutine waiting while a test without a cluster runs.
-	o := launch.Open(s.Launch)
+	o := s.Launch
 	if _, local := e.(*process.Engine); local {
 		o.Greeted = settle
-		s.Launch = launch.Seal(o)
+		s.Launch = o
 	}
 	n, err := e.Start(ctx, s)
 	if p.node == nil { // it has failed, or the engine does not call Spawned

@@ -19,7 +19,6 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/cluster/engine"
-	"github.com/distkit/dist/internal/cluster/engine/launch"
 	"github.com/distkit/dist/internal/cluster/engine/process"
 	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/placement"
@@ -125,7 +124,7 @@ func (s *simulator) spawn(ctx context.Context, name string, c engine.Command) (_
 	if n.process, err = machine.Start(s.host, name, command, append([]string{c.Path}, c.Args...), env); err != nil {
 		return nil, &engine.Error{Failure: diagnostics.Failure{Phase: diagnostics.PhaseExec, Op: "start " + path.Base(c.Path), Path: c.Path, Dir: c.Dir, Err: err}}
 	}
-	if clock := launch.Open(c.Launch).Clock; clock != nil {
+	if clock := c.Launch.Clock; clock != nil {
 		err = n.UseClock(clock)
 	}
 	return n, err

@@ -77,7 +77,8 @@ var (
 	// seedlessFunctions run tests, run the simulation, or sort what they get in a random order.
 	seedlessFunctions = []string{
 		"testing.(*M).", "testing.(*T).Run", "testing.highPrecisionTime",
-		"github.com/distkit/dist/runtime.Main", "github.com/distkit/dist/runtime.Load", simPackages + "guest", simPackages + "kernel",
+		"github.com/distkit/dist/internal/cluster/session.Main", "github.com/distkit/dist/runtime.Load",
+		simPackages + "guest", simPackages + "kernel",
 		"encoding/json.mapEncoder.", "flag.sortFlags", "internal/fmtsort.", "maps.Copy", "maps.Equal[", "reflect.deepValueEqual",
 		"io/ioutil.ReadDir", "os.ReadDir", "path/filepath.glob", "path/filepath.readDirNames",
 	}

@@ -1,6 +1,4 @@
 // Package launch passes the options of a node's process from its supervisor to the process engine.
-// The options are carried in released structs, where their type is opaque so that more can be
-// added.
 package launch
 
 import (
@@ -21,12 +19,3 @@ type Options struct {
 	// succeeds, Greeted gets the outcome of the handshake later, on another goroutine.
 	Greeted func(error)
 }
-
-// Sealed holds Options that only this module can read.
-type Sealed struct{ options Options }
-
-// Seal hides options from other modules.
-func Seal(o Options) Sealed { return Sealed{o} }
-
-// Open returns the options that were sealed.
-func Open(s Sealed) Options { return s.options }

@@ -32,7 +32,7 @@ func (e *Engine) Run(ctx context.Context, c engine.Command) (engine.Node, error)
 	// does not know, nothing but the reaper knows of it.
 	r.enter()
 	e.Guard()
-	o := launch.Open(c.Launch)
+	o := c.Launch
 	return nettrace.Launch(tracer(o, c.Disk), c.Path, func() (*node, error) { return e.command(r, e.seq.Add(1), c, o) })
 }
 

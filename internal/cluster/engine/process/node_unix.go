@@ -82,7 +82,7 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 	begin := time.Now()
 	seq := e.seq.Add(1)
 	hello := make(chan struct{})
-	o := launch.Open(s.Launch)
+	o := s.Launch
 	n, err := nettrace.Launch(tracer(o, s.Disk), "", func() (*node, error) { return e.spawn(r, seq, s, o, hello) })
 	if err != nil {
 		return nil, err

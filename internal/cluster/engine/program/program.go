@@ -54,7 +54,7 @@ type Spec struct {
 	// Spawned, if not nil, is called when the process has started, long before it is ready.
 	Spawned func(engine.Node)
 
-	Launch launch.Sealed // set by dist, for the node's own process
+	Launch launch.Options // set by dist, for the node's own process
 }
 
 func (s *Spec) node() *config.NodeView { return &s.View.Nodes[s.View.Index] }
@@ -207,7 +207,7 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 	if s.Gofail != "" {
 		env = append(env, "GOFAIL_HTTP="+s.Gofail)
 	}
-	if file := launch.Open(s.Launch).Assertions; file != "" {
+	if file := s.Launch.Assertions; file != "" {
 		env = antithesis.With(env, file)
 	}
 	node, err := run(ctx, e, engine.Command{Path: cmp.Or(entrypoint, s.Executable.Path), Args: args, Env: env, Dir: dir, Log: s.Log, Host: s.Host, Disk: s.Disk, User: user, Container: s.container(false), Away: s.Away, Launch: s.Launch})

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/wire"
@@ -139,3 +140,9 @@ type EndReport struct {
 func (r *EndReport) Clean() bool {
 	return len(r.Errors)+len(r.Goroutines)+len(r.Listeners)+len(r.Children)+r.Calls == 0
 }
+
+// AskForPort is what to do about a port of the test binary's nodes.
+const AskForPort = "add it to ports= in the directive, or to dist.Ports"
+
+// TypeName returns a name that identifies a type in both the test and the node, which run the same binary.
+func TypeName(t reflect.Type) string { return t.PkgPath() + " " + t.String() }

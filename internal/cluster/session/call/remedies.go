@@ -28,10 +28,10 @@ func Remedies(h *tenant.Tenant, said []events.Event) []string {
 // hiddenSockets explains the sockets that the nodes' disks hide. Many servers have a socket that no test uses. So once a fault
 // may be the cause of the failure, a socket counts only if a line says that it has refused a connection.
 func hiddenSockets(h *tenant.Tenant, lines []string) (remedies []string) {
-	if !h.Disks || simulated.On {
+	if !h.Request.Disks || simulated.On {
 		return nil
 	}
-	hadFaults := len(h.Faults.Applied()) > 0
+	hadFaults := len(h.Faults().Applied()) > 0
 	for _, n := range h.Nodes {
 		for _, socket := range volume.HiddenSockets(n.DirName()) {
 			isRefusal := func(line string) bool {

@@ -21,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/report"
+	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
 //go:generate go run github.com/distkit/dist/cmd/distgen
@@ -30,7 +31,7 @@ func TestMain(m *testing.M) { os.Exit(dist.Main(cleaned{m})) }
 // cleaned removes what package e2e has made for the tests.
 type cleaned struct{ *testing.M }
 
-func (m cleaned) Run() int { return harness.Main(m.M) }
+func (m cleaned) Run() int { return e2e.Main(m.M) }
 
 // TestFails is what the other tests of this file run, in a process of its own.
 //
@@ -56,14 +57,14 @@ func TestFails(t *testing.T) {
 // fail runs TestFails as if under a version of Go, and returns its "said" events and its report.
 func fail(t *testing.T, version string, args ...string) (said []string, page string) {
 	t.Helper()
-	r := harness.Prepare(t, "CAPTURE_AS="+version, exec.Command(os.Args[0], append(args, "-test.run=^TestFails$")...))
+	r := e2e.Prepare(t, "CAPTURE_AS="+version, exec.Command(os.Args[0], append(args, "-test.run=^TestFails$")...))
 	r.Cmd.Dir = ""
 	r.Check(t, 1, "in a subtest", "second line")
 	runs, err := artifacts.Runs(filepath.Join(r.Cache, "dist", "artifacts"))
 	if err != nil || len(runs) != 1 {
 		t.Fatalf("artifacts: %v, %v\n%s", runs, err, &r.Out)
 	}
-	for _, e := range harness.Recorded(t, runs[0].Events).Events {
+	for _, e := range e2e.Recorded(t, runs[0].Events).Events {
 		if e.Kind == events.Said {
 			said = append(said, fmt.Sprintf("%s [%s] %s", e.Test, e.Outcome, e.Text))
 		}
@@ -125,7 +126,7 @@ func TestUnknownGoSaysWhatIsMissing(t *testing.T) {
 		t.Fatalf("events: %q", said)
 	}
 	for _, text := range []string{said[0], page} {
-		if wrong := harness.Wrong(text, "failure and log messages are only in the output of go test", `not under go1\.99\.0`, "run plain go test"); wrong != nil {
+		if wrong := e2e.Wrong(text, "failure and log messages are only in the output of go test", `not under go1\.99\.0`, "run plain go test"); wrong != nil {
 			t.Errorf("%s:\n%s", wrong, text)
 		}
 	}
@@ -145,7 +146,7 @@ func TestTrialIsRecorded(t *testing.T) {
 	recording.NewOwn(s, "m", new(config.Config), &store, nil)
 	log = append(log, scope.Message{Text: "timed out", Fails: true}, scope.Message{Text: "a write was lost", Fails: true, Decisive: true})
 	log = append(log, slices.Repeat([]scope.Message{{Text: "a step"}}, 1000)...)
-	run := &report.Run{Events: harness.Recorded(t, filepath.Join(recording.EndOwn(s, true, ""), events.FileName)).Events}
+	run := &report.Run{Events: e2e.Recorded(t, filepath.Join(recording.EndOwn(s, true, ""), events.FileName)).Events}
 	if tests := report.Analyze(run).Tests; len(tests) != 1 || len(tests[0].Failures) != 2 || tests[0].Failures[0].Summary != "a write was lost" {
 		t.Errorf("%+v", tests)
 	}

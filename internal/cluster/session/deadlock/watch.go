@@ -57,7 +57,7 @@ func Start(t Test) {
 	}
 	w := &Watch{test: t, caller: stack.ID()}
 	w.code = sync.OnceValue(func() *Code { return ReadCode(t.Dir, t.Scope.Top().Name) })
-	t.Calls.OnWait(func() { w.arm(minPause) })
+	t.Calls().OnWait(func() { w.arm(minPause) })
 }
 
 func (w *Watch) arm(pause time.Duration) {
@@ -65,7 +65,7 @@ func (w *Watch) arm(pause time.Duration) {
 		time.AfterFunc(pause, func() {
 			next := w.look()
 			w.armed.Store(false)
-			if !w.test.Ended() && len(w.test.Calls.Waits().Barriers) > 0 {
+			if !w.test.Ended() && len(w.test.Calls().Waits().Barriers) > 0 {
 				w.arm(next)
 			}
 		})
@@ -74,7 +74,7 @@ func (w *Watch) arm(pause time.Duration) {
 
 // look checks for a deadlock once, and returns the time until the next look.
 func (w *Watch) look() time.Duration {
-	waits := w.test.Calls.Waits()
+	waits := w.test.Calls().Waits()
 	if w.test.Ended() || len(waits.Barriers) == 0 {
 		return minPause
 	}
@@ -105,7 +105,7 @@ func (w *Watch) collect(waits lease.Waits) (Facts, bool) {
 	f := Facts{
 		Waits: waits, Test: OfTest(stack.Goroutines(), t.Test(), w.caller), Nodes: make([][]stack.Goroutine, t.Size()), Code: w.code(),
 		Failed:  !t.Scope.Isolated && t.Failed(), // a search may yet excuse the failure of a trial
-		Traffic: len(t.Programs()) > 0 || fault.HasTouched(t.Faults, fault.Network),
+		Traffic: len(t.Programs()) > 0 || fault.HasTouched(t.Faults(), fault.Network),
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), answerTimeout)
 	defer cancel()
@@ -117,7 +117,7 @@ func (w *Watch) collect(waits lease.Waits) (Facts, bool) {
 			return Facts{}, false
 		}
 	}
-	after := t.Calls.Waits()
+	after := t.Calls().Waits()
 	return f, after.Epoch == waits.Epoch && slices.Equal(after.Nodes, waits.Nodes)
 }
 
@@ -137,7 +137,7 @@ func (w *Watch) fail(f Facts) {
 		lines := slices.Concat([]string{"dist: " + headline}, w.test.Obstacles(), w.positions(f))
 		w.test.Fail(meaning.Text(strings.Join(lines, "\n    ")))
 	}
-	w.test.Calls.FailBarriers()
+	w.test.Calls().FailBarriers()
 }
 
 // positions says at which lines the test and its nodes are blocked.

@@ -36,7 +36,7 @@ func (r *Recording) Began(h *tenant.Tenant) {
 func LeaseOf(test string) *Lease { return leases.Inherited(scope.Named(test)) }
 
 // Faults returns the injector of the lease's cluster.
-func (l *Lease) Faults() *fault.Injector { return l.tenant.Faults }
+func (l *Lease) Faults() *fault.Injector { return l.tenant.Faults() }
 
 // Record adds an event of the test and its cluster. at is when the event began.
 func (l *Lease) Record(at time.Time, e events.Event) {

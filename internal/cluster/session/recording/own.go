@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/distkit/dist/internal/cluster/session/capture"
-	"github.com/distkit/dist/internal/cluster/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
@@ -17,7 +17,7 @@ var own scope.Key[*Recording]
 
 // NewOwn begins a recording for one isolated scope, which EndOwn keeps or removes as a whole. It looks like the recording of a
 // run with one test, so the same tools read it. The result is nil if nothing is recorded.
-func NewOwn(s *scope.Scope, pkg string, c *config.Config, store *artifacts.Store, report *summary.Writer) *Recording {
+func NewOwn(s *scope.Scope, pkg string, c *config.Config, store *artifacts.Store, report *leaselog.Writer) *Recording {
 	r := New(pkg, c, store, report)
 	if r != nil {
 		r.own, r.report = true, nil // the report follows the events of the test binary

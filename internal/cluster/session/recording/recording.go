@@ -14,7 +14,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/dump"
 	"github.com/distkit/dist/internal/cluster/node/functions"
-	"github.com/distkit/dist/internal/cluster/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/cluster/session/recording/watchdog"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/config"
@@ -34,7 +34,7 @@ type Recording struct {
 	events *events.Recorder
 	logs   *events.Logs
 	store  *artifacts.Store
-	report *summary.Writer
+	report *leaselog.Writer
 	own    bool        // see NewOwn
 	policy owed.Policy // for the gaps of an own recording
 
@@ -51,7 +51,7 @@ type Recording struct {
 }
 
 // New begins a recording. It returns nil if the configuration keeps nothing.
-func New(pkg string, c *config.Config, store *artifacts.Store, report *summary.Writer) *Recording {
+func New(pkg string, c *config.Config, store *artifacts.Store, report *leaselog.Writer) *Recording {
 	if c.Artifacts.Keep == "never" || c.Cluster.Mode == "off" {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (r *Recording) Attach(m *manager.Manager) { m.Record(r.events, r.logs, func
 
 // within identifies the run that this test binary belongs to. A run of distkit test has the same ID in all packages, even if it
 // needs several go commands.
-func within(r *summary.Writer) string {
+func within(r *leaselog.Writer) string {
 	if run := r.Run(); run != "" {
 		return run
 	}
@@ -232,7 +232,7 @@ func (r *Recording) Hung(h *tenant.Tenant, dumps []dump.Dump) {
 	saveHistories(h)
 	r.logs.Sync()
 	r.merge()
-	r.describe(h.Config)
+	r.describe(h.Request.Config)
 }
 
 // Collect keeps the logs of a lease's nodes, and their directories if dirs is set. The nodes have exited, but none of their files
@@ -267,16 +267,16 @@ func (r *Recording) Ended(h *tenant.Tenant, outcome string, panicking bool) (kep
 	r.events.Add(events.Event{Kind: events.Test, At: r.events.Since(h.Began), Dur: time.Since(h.Began), Test: h.Test(), Cluster: h.ID, Outcome: outcome})
 	r.dumped.Delete(h)
 	defer leases.Delete(h.Scope)
-	if outcome != events.Failed && h.Config.Artifacts.Keep != "always" {
+	if outcome != events.Failed && h.Request.Config.Artifacts.Keep != "always" {
 		return false
 	}
 	saveHistories(h)
 	r.keep.Store(true)
-	if r.facts.CompareAndSwap(nil, h.Config) {
-		go r.describe(h.Config)
+	if r.facts.CompareAndSwap(nil, h.Request.Config) {
+		go r.describe(h.Request.Config)
 	}
 	if panicking {
-		r.describe(h.Config)
+		r.describe(h.Request.Config)
 		r.merge()
 	}
 	return !r.own

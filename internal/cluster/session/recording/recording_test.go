@@ -21,8 +21,8 @@ func TestPanicBesideOtherFailures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &tenant.Tenant{Lease: new(manager.Lease), Config: config.Default(), Scope: scope.Of(t)}
-	r := New("pkg", h.Config, store, nil)
+	h := &tenant.Tenant{Lease: &manager.Lease{Request: manager.Request{Config: config.Default()}}, Scope: scope.Of(t)}
+	r := New("pkg", h.Request.Config, store, nil)
 	defer r.Close(1)
 	var tests sync.WaitGroup
 	for range 8 {

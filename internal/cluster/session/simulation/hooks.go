@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -17,7 +17,7 @@ var Install func(Session) error
 // A Session is what the simulator needs of a test binary's session.
 type Session struct {
 	Tests  []requirement.Test // those that are going to run
-	Report *summary.Writer    // may be nil
+	Report *leaselog.Writer   // may be nil
 
 	// Where the test binary, and programs, write their coverage. Both are "" if there is no such place.
 	CoverDir, ProgramCoverDir string

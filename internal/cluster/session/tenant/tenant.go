@@ -8,25 +8,19 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/inject"
 	"github.com/distkit/dist/internal/cluster/session/bootstrap"
 	"github.com/distkit/dist/internal/cluster/session/scope"
-	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// A Tenant is a test's lease, and what the test asked for. Its fields do not change.
+// A Tenant is a test's lease, and where and when the test asked for it.
 type Tenant struct {
 	*manager.Lease
-	Options requirement.Requirement // of the plan and the Require, merged
-	At      string                  // file:line of the Require
-	Began   time.Time               // when the test asked
-	Config  *config.Config          // the configuration as the test read it
-	Disks   bool                    // the nodes have disks that can fail
-	Scope   *scope.Scope
-	inject.Handles
+	At    string    // file:line of the Require
+	Began time.Time // when the test asked
+	Scope *scope.Scope
 
 	// FailedInSweep says that a sweep has failed the test, and has drawn the failure for the report. The nodes' last log lines
 	// are then those of a later run, and would only push the result off the screen.
@@ -40,7 +34,7 @@ var Current scope.Key[*Tenant]
 
 // Admits returns an error if a second Require by the same test cannot use the test's existing cluster.
 func (h *Tenant) Admits(o requirement.Requirement) error {
-	has := h.Options
+	has := h.Request.Requirement
 	if has.Groups != nil || o.Groups != nil {
 		return h.admitsGroups(o)
 	}
@@ -64,9 +58,9 @@ func (h *Tenant) Admits(o requirement.Requirement) error {
 // admitsGroups implements Admits if the test's cluster has groups, or the call names some. The call may leave out groups.
 func (h *Tenant) admitsGroups(o requirement.Requirement) error {
 	for _, g := range o.Groups {
-		has, ok := h.Options.Group(g.Name)
+		has, ok := h.Request.Requirement.Group(g.Name)
 		if !ok {
-			return fmt.Errorf("group %s asked for, the test's cluster has %s", g.Name, bootstrap.Describe(h.Options, 0))
+			return fmt.Errorf("group %s asked for, the test's cluster has %s", g.Name, bootstrap.Describe(h.Request.Requirement, 0))
 		}
 		size := 0
 		for _, n := range h.Nodes {
@@ -110,8 +104,8 @@ func (h *Tenant) PIDs() (pids []int, ok bool) {
 // Obstacles lists what may keep a test from going on, besides its code: the barriers at which somebody waits, and the active faults.
 // It asks no node.
 func (h *Tenant) Obstacles() []string {
-	lines := h.Calls.Waits().Lines()
-	for _, text := range fault.Active(h.Faults) {
+	lines := h.Calls().Waits().Lines()
+	for _, text := range fault.Active(h.Faults()) {
 		lines = append(lines, "active fault: "+text)
 	}
 	return lines
@@ -119,14 +113,14 @@ func (h *Tenant) Obstacles() []string {
 
 // PortsOf returns the names of the ports that a node has.
 func (h *Tenant) PortsOf(n *manager.Node) []string {
-	if p := h.Config.Programs[n.Program()]; p != nil {
+	if p := h.Request.Config.Programs[n.Program()]; p != nil {
 		return p.Ports
 	}
-	if a := h.Config.Attach[n.Program()]; a != nil && len(a.Nodes) > 0 {
+	if a := h.Request.Config.Attach[n.Program()]; a != nil && len(a.Nodes) > 0 {
 		return slices.Collect(maps.Keys(a.Nodes[0]))
 	}
-	if g, ok := h.Options.Group(n.Group()); ok {
+	if g, ok := h.Request.Requirement.Group(n.Group()); ok {
 		return g.Ports
 	}
-	return h.Options.Ports
+	return h.Request.Requirement.Ports
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/account"
-	"github.com/distkit/dist/internal/cluster/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/config"
@@ -51,7 +51,7 @@ func (s subject) chooseBackend(trials harness.Test, plans corpus.Corpus) (*run, 
 		f, err := s.fallBack(err)
 		return s.newRun(real, plans), f, err
 	}
-	theSession.Report.Simulated(s.t.Name(), summary.Report{})
+	theSession.Report.Simulated(s.t.Name(), leaselog.Report{})
 	return r, fallback{}, nil
 }
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/cluster/session/account"
-	"github.com/distkit/dist/internal/cluster/session/recording/summary"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -19,9 +19,9 @@ import (
 func play(t *testing.T, o search.Outcome) {
 	playActs(t, o.Ordinary.Transcript)
 	failed := o.Verdict == judge.Failed
-	report := summary.Parse(o.Ordinary.Summary)
+	report := leaselog.Parse(o.Ordinary.Summary)
 	if failed && report.Failures == nil {
-		report.Failures = []summary.TestFailure{{Test: t.Name(), Text: o.Failure.Line()}}
+		report.Failures = []leaselog.TestFailure{{Test: t.Name(), Text: o.Failure.Line()}}
 	}
 	report.Artifacts = o.Artifacts
 	theSession.Report.Simulated(t.Name(), report)

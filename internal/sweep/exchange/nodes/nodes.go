@@ -164,6 +164,6 @@ func HasLinks(t testing.TB) bool {
 	if h == nil {
 		return false
 	}
-	_, err := h.Faults.Proxy()
+	_, err := h.Faults().Proxy()
 	return err == nil
 }

@@ -1,7 +1,6 @@
-package runtime
+package testlease
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/session"
-	"github.com/distkit/dist/internal/cluster/session/call"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/recording"
 	"github.com/distkit/dist/internal/cluster/session/scope"
@@ -25,12 +23,11 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// Held is a test's lease, together with the request that Require made for it.
+// Held is a tenant together with its testing.TB, which it fails and logs to.
 type Held struct {
-	*manager.Lease
+	*tenant.Tenant
 	t        testing.TB
 	request  session.Request
-	tenant   *tenant.Tenant
 	parallel bool        // the test was already parallel when it called Require
 	alarm    *time.Timer // fires shortly before the deadline; nil if there is no deadline
 
@@ -45,16 +42,16 @@ type Held struct {
 var holder scope.Key[*Held]
 
 // recording returns where the test is recorded; nil if it is not.
-func (h *Held) recording() *recording.Recording { return theSession.Recording(h.request.Scope) }
+func (h *Held) recording() *recording.Recording { return session.Current.Recording(h.Scope) }
 
 // NoPort fails the test because it has passed method a port that node n does not have.
 func (h *Held) NoPort(method, port string, n *manager.Node) {
 	h.t.Helper()
-	why := "the test did not ask for this port: " + askForPort
+	why := "the test did not ask for this port: " + nodeproto.AskForPort
 	name := n.Program()
 	if g := n.Group(); g != "" && name == "" {
-		why = fmt.Sprintf("the test did not ask for this port in group %s: %s", g, askForPort)
-		for _, other := range h.tenant.Options.Groups {
+		why = fmt.Sprintf("the test did not ask for this port in group %s: %s", g, nodeproto.AskForPort)
+		for _, other := range h.Request.Requirement.Groups {
 			if slices.Contains(other.Ports, port) {
 				why += fmt.Sprintf("; group %s has it: use Cluster.Group", other.Name)
 			}
@@ -87,7 +84,7 @@ func (h *Held) fail(f finding.Finding, text string) {
 	h.recording().Print(h.Test(), text)
 	capture.Errorf(h.t, "%v", f.Text(text))
 	// Without -v the log appears when the test ends, and never if -timeout ends it.
-	if !h.shown && !testing.Verbose() && !h.request.Scope.Quiet && h.t.Failed() {
+	if !h.shown && !testing.Verbose() && !h.Scope.Quiet && h.t.Failed() {
 		h.shown = true
 		line, _, _ := strings.Cut(strings.TrimPrefix(text, "dist: "), "\n")
 		fmt.Fprintf(os.Stderr, "dist: %s has failed: %s\n", h.t.Name(), inert.Line(line))
@@ -99,7 +96,7 @@ func (h *Held) fail(f finding.Finding, text string) {
 func (h *Held) Fail(err error) {
 	h.t.Helper()
 	text := "dist: " + strings.TrimPrefix(err.Error(), "dist: ")
-	if h.request.Scope.MayMiss && errors.Is(err, fault.ErrMissed) {
+	if h.Scope.MayMiss && errors.Is(err, fault.ErrMissed) {
 		h.Logf("%s", text)
 		return
 	}
@@ -119,16 +116,6 @@ func (h *Held) Logf(format string, args ...any) {
 
 // T returns the test that holds the lease.
 func (h *Held) T() testing.TB { return h.t }
-
-// Profile asks a node for a profile.
-func (h *Held) Profile(ctx context.Context, n *manager.Node, name string, d time.Duration) ([]byte, error) {
-	return call.Profile(ctx, n, name, d)
-}
-
-// Goroutines asks a node for the stacks of its goroutines.
-func (h *Held) Goroutines(ctx context.Context, n *manager.Node) ([]byte, error) {
-	return call.Goroutines(ctx, n)
-}
 
 func (h *Held) isOver() bool {
 	h.mu.Lock()
@@ -201,7 +188,7 @@ func (h *Held) say(node string, w nodeproto.Words) error {
 	} else {
 		fmt.Fprintln(h.t.Output(), inert.Text(text)) // Log would prefix a file and line in dist
 	}
-	if w.Urgent && !testing.Verbose() && !h.request.Scope.Quiet {
+	if w.Urgent && !testing.Verbose() && !h.Scope.Quiet {
 		fmt.Fprintf(os.Stderr, "dist: %s: %s\n", h.t.Name(), inert.Text(text))
 	}
 	return nil

@@ -1,4 +1,4 @@
-package runtime
+package testlease
 
 import (
 	"context"
@@ -19,12 +19,12 @@ import (
 func (h *Held) release() {
 	t := h.t
 	t.Helper()
-	defer h.request.Scope.Pause()()
+	defer h.Scope.Pause()()
 	defer inputs.Collect() // after the cleanups on the nodes
 	if !h.parallel && scope.IsParallel(t) {
 		t.Error(h.request.LateParallel().Error())
 	}
-	holder.Delete(h.request.Scope)
+	holder.Delete(h.Scope)
 	if h.alarm != nil {
 		h.alarm.Stop()
 	}
@@ -35,18 +35,18 @@ func (h *Held) release() {
 	failed := t.Failed() || scope.Panics(t)
 	if failed {
 		// The error of a call that has timed out does not say where the call was stuck, so log that.
-		said := capture.Messages(t, h.Test(), theSession.Dir())
-		if running := theSession.Failing(h.tenant, said); len(running) > 0 {
+		said := capture.Messages(t, h.Test(), session.Current.Dir())
+		if running := session.Current.Failing(h.Tenant, said); len(running) > 0 {
 			t.Logf("dist: still running:\n%s", strings.Join(running, "\n"))
 		}
 		for _, note := range call.Idle(ctx, h.Nodes, said) {
 			t.Logf("dist: %s", note)
 		}
-		for _, remedy := range call.Remedies(h.tenant, said) {
+		for _, remedy := range call.Remedies(h.Tenant, said) {
 			t.Logf("dist: %s", remedy)
 		}
 	}
-	for _, m := range theSession.Release(ctx, h.tenant, failed, t.Failed) {
+	for _, m := range session.Current.Release(ctx, h.Tenant, failed, t.Failed) {
 		failed = failed || m.Fails
 		switch {
 		case m.Fails && scope.IsForeign(t):
@@ -58,7 +58,7 @@ func (h *Held) release() {
 		}
 	}
 
-	switch items := session.Owed(h.tenant); {
+	switch items := session.Owed(h.Tenant); {
 	case t.Skipped():
 	case scope.IsForeign(t) && !failed:
 		defer account.Settle(t, items...) // last, as above
@@ -73,10 +73,10 @@ func (h *Held) release() {
 	} else if t.Skipped() {
 		outcome = events.Skipped
 	}
-	if kept := theSession.Finish(h.tenant, outcome, failed && !t.Failed()); kept && (failed || !isQuiet(t)) {
+	if kept := session.Current.Finish(h.Tenant, outcome, failed && !t.Failed()); kept && (failed || !isQuiet(t)) {
 		attribute(t, attrArtifacts, h.recording().Dir())
 		t.Log(h.recording().Note())
-		if dir := h.recording().Dir(); dir != "" && h.tenant.FailedInSweep.Load() {
+		if dir := h.recording().Dir(); dir != "" && h.FailedInSweep.Load() {
 			t.Log(result.Item{Label: result.Report, Text: rerun.Report(rerun.Distkit(), dir)})
 		}
 	}

@@ -1,4 +1,4 @@
-package runtime
+package testlease
 
 import (
 	"context"
@@ -33,7 +33,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 		fmt.Fprintln(os.Stderr, "dist: this process was started as a node, but its TestMain has run the tests: dist.Main must be its first statement; this process stops here, because it would otherwise start nodes of its own")
 		os.Exit(97)
 	}
-	s := &theSession
+	s := &session.Current
 	if err := s.CheckBubble(t.Name()); err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 
 	// A test shares the cluster that it, or a parent, already has.
 	if h := holder.Inherited(r.Scope); h != nil {
-		if err := r.Conflict(h.tenant); err != nil {
+		if err := r.Conflict(h.Tenant); err != nil {
 			return refuse(t, r, err)
 		}
 		h.share(t)
@@ -76,7 +76,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	if err != nil {
 		return refuse(t, r, err)
 	}
-	h := &Held{Lease: leased.Lease, t: t, request: r, tenant: leased, parallel: scope.IsParallel(t)}
+	h := &Held{Tenant: leased, t: t, request: r, parallel: scope.IsParallel(t)}
 	held.Store(h)
 	holder.Set(r.Scope, h)
 
@@ -113,12 +113,12 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 // refuse skips or fails a test that gets no cluster. It returns only if t.Fatal does.
 func refuse(t testing.TB, r session.Request, err error) *Held {
 	t.Helper()
-	text, skip := theSession.Refuse(r, err)
+	text, skip := session.Current.Refuse(r, err)
 	refusal(t, err)
 	if skip {
 		t.Skip(text)
 	}
-	attribute(t, attrArtifacts, theSession.Recording(r.Scope).Dir())
+	attribute(t, attrArtifacts, session.Current.Recording(r.Scope).Dir())
 	t.Fatal(finding.Refusal(err).Text(text))
 	return nil
 }
@@ -160,7 +160,7 @@ func (h *Held) logUnheard() {
 	const text = "dist: the test binary links Antithesis' SDK, whose assertions are not collected from the test process itself, nor from pods"
 	switch {
 	case !antithesis.Linked() || isQuiet(h.t):
-	case !h.request.Scope.Quiet:
+	case !h.Scope.Quiet:
 		h.t.Log(text)
 	case !toldUnheard.Swap(true): // the log of a trial that passes is never shown
 		fmt.Fprintln(os.Stderr, text)

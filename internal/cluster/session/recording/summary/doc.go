@@ -1,4 +1,0 @@
-// Package summary writes the files that describe a test binary's use of clusters, from which
-// distkit test shows its progress and its summary. Package runtime exports the types of these
-// files.
-package summary
