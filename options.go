@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -23,21 +24,21 @@ func option(err error, set func(*requirement.Requirement)) Option { return Optio
 // the configuration, or Min if that is more. max_nodes of the configuration is
 // the upper limit.
 func Nodes(n int) Option {
-	return option(requirement.CheckSize("nodes", n), func(r *requirement.Requirement) { r.Nodes = n })
+	return option(needs.CheckSize("nodes", n), func(r *requirement.Requirement) { r.Nodes = n })
 }
 
 // Min is the smallest size with which the test still means something: min=N in
 // a directive. The test gets fewer nodes than [Nodes] asks for, but at least n,
 // if the configuration or the machine allows no more.
 func Min(n int) Option {
-	return option(requirement.CheckSize("min", n), func(r *requirement.Requirement) { r.Min = n })
+	return option(needs.CheckSize("min", n), func(r *requirement.Requirement) { r.Min = n })
 }
 
 // Program makes the nodes run the [program.NAME] of distributed.toml instead of
 // the test binary: program=NAME in a directive. The name of a cluster that is
 // attached, [attach.NAME], works as well.
 func Program(name string) Option {
-	return option(requirement.CheckProgram(name), func(r *requirement.Requirement) { r.Program = name })
+	return option(needs.CheckProgram(name), func(r *requirement.Requirement) { r.Program = name })
 }
 
 // Ports gives each node an address for each of the named ports: ports=a,b in a
@@ -45,7 +46,7 @@ func Program(name string) Option {
 // letters, digits, "-" and "_", and begin with a letter. A program declares its
 // ports in distributed.toml instead.
 func Ports(names ...string) Option {
-	return option(requirement.CheckPorts(names...), func(r *requirement.Requirement) { r.Ports = append(r.Ports, names...) })
+	return option(needs.CheckPorts(names...), func(r *requirement.Requirement) { r.Ports = append(r.Ports, names...) })
 }
 
 // Late keeps the nodes of a [Group] from starting with the others: late in a directive. The nodes have
@@ -77,9 +78,9 @@ func Env(vars ...string) Option {
 func Group(name string, opts ...Option) Option {
 	r, err := required(opts)
 	if err == nil {
-		err = requirement.CheckGroup(name)
+		err = needs.CheckGroup(name)
 	}
-	for _, w := range requirement.Words {
+	for _, w := range needs.Words {
 		if err == nil && !w.OfNodes() && w.Value(&r) != nil {
 			err = fmt.Errorf("dist.Group(%q): %s applies to the test, not to a group: pass it to dist.Require", name, w.Name)
 		}
@@ -87,7 +88,7 @@ func Group(name string, opts ...Option) Option {
 	if err == nil && r.Groups != nil {
 		err = fmt.Errorf("dist.Group(%q): groups cannot be nested", name)
 	}
-	return option(err, func(all *requirement.Requirement) { all.Groups = append(all.Groups, requirement.GroupOf(name, r)) })
+	return option(err, func(all *requirement.Requirement) { all.Groups = append(all.Groups, needs.GroupOf(name, r)) })
 }
 
 // Reuse lets the test have nodes that served an earlier test, if they are
@@ -108,7 +109,7 @@ func Optional() Option { return option(nil, func(r *requirement.Requirement) { r
 // Timeout is how long the test waits for its cluster: timeout=30s in a
 // directive.
 func Timeout(d time.Duration) Option {
-	return option(requirement.CheckTimeout(d), func(r *requirement.Requirement) { r.Timeout = d })
+	return option(needs.CheckTimeout(d), func(r *requirement.Requirement) { r.Timeout = d })
 }
 
 // required is what options come to.

@@ -5,14 +5,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 )
 
 func TestOptions(t *testing.T) {
 	r, err := required([]Option{Nodes(5), Min(3), Program("etcd"), Ports("a", "b"), Ports("c"), Reuse(), Shared(), Optional(), Timeout(time.Minute)})
 	want := requirement.Requirement{Nodes: 5, Min: 3, Program: "etcd", Ports: []string{"a", "b", "c"}, Reuse: true, Shared: true, Optional: true, Timeout: time.Minute}
-	if err != nil || !r.Equal(want) {
-		t.Errorf("%+v, %v", r, err)
+	if err != nil || !needs.Equal(r, want) {
+		t.Errorf("%+v, %v", needs.Format(r), err)
 	}
 	for _, test := range []struct {
 		opt  Option

@@ -4,6 +4,8 @@ import (
 	"reflect"
 
 	"golang.org/x/tools/go/analysis"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 const doc = `check distributed tests and find what they need
@@ -16,13 +18,13 @@ on its way there, a TestMain that would run in every node, a bootstrap that
 distgen has to regenerate.`
 
 // Analyzer reports what the three analyzers of this package find. Its result is
-// a *Result, also where it reports findings.
+// meant only for distgen, and is there even if it reports findings.
 var Analyzer = &analysis.Analyzer{
 	Name:       "dist",
 	Doc:        doc,
 	URL:        "https://github.com/distkit/dist/blob/main/docs/reference/findings.md",
 	Run:        run,
-	ResultType: reflect.TypeFor[*Result](),
+	ResultType: reflect.TypeFor[*vet.Result](),
 	Requires:   []*analysis.Analyzer{planAnalyzer, callsAnalyzer, bootstrapAnalyzer},
 }
 
@@ -32,14 +34,14 @@ var wantBootstrap bool
 
 func init() {
 	Analyzer.Flags.BoolVar(&wantBootstrap, "bootstrap", true, "report packages whose generated files are missing or stale")
-	for _, f := range Findings {
+	for _, f := range vet.Findings {
 		enabled[f.Code] = Analyzer.Flags.Bool(string(f.Code), !f.Guess, "report: "+f.Title)
 	}
 }
 
 // enabled has a flag for each finding: -dist.CODE=false switches it off, -dist.CODE
 // asks for a guess.
-var enabled = make(map[Code]*bool)
+var enabled = make(map[vet.Code]*bool)
 
 func run(pass *analysis.Pass) (any, error) {
 	p := pass.ResultOf[planAnalyzer].(*planPass)
@@ -47,13 +49,13 @@ func run(pass *analysis.Pass) (any, error) {
 	b := pass.ResultOf[bootstrapAnalyzer].(*bootstrapPass)
 	for _, found := range []findings{p.findings, c.findings, b.findings} {
 		for _, d := range found {
-			if code := Code(d.Category); *enabled[code] && !p.silenced(code, d.Pos) {
+			if code := vet.Code(d.Category); *enabled[code] && !p.silenced(code, d.Pos) {
 				report(pass, d)
 			}
 		}
 	}
-	p.result.LacksMain = b.lacksMain && !p.silenced(NoMain, p.result.TestMain)
-	if *enabled[BadIgnore] {
+	p.result.LacksMain = b.lacksMain && !p.silenced(vet.NoMain, p.result.TestMain)
+	if *enabled[vet.BadIgnore] {
 		for _, d := range p.checkIgnores() {
 			report(pass, d)
 		}
@@ -68,11 +70,11 @@ func report(pass *analysis.Pass, d analysis.Diagnostic) {
 }
 
 // known reports whether there is a finding of this name.
-func known(name string) bool { return enabled[Code(name)] != nil }
+func known(name string) bool { return enabled[vet.Code(name)] != nil }
 
 // isOn reports whether a finding of this name would be reported.
-func isOn(code Code) bool {
-	if code == NoBootstrap || code == StaleBootstrap {
+func isOn(code vet.Code) bool {
+	if code == vet.NoBootstrap || code == vet.StaleBootstrap {
 		return wantBootstrap && *enabled[code]
 	}
 	on := enabled[code]

@@ -16,7 +16,9 @@ import (
 	"golang.org/x/tools/go/analysis/analysistest"
 	"golang.org/x/tools/go/packages"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/internal/testenv"
 )
 
@@ -55,12 +57,12 @@ var withFacts = func() *analysis.Analyzer {
 // results runs the analyzer over the packages without asking for bootstraps,
 // and returns what it found by import path; of a package and its variant with
 // test files, the latter.
-func results(t *testing.T, packages ...string) map[string]*Result {
+func results(t *testing.T, packages ...string) map[string]*vet.Result {
 	t.Helper()
 	withoutBootstraps(t)
-	found := make(map[string]*Result)
+	found := make(map[string]*vet.Result)
 	for _, r := range analysistest.Run(t, testdata, withFacts, packages...) {
-		result, ok := r.Result.(*Result)
+		result, ok := r.Result.(*vet.Result)
 		if !ok {
 			t.Fatalf("%s: the result is a %T", r.Action.Package.ID, r.Result)
 		}
@@ -143,7 +145,7 @@ func golden(t *testing.T, path, got string) {
 // Each folder has the cases of one matter, and between them every finding.
 func TestFindings(t *testing.T) {
 	withoutBootstraps(t)
-	for _, f := range Findings {
+	for _, f := range vet.Findings {
 		if f.Guess {
 			Analyzer.Flags.Set(string(f.Code), "true")
 			t.Cleanup(func() { Analyzer.Flags.Set(string(f.Code), "false") })
@@ -162,7 +164,7 @@ func TestFindings(t *testing.T) {
 	Analyzer.Flags.Set("bootstrap", "true")
 	note(analysistest.Run(t, testdata, withFacts, "bootstrap/missing", "bootstrap/stale", "bootstrap/nodigest", "bootstrap/unneeded", "bootstrap/othertag", "bootstrap/fresh"))
 
-	for _, f := range Findings {
+	for _, f := range vet.Findings {
 		if !seen[string(f.Code)] {
 			t.Errorf("no case for %s", f.Code)
 		}
@@ -239,16 +241,16 @@ func TestPlan(t *testing.T) {
 }
 
 // describe renders a result for comparison.
-func describe(r *Result) string {
+func describe(r *vet.Result) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "package %s\n", r.Plan.Package)
 	fmt.Fprintf(&b, "uses dist: %t, own main: %t, at a position: %t\n", r.UsesDist, r.Plan.OwnMain, r.TestMain.IsValid())
 	fmt.Fprintf(&b, "digest: %s\n", r.Plan.Digest) // a change makes every bootstrap in the world stale
 	for i, t := range r.Tests {
-		if p := r.Plan.Tests[i]; p.Name != t.Name || !p.Requirement.Equal(t.Requirement) {
+		if p := r.Plan.Tests[i]; p.Name != t.Name || !needs.Equal(p.Requirement, t.Requirement) {
 			fmt.Fprintf(&b, "the plan says %v instead of\n", p)
 		}
-		fmt.Fprintf(&b, "%s: %s\n\t%s\n", t.Name, t.Requirement, t.Why)
+		fmt.Fprintf(&b, "%s: %s\n\t%s\n", t.Name, needs.Format(t.Requirement), t.Why)
 		if t.Faults {
 			b.WriteString("\twith network faults\n")
 		}
@@ -257,7 +259,7 @@ func describe(r *Result) string {
 		}
 	}
 	for _, f := range r.Functions {
-		fmt.Fprintf(&b, "func %s", f.key())
+		fmt.Fprintf(&b, "func %s", functionKey(&f))
 		if f.Constraint != "" {
 			fmt.Fprintf(&b, " if %s", f.Constraint)
 		}

@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 	"golang.org/x/tools/go/types/typeutil"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // checkAwaits reports calls of Await whose result is dropped. That result is the function that waits.
@@ -15,7 +17,7 @@ func (c *callsPass) checkAwaits() {
 	for _, f := range c.files {
 		ast.PreorderStack(f.syntax, nil, func(n ast.Node, stack []ast.Node) bool {
 			if call := droppedCall(n); call != nil && c.isAwait(call) {
-				c.report(Unawaited, call, c.awaitFix(call, stack), "%s does not wait: call the function that it returns", types.ExprString(call))
+				c.report(vet.Unawaited, call, c.awaitFix(call, stack), "%s does not wait: call the function that it returns", types.ExprString(call))
 			}
 			return true
 		})

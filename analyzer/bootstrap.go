@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/tools/go/analysis"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // bootstrapAnalyzer checks that the generated files and TestMain fit the tests. Its
@@ -27,7 +29,7 @@ type bootstrapPass struct {
 	*source
 	findings
 	pass   *analysis.Pass // its own, for its own facts
-	result *Result
+	result *vet.Result
 
 	lacksMain bool // the package has a TestMain that does not get to dist.Main
 }
@@ -66,7 +68,7 @@ func (b *bootstrapPass) checkBootstrap() {
 	needed := r.UsesDist && (len(r.Tests) > 0 || len(r.Functions) > 0 || b.requiresInTests())
 	if len(written) == 0 {
 		if needed {
-			b.report(NoBootstrap, b.firstFile().syntax.Name, nil,
+			b.report(vet.NoBootstrap, b.firstFile().syntax.Name, nil,
 				"package %s has tests that need clusters and no generated bootstrap: run go generate, with //go:generate go tool distgen in one of its files", b.pass.Pkg.Name())
 		}
 		return
@@ -76,9 +78,9 @@ func (b *bootstrapPass) checkBootstrap() {
 	case !r.UsesDist && slices.ContainsFunc(b.ignored, func(f *file) bool { return f.generated }):
 		b.checkConstrained() // other builds need the rest
 	case !r.UsesDist:
-		b.report(StaleBootstrap, at, nil, "stale bootstrap: nothing in package %s needs it anymore: run go generate", b.pass.Pkg.Name())
+		b.report(vet.StaleBootstrap, at, nil, "stale bootstrap: nothing in package %s needs it anymore: run go generate", b.pass.Pkg.Name())
 	case digest != r.Plan.Digest:
-		b.report(StaleBootstrap, at, nil, "stale bootstrap: the tests of package %s have changed since distgen wrote it: run go generate", b.pass.Pkg.Name())
+		b.report(vet.StaleBootstrap, at, nil, "stale bootstrap: the tests of package %s have changed since distgen wrote it: run go generate", b.pass.Pkg.Name())
 	default:
 		b.checkConstrained()
 	}

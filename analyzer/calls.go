@@ -6,6 +6,8 @@ import (
 	"reflect"
 
 	"golang.org/x/tools/go/analysis"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // callsAnalyzer checks how clusters are asked for and used, and what is sent to
@@ -39,7 +41,7 @@ func runCalls(pass *analysis.Pass) (any, error) {
 	c.checkNodeCalls()
 	c.checkNodeFunctions()
 	c.checkHandmade()
-	if *enabled[OtherProcess] {
+	if *enabled[vet.OtherProcess] {
 		c.checkProcesses()
 	}
 	c.checkRequireCalls()

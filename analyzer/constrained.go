@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 
+	"github.com/distkit/dist/internal/directive/needs"
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -19,12 +21,12 @@ import (
 // generated files are out of date. The digest does not cover such functions, because it is the same in all builds.
 func (b *bootstrapPass) checkConstrained() {
 	stale := func(at analysis.Range, name, problem, constraint string) {
-		b.report(StaleBootstrap, at, nil, "stale bootstrap: %s (//go:build %s) %s: run distgen with the -tags and GOOS of this build", name, constraint, problem)
+		b.report(vet.StaleBootstrap, at, nil, "stale bootstrap: %s (//go:build %s) %s: run distgen with the -tags and GOOS of this build", name, constraint, problem)
 	}
 	planned, registered := b.readGenerated()
 	for _, fn := range b.funcs {
 		name := fn.decl.Name.Name
-		i := slices.IndexFunc(b.result.Tests, func(t Test) bool { return t.Name == name })
+		i := slices.IndexFunc(b.result.Tests, func(t vet.Test) bool { return t.Name == name })
 		if fn.kind == 0 || i < 0 || fn.file.constraint == "" {
 			continue
 		}
@@ -33,7 +35,7 @@ func (b *bootstrapPass) checkConstrained() {
 		case !ok:
 			stale(fn.decl.Name, name, "is not in it", fn.file.constraint)
 			return
-		case got.Requirement.String() != want.Requirement.String() || got.Faults != want.Faults || got.Disks != want.Disks:
+		case needs.Format(got.Requirement) != needs.Format(want.Requirement) || got.Faults != want.Faults || got.Disks != want.Disks:
 			stale(fn.decl.Name, name, "has changed", fn.file.constraint)
 			return
 		}
@@ -47,7 +49,7 @@ func (b *bootstrapPass) checkConstrained() {
 	for _, f := range b.result.Functions {
 		own, named := f.Object.Pkg() == b.pass.Pkg, b.fileOf(f.Pos)
 		switch {
-		case registered[f.key()] || named == nil || f.Constraint == "" && named.constraint == "":
+		case registered[functionKey(&f)] || named == nil || f.Constraint == "" && named.constraint == "":
 		case !f.Called && (!own || len(f.TypeArgs) > 0): // distgen skips functions that it cannot name
 		case !own && strings.HasSuffix(b.pass.Pkg.Name(), "_test"): // the package under test may register it
 		default:
@@ -83,7 +85,7 @@ func (b *bootstrapPass) readGenerated() (planned map[string]plannedTest, registe
 			case *ast.CallExpr:
 				if len(n.Args) > 0 { // runtime.Func(name, f), or dist.RegisterFunc(f)
 					if v, ok := b.exprValue(n.Args[len(n.Args)-1]); ok {
-						registered[(&Function{Object: v.obj, TypeArgs: v.typeArgs}).key()] = true
+						registered[functionKey(&vet.Function{Object: v.obj, TypeArgs: v.typeArgs})] = true
 					}
 				}
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/cluster/wire/protobuf"
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // checkCrossing reports a type of arguments or results whose values do not
@@ -31,9 +32,9 @@ func (c *callsPass) checkCrossing(role string, at ast.Expr, t types.Type) {
 		where = flaw.path
 	}
 	if flaw.lost {
-		c.report(LosesData, at, nil, "%s of type %s loses data in transit: %s %s", role, name, where, flaw.what)
+		c.report(vet.LosesData, at, nil, "%s of type %s loses data in transit: %s %s", role, name, where, flaw.what)
 	} else {
-		c.report(CannotCross, at, nil, "%s of type %s cannot be sent to another process: %s %s", role, name, where, flaw.what)
+		c.report(vet.CannotCross, at, nil, "%s of type %s cannot be sent to another process: %s %s", role, name, where, flaw.what)
 	}
 }
 

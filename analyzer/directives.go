@@ -10,6 +10,7 @@ import (
 	"golang.org/x/tools/go/analysis"
 
 	"github.com/distkit/dist/internal/directive"
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -43,7 +44,7 @@ func (p *planPass) state(s *statement) {
 	var errs []*directive.Error
 	s.Requirement, errs = directive.Together(s.directives)
 	for _, e := range errs {
-		p.report(Code(e.Code), span{e.Pos, e.End}, fixOf(e), "%s", e.Message)
+		p.report(vet.Code(e.Code), span{e.Pos, e.End}, fixOf(e), "%s", e.Message)
 	}
 }
 
@@ -61,11 +62,11 @@ func (p *planPass) readDirectives(f *file) {
 			}
 			// A near miss where the directive itself would not be right is prose, and so
 			// is one of which somebody says so.
-			if d.NearMiss && (!f.test || p.silenced(NearMiss, d.Pos)) {
+			if d.NearMiss && (!f.test || p.silenced(vet.NearMiss, d.Pos)) {
 				continue
 			}
 			for _, e := range errs {
-				p.report(Code(e.Code), span{e.Pos, e.End}, fixOf(e), "%s", e.Message)
+				p.report(vet.Code(e.Code), span{e.Pos, e.End}, fixOf(e), "%s", e.Message)
 			}
 			p.place(f, group, d)
 		}
@@ -92,7 +93,7 @@ func fixOf(e *directive.Error) []analysis.SuggestedFix {
 func (p *planPass) place(f *file, group *ast.CommentGroup, d *directive.Directive) {
 	at := span{d.Pos, d.End}
 	if !f.test {
-		p.report(Misplaced, at, nil, "misplaced dist directive: only valid in a _test.go file, above a test or the package clause")
+		p.report(vet.Misplaced, at, nil, "misplaced dist directive: only valid in a _test.go file, above a test or the package clause")
 		return
 	}
 	if group.End() <= f.syntax.Package {
@@ -103,7 +104,7 @@ func (p *planPass) place(f *file, group *ast.CommentGroup, d *directive.Directiv
 			p.def = &statement{directives: []*directive.Directive{d}}
 		case p.fileOf(p.def.at().pos) != f:
 			first := p.def.at()
-			p.reportRelated(SecondDirective, at, []analysis.RelatedInformation{{Pos: first.pos, End: first.end, Message: "the first is here"}}, nil,
+			p.reportRelated(vet.SecondDirective, at, []analysis.RelatedInformation{{Pos: first.pos, End: first.end, Message: "the first is here"}}, nil,
 				"the package already has a dist directive, in %s", filepath.Base(p.pass.Fset.Position(first.pos).Filename))
 		default:
 			p.def.directives = append(p.def.directives, d)
@@ -118,7 +119,7 @@ func (p *planPass) place(f *file, group *ast.CommentGroup, d *directive.Directiv
 		fn := p.byDecl[decl]
 		switch {
 		case fn.kind == 0:
-			p.report(Misplaced, at, nil, "misplaced dist directive: %s is not a test, benchmark or fuzz target", decl.Name.Name)
+			p.report(vet.Misplaced, at, nil, "misplaced dist directive: %s is not a test, benchmark or fuzz target", decl.Name.Name)
 		case fn.stated == nil:
 			fn.stated = &statement{directives: []*directive.Directive{d}}
 		default:
@@ -134,11 +135,11 @@ func (p *planPass) place(f *file, group *ast.CommentGroup, d *directive.Directiv
 		if next.Doc != nil {
 			to = next.Doc.Pos()
 		}
-		p.report(Misplaced, at, replace("join it to the test's comment", span{group.End(), to}, "\n"),
+		p.report(vet.Misplaced, at, replace("join it to the test's comment", span{group.End(), to}, "\n"),
 			"misplaced dist directive: a blank line separates it from %s", next.Name.Name)
 		return
 	}
-	p.report(Misplaced, at, nil, "misplaced dist directive: only valid in the doc comment of a test, or above the package clause")
+	p.report(vet.Misplaced, at, nil, "misplaced dist directive: only valid in the doc comment of a test, or above the package clause")
 }
 
 // testBelow returns the test whose declaration follows group, with nothing

@@ -1,8 +1,8 @@
 // Package analyzer finds out, from a package's source alone, what its tests
 // need of dist, and what is wrong with how they ask for it.
 //
-// [Analyzer] is what programs run: distvet for its findings, which [Findings]
-// lists; distgen for its [Result], the plan of the package. Both come from the
+// [Analyzer] is what programs run: distvet for its findings, which docs/reference/findings.md
+// lists; distgen for its result, the plan of the package. Both come from the
 // same code, so that what is generated and what is reported cannot differ.
 //
 // Three analyzers do the work, each with a state of its own:

@@ -7,66 +7,17 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 
-	"github.com/distkit/dist/internal/directive"
-)
-
-// A Code names one finding for good: it is the Category of the diagnostic, and
-// its heading in docs/reference/findings.md.
-type Code string
-
-// Those of the directive's grammar have the names that the parser gives them.
-const (
-	NearMiss        = Code(directive.NearMiss)
-	UnknownWord     = Code(directive.UnknownWord)
-	BadValue        = Code(directive.BadValue)
-	RepeatedWord    = Code(directive.RepeatedWord)
-	MinOverNodes    = Code(directive.MinOverNodes)
-	SecondDirective = Code("seconddirective")
-	Misplaced       = Code("misplaced")
-	Unused          = Code("unused")
-	BadIgnore       = Code("badignore")
-
-	Disagree       = Code("disagree")
-	LooseBound     = Code("loosebound")
-	NoBound        = Code("nobound")
-	BadOption      = Code("badoption")
-	BadRequirement = Code("badrequirement")
-	NoSuchGroup    = Code("nosuchgroup")
-	NoSuchNode     = Code("nosuchnode")
-	NoSuchPort     = Code("nosuchport")
-
-	BeforeParallel = Code("beforeparallel")
-	InFuzz         = Code("infuzz")
-	InSynctest     = Code("insynctest")
-	OutsideTest    = Code("outsidetest")
-	OutsideTrial   = Code("outsidetrial")
-	Unawaited      = Code("unawaited")
-	OutsideServer  = Code("outsideserver")
-
-	NotPlain     = Code("notplain")
-	Unregistered = Code("unregistered")
-	LateRegister = Code("lateregister")
-	CannotCross  = Code("cannotcross")
-	LosesData    = Code("losesdata")
-	OtherProcess = Code("otherprocess")
-	TestOnNode   = Code("testonnode")
-	NotOnNode    = Code("notonnode")
-	Handmade     = Code("handmade")
-
-	NoMain         = Code("nomain")
-	LateMain       = Code("latemain")
-	NoBootstrap    = Code("nobootstrap")
-	StaleBootstrap = Code("stalebootstrap")
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // findings are what one of the three analyzers has to say.
 type findings []analysis.Diagnostic
 
-func (f *findings) report(code Code, at analysis.Range, fixes []analysis.SuggestedFix, format string, args ...any) {
+func (f *findings) report(code vet.Code, at analysis.Range, fixes []analysis.SuggestedFix, format string, args ...any) {
 	f.reportRelated(code, at, nil, fixes, format, args...)
 }
 
-func (f *findings) reportRelated(code Code, at analysis.Range, related []analysis.RelatedInformation, fixes []analysis.SuggestedFix, format string, args ...any) {
+func (f *findings) reportRelated(code vet.Code, at analysis.Range, related []analysis.RelatedInformation, fixes []analysis.SuggestedFix, format string, args ...any) {
 	*f = append(*f, analysis.Diagnostic{
 		Pos:            at.Pos(),
 		End:            at.End(),
@@ -78,7 +29,7 @@ func (f *findings) reportRelated(code Code, at analysis.Range, related []analysi
 }
 
 // reportOnce reports a finding that may be met on several ways.
-func (f *findings) reportOnce(code Code, at analysis.Range, format string, args ...any) {
+func (f *findings) reportOnce(code vet.Code, at analysis.Range, format string, args ...any) {
 	if !slices.ContainsFunc(*f, func(d analysis.Diagnostic) bool { return d.Category == string(code) && d.Pos == at.Pos() }) {
 		f.report(code, at, nil, format, args...)
 	}

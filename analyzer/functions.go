@@ -6,6 +6,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // valueOf returns the node function that id names, if the bootstrap can name
@@ -42,16 +44,16 @@ func (p *planPass) findFunctions() {
 		case u.calls() || u.arg != nil:
 			// In test files, values has it.
 			if v, ok := p.exprValue(u.nodeFunc()); ok {
-				f := Function{Object: v.obj, TypeArgs: v.typeArgs}
-				called[f.key()] = true
+				f := vet.Function{Object: v.obj, TypeArgs: v.typeArgs}
+				called[functionKey(&f)] = true
 				if !u.file.test {
 					named = append(named, v)
 				}
 			}
 		case u.registers():
 			if v, ok := p.exprValue(u.call.Args[0]); ok {
-				f := Function{Object: v.obj, TypeArgs: v.typeArgs}
-				skip[f.key()] = true
+				f := vet.Function{Object: v.obj, TypeArgs: v.typeArgs}
+				skip[functionKey(&f)] = true
 			}
 		}
 	}
@@ -63,12 +65,12 @@ func (p *planPass) findFunctions() {
 	})
 	for _, v := range named {
 		own := v.obj.Pkg() == p.pass.Pkg
-		f := Function{Object: v.obj, TypeArgs: v.typeArgs, Pos: v.id.Pos()}
-		f.Called = called[f.key()]
-		if skip[f.key()] || !own && (!v.obj.Exported() || p.pass.ImportObjectFact(v.obj, new(isRegistered))) {
+		f := vet.Function{Object: v.obj, TypeArgs: v.typeArgs, Pos: v.id.Pos()}
+		f.Called = called[functionKey(&f)]
+		if skip[functionKey(&f)] || !own && (!v.obj.Exported() || p.pass.ImportObjectFact(v.obj, new(isRegistered))) {
 			continue
 		}
-		skip[f.key()] = true
+		skip[functionKey(&f)] = true
 		if own {
 			if file := p.fileOf(v.obj.Pos()); file != nil {
 				f.Constraint = file.constraint
@@ -80,10 +82,10 @@ func (p *planPass) findFunctions() {
 		}
 		p.result.Functions = append(p.result.Functions, f)
 	}
-	slices.SortStableFunc(p.result.Functions, func(a, b Function) int {
+	slices.SortStableFunc(p.result.Functions, func(a, b vet.Function) int {
 		return cmp.Or(
 			cmp.Compare(p.declared(a), p.declared(b)),
-			strings.Compare(a.key(), b.key()),
+			strings.Compare(functionKey(&a), functionKey(&b)),
 		)
 	})
 }
@@ -132,7 +134,7 @@ func (p *planPass) order(n ast.Node) int64 {
 
 // declared is the place of f's declaration in source order; other packages'
 // come last.
-func (p *planPass) declared(f Function) int64 {
+func (p *planPass) declared(f vet.Function) int64 {
 	if fn := p.byObj[f.Object]; fn != nil {
 		return p.order(fn.decl)
 	}

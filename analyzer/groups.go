@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
@@ -19,7 +20,7 @@ func isGroupByName(fn *types.Func) bool {
 }
 
 // checkGroups reports constant group names that are not defined by any test that reaches the call.
-func (c *callsPass) checkGroups(planned []Test) {
+func (c *callsPass) checkGroups(planned []vet.Test) {
 	for _, fn := range c.funcs {
 		if fn.groups == nil {
 			continue
@@ -52,12 +53,12 @@ func (c *callsPass) reportGroup(arg ast.Expr, name string, tests, groups []strin
 	} else if groups != nil {
 		what = "there are " + strings.Join(groups, ", ")
 	}
-	c.report(NoSuchGroup, arg, fixes, "%s %q; %s", who, name, what)
+	c.report(vet.NoSuchGroup, arg, fixes, "%s %q; %s", who, name, what)
 }
 
 // groupsAt returns the tests that reach fn, and the names of all their groups. tests is nil if
 // other tests may reach fn, or if the tests may have other groups.
-func (c *callsPass) groupsAt(fn *function, planned []Test) (tests, groups []string) {
+func (c *callsPass) groupsAt(fn *function, planned []vet.Test) (tests, groups []string) {
 	leading := c.leadingTo(func(other *function) bool { return other == fn })
 	for _, from := range c.funcs {
 		if !leading[from] {
@@ -70,7 +71,7 @@ func (c *callsPass) groupsAt(fn *function, planned []Test) (tests, groups []stri
 			}
 			continue
 		}
-		i := slices.IndexFunc(planned, func(t Test) bool { return t.Name == name })
+		i := slices.IndexFunc(planned, func(t vet.Test) bool { return t.Name == name })
 		if i < 0 || !c.namesGroups(from) {
 			return nil, nil
 		}

@@ -9,6 +9,8 @@ import (
 	kind "golang.org/x/tools/go/ast/edge"
 	"golang.org/x/tools/go/ast/inspector"
 	"golang.org/x/tools/go/types/typeutil"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // checkHandmade reports each testing.T, B or F that a node function creates itself, if a failure is
@@ -34,7 +36,7 @@ func (c *callsPass) checkHandmade() {
 			obj := named.Obj()
 			h := &handmade{callsPass: c, root: root, tb: obj.Pkg().Scope().Lookup("TB").Type(), seen: make(map[types.Object]bool)}
 			if made := h.made(name); made != nil {
-				c.report(Handmade, made, h.fix(fn, made), "a testing.%s created on a node belongs to no test, so its failures are lost: use dist.T(ctx)", obj.Name())
+				c.report(vet.Handmade, made, h.fix(fn, made), "a testing.%s created on a node belongs to no test, so its failures are lost: use dist.T(ctx)", obj.Name())
 			}
 		}
 	}

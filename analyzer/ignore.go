@@ -6,6 +6,7 @@ import (
 	"go/token"
 
 	"github.com/distkit/dist/internal/directive"
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // An ignore is a //dist:ignore comment, with the range of lines whose findings it suppresses. If
@@ -53,7 +54,7 @@ func (s *source) afterCode(f *token.File, c *ast.Comment) bool {
 
 // silenced reports whether a //dist:ignore comment suppresses a finding, and marks that comment as
 // used.
-func (s *source) silenced(code Code, pos token.Pos) (found bool) {
+func (s *source) silenced(code vet.Code, pos token.Pos) (found bool) {
 	for _, i := range s.ignores {
 		if i.NearMiss || i.Reason == "" || i.Code != string(code) || i.file != s.pass.Fset.File(pos) {
 			continue
@@ -73,15 +74,15 @@ func (s *source) checkIgnores() (wrong findings) {
 		const form = "write //dist:ignore CODE reason"
 		switch {
 		case i.NearMiss:
-			wrong.report(BadIgnore, at, nil, "comment looks like a dist directive, but Go treats it as an ordinary comment: "+form)
+			wrong.report(vet.BadIgnore, at, nil, "comment looks like a dist directive, but Go treats it as an ordinary comment: "+form)
 		case i.Code == "":
-			wrong.report(BadIgnore, at, nil, "ignore without the name of a finding: "+form)
+			wrong.report(vet.BadIgnore, at, nil, "ignore without the name of a finding: "+form)
 		case !known(i.Code):
-			wrong.report(BadIgnore, at, nil, "distvet has no finding %q%s", i.Code, nearestCode(i.Code))
+			wrong.report(vet.BadIgnore, at, nil, "distvet has no finding %q%s", i.Code, nearestCode(i.Code))
 		case i.Reason == "":
-			wrong.report(BadIgnore, at, nil, "ignore without a reason: "+form)
-		case !i.used && !i.elsewhere && isOn(Code(i.Code)):
-			wrong.report(BadIgnore, at, nil, "there is no finding %s here: remove the ignore", i.Code)
+			wrong.report(vet.BadIgnore, at, nil, "ignore without a reason: "+form)
+		case !i.used && !i.elsewhere && isOn(vet.Code(i.Code)):
+			wrong.report(vet.BadIgnore, at, nil, "there is no finding %s here: remove the ignore", i.Code)
 		}
 	}
 	return wrong
@@ -90,7 +91,7 @@ func (s *source) checkIgnores() (wrong findings) {
 // nearestCode suggests the finding name that was probably meant, if there is one.
 func nearestCode(name string) string {
 	var codes []string
-	for _, f := range Findings {
+	for _, f := range vet.Findings {
 		codes = append(codes, string(f.Code))
 	}
 	if c := directive.Nearest(name, codes); c != "" {

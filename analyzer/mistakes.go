@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 
+	"github.com/distkit/dist/internal/directive/needs"
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
@@ -17,7 +19,7 @@ import (
 
 // A mistake is an expression that a trace has found to be certain to fail.
 type mistake struct {
-	code Code
+	code vet.Code
 	at   ast.Node
 	text string
 
@@ -69,7 +71,7 @@ func (f frame) checkIndex(nodes certainty, x ast.Expr) {
 		return
 	}
 	if i < 0 {
-		f.note(mistake{code: NoSuchNode, at: index.source, text: fmt.Sprintf("there is no node with index %d: indexes start at 0", i)})
+		f.note(mistake{code: vet.NoSuchNode, at: index.source, text: fmt.Sprintf("there is no node with index %d: indexes start at 0", i)})
 		return
 	}
 	size, most := 0, ""
@@ -84,7 +86,7 @@ func (f frame) checkIndex(nodes certainty, x ast.Expr) {
 	if size == 0 || i < size || f.maybe && f.adapts {
 		return
 	}
-	f.note(mistake{code: NoSuchNode, at: index.source,
+	f.note(mistake{code: vet.NoSuchNode, at: index.source,
 		text: fmt.Sprintf("there is no node with index %d: %s has %s%s, and indexes start at 0", i, f.subject(nodes.parts), most, plural.Of(size, "node"))})
 }
 
@@ -104,7 +106,7 @@ func (f frame) checkPort(nodes certainty, x ast.Expr) {
 		lacking = lacking[i : i+1]
 	}
 	if lacking != nil {
-		f.note(mistake{code: NoSuchPort, at: name.source, port: port, parts: lacking, text: fmt.Sprintf("%s has no port %q", f.subject(lacking), port)})
+		f.note(mistake{code: vet.NoSuchPort, at: name.source, port: port, parts: lacking, text: fmt.Sprintf("%s has no port %q", f.subject(lacking), port)})
 	}
 }
 
@@ -117,11 +119,11 @@ func (f frame) checkContext(call *ast.CallExpr, name string) {
 	if !f.onNode {
 		remedy = "run this code on a node, with Do or dist.Call, or use the test's *dist.Cluster"
 	}
-	f.note(mistake{code: NotOnNode, at: call.Args[0], text: fmt.Sprintf("dist.%s panics with a context from %s, which belongs to no node: %s", name, from, remedy)})
+	f.note(mistake{code: vet.NotOnNode, at: call.Args[0], text: fmt.Sprintf("dist.%s panics with a context from %s, which belongs to no node: %s", name, from, remedy)})
 }
 
 // reportMistakes reports the mistakes that the traces of all tests have found, without duplicates.
-func (c *callsPass) reportMistakes(found []mistake, planned []Test) {
+func (c *callsPass) reportMistakes(found []mistake, planned []vet.Test) {
 	type key struct {
 		pos  token.Pos
 		text string
@@ -136,7 +138,7 @@ func (c *callsPass) reportMistakes(found []mistake, planned []Test) {
 	edited := make(map[token.Pos]bool) // at most one fix per position, because several would conflict
 	for _, m := range found {
 		var fixes []analysis.SuggestedFix
-		if m.code == NoSuchPort {
+		if m.code == vet.NoSuchPort {
 			var remedy string
 			remedy, fixes = c.portRemedy(m, found, planned)
 			m.text += remedy
@@ -154,10 +156,10 @@ func (c *callsPass) reportMistakes(found []mistake, planned []Test) {
 
 // misspelt returns the port that was probably meant, or "". A name that any test declares as a port
 // is not a misspelling.
-func (m mistake) misspelt(planned []Test) string {
+func (m mistake) misspelt(planned []vet.Test) string {
 	for _, t := range planned {
 		has := func(g requirement.Group) bool { return slices.Contains(g.Ports, m.port) }
-		if has(requirement.GroupOf("", t.Requirement)) || slices.ContainsFunc(t.Requirement.Groups, has) {
+		if has(needs.GroupOf("", t.Requirement)) || slices.ContainsFunc(t.Requirement.Groups, has) {
 			return ""
 		}
 	}
@@ -168,7 +170,7 @@ func (m mistake) misspelt(planned []Test) string {
 	return spelling.Nearest(m.port, ports)
 }
 
-func (c *callsPass) portRemedy(m mistake, all []mistake, planned []Test) (string, []analysis.SuggestedFix) {
+func (c *callsPass) portRemedy(m mistake, all []mistake, planned []vet.Test) (string, []analysis.SuggestedFix) {
 	if near := m.misspelt(planned); near != "" {
 		var fixes []analysis.SuggestedFix
 		if lit, ok := m.at.(*ast.BasicLit); ok {
@@ -185,15 +187,15 @@ func (c *callsPass) portRemedy(m mistake, all []mistake, planned []Test) (string
 	}
 	var missing []string
 	for _, other := range all {
-		if other.test == m.test && other.code == NoSuchPort && other.misspelt(planned) == "" && !slices.Contains(missing, other.port) {
+		if other.test == m.test && other.code == vet.NoSuchPort && other.misspelt(planned) == "" && !slices.Contains(missing, other.port) {
 			missing = append(missing, other.port)
 		}
 	}
-	if requirement.CheckPorts(missing...) != nil {
+	if needs.CheckPorts(missing...) != nil {
 		return remedy, nil
 	}
 	list, before := strings.Join(missing, ","), " ports="
-	at, found := m.test.stated.find("", requirement.WordPorts)
+	at, found := m.test.stated.find("", needs.WordPorts)
 	if found {
 		before = ","
 	}

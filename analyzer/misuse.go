@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/tools/go/analysis"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // checkRequireCalls reports requirement calls where none can be.
@@ -53,7 +55,7 @@ func isInit(fn *function) bool { return fn.decl.Recv == nil && fn.decl.Name.Name
 func (c *callsPass) checkNoTest(fn *function) {
 	for _, e := range c.callsOf(fn) {
 		if c.atOnce(e, map[*function]bool{fn: true}) {
-			c.report(OutsideTest, e, nil, "dist.Require in %s: a cluster belongs to a test, a benchmark or a fuzz target", fn.decl.Name.Name)
+			c.report(vet.OutsideTest, e, nil, "dist.Require in %s: a cluster belongs to a test, a benchmark or a fuzz target", fn.decl.Name.Name)
 		}
 	}
 }
@@ -76,7 +78,7 @@ func (c *callsPass) checkInitializers() {
 				case *ast.CallExpr:
 					called[ast.Unparen(n.Fun)] = true
 					if c.requiresAtOnce(n) {
-						c.report(OutsideTest, n, nil, "dist.Require for a package variable: a cluster belongs to a test, a benchmark or a fuzz target")
+						c.report(vet.OutsideTest, n, nil, "dist.Require for a package variable: a cluster belongs to a test, a benchmark or a fuzz target")
 						return false
 					}
 				}
@@ -103,11 +105,11 @@ func (c *callsPass) checkParallel(body *ast.BlockStmt) {
 		switch t, fixture := c.parallel.pausedBy(call); {
 		case t == nil || required[t] == nil:
 		case fixture == nil:
-			c.report(BeforeParallel, required[t], c.moveUp(body, required[t], call), message, t.Name())
+			c.report(vet.BeforeParallel, required[t], c.moveUp(body, required[t], call), message, t.Name())
 			delete(required, t)
 		case call.End() <= endOfBlock(body, required[t]): // otherwise each branch may have its own fixture
 			// There is no fix, because the fixture may need the cluster.
-			c.report(BeforeParallel, required[t], nil, message+" %s, which calls %[1]s.Parallel", t.Name(), types.ExprString(call.Fun))
+			c.report(vet.BeforeParallel, required[t], nil, message+" %s, which calls %[1]s.Parallel", t.Name(), types.ExprString(call.Fun))
 			delete(required, t)
 		}
 		if len(call.Args) == 0 || !c.requires(call) {
@@ -204,20 +206,20 @@ func (c *callsPass) checkRunElsewhere(call *ast.CallExpr) {
 	switch {
 	case !ok:
 	case fn.FullName() == "(*testing.F).Fuzz" && len(call.Args) == 1:
-		c.checkInside(call.Args[0], InFuzz, c.requires,
+		c.checkInside(call.Args[0], vet.InFuzz, c.requires,
 			"dist.Require inside f.Fuzz would be called for every input: call it in the fuzz target, before f.Fuzz")
 	case fn.FullName() == "testing/synctest.Test" && len(call.Args) == 2:
 		uses := func(call *ast.CallExpr) bool {
 			return strings.HasPrefix(c.distFunc(call), "Call") || c.requires(call)
 		}
-		c.checkInside(call.Args[1], InSynctest, uses,
+		c.checkInside(call.Args[1], vet.InSynctest, uses,
 			"a cluster cannot be used inside synctest.Test, which has a clock of its own: call dist before it, or in another test")
 	}
 }
 
 // checkInside reports the calls for which is is true in a function literal. Of a
 // function with a name, it reports the name if the function gets to a requirement call.
-func (c *callsPass) checkInside(arg ast.Expr, code Code, is func(*ast.CallExpr) bool, text string) {
+func (c *callsPass) checkInside(arg ast.Expr, code vet.Code, is func(*ast.CallExpr) bool, text string) {
 	arg = ast.Unparen(arg)
 	if lit, ok := arg.(*ast.FuncLit); ok {
 		ast.Inspect(lit.Body, func(n ast.Node) bool {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/directive/needs"
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -83,7 +85,7 @@ func (p *planPass) readOptions(fn *function, args []ast.Expr, ellipsis bool) []o
 		}
 		for _, o := range part {
 			if o.Word != "" && slices.ContainsFunc(options, func(before option) bool { return before.Word == o.Word && before.Group == o.Group }) {
-				p.reportOnce(BadOption, o.at, "dist.%s is given twice in one call of dist.Require", optionName(o.Word))
+				p.reportOnce(vet.BadOption, o.at, "dist.%s is given twice in one call of dist.Require", optionName(o.Word))
 			}
 		}
 		options = append(options, part...)
@@ -129,7 +131,7 @@ func (p *planPass) readOption(fn *function, arg ast.Expr) option {
 		if len(call.Args) == 1 {
 			var err error
 			if o, err = p.readValue(fn, o.Word, call.Args[0]); err != nil {
-				p.reportOnce(BadOption, arg, "dist.%s: %v", name, err)
+				p.reportOnce(vet.BadOption, arg, "dist.%s: %v", name, err)
 			}
 			o.at = arg
 		}
@@ -142,8 +144,8 @@ func (p *planPass) readOption(fn *function, arg ast.Expr) option {
 		if o.Unknown = o.Unknown || call.Ellipsis.IsValid(); o.Unknown {
 			break
 		}
-		if err := requirement.CheckPorts(o.Ports...); err != nil {
-			p.reportOnce(BadOption, arg, "dist.Ports: %v", err)
+		if err := needs.CheckPorts(o.Ports...); err != nil {
+			p.reportOnce(vet.BadOption, arg, "dist.Ports: %v", err)
 			o.Ports = nil
 		}
 	case "Group":
@@ -165,7 +167,7 @@ func (p *planPass) readOption(fn *function, arg ast.Expr) option {
 
 // readGroup reads a dist.Group.
 func (p *planPass) readGroup(fn *function, call *ast.CallExpr) option {
-	o := option{Word: requirement.WordGroup, at: call}
+	o := option{Word: needs.WordGroup, at: call}
 	if len(call.Args) == 0 {
 		return o
 	}
@@ -173,14 +175,14 @@ func (p *planPass) readGroup(fn *function, call *ast.CallExpr) option {
 	if !ok {
 		return option{Unknown: true, at: call} // it may be any group
 	}
-	if err := requirement.CheckGroup(name); err != nil {
-		p.reportOnce(BadOption, call.Args[0], "dist.Group: %v", err)
+	if err := needs.CheckGroup(name); err != nil {
+		p.reportOnce(vet.BadOption, call.Args[0], "dist.Group: %v", err)
 		return o
 	}
 	o.Group, o.Inner = name, p.readOptions(fn, call.Args[1:], call.Ellipsis.IsValid())
 	for _, inner := range o.Inner {
-		if w, ok := requirement.Lookup(inner.Word); ok && (!w.OfNodes() || w.Name == requirement.WordGroup) {
-			p.reportOnce(BadOption, inner.at, "dist.%s applies to the test, not to a group: pass it to dist.Require", optionName(inner.Word))
+		if w, ok := needs.Lookup(inner.Word); ok && (!w.OfNodes() || w.Name == needs.WordGroup) {
+			p.reportOnce(vet.BadOption, inner.at, "dist.%s applies to the test, not to a group: pass it to dist.Require", optionName(inner.Word))
 		}
 	}
 	return o
@@ -198,14 +200,14 @@ func (p *planPass) readValue(fn *function, word string, x ast.Expr) (option, err
 	i, isInt := intOf(v)
 	name, isString := stringOf(v)
 	switch {
-	case word == requirement.WordProgram && isString:
-		says.Program, err = name, requirement.CheckProgram(name)
-	case word == requirement.WordTimeout && isInt:
-		says.Timeout, err = time.Duration(i), requirement.CheckTimeout(time.Duration(i))
-	case word == requirement.WordNodes && isInt:
-		says.Nodes, err = i, requirement.CheckSize(word, i)
-	case word == requirement.WordMin && isInt:
-		says.Min, err = i, requirement.CheckSize(word, i)
+	case word == needs.WordProgram && isString:
+		says.Program, err = name, needs.CheckProgram(name)
+	case word == needs.WordTimeout && isInt:
+		says.Timeout, err = time.Duration(i), needs.CheckTimeout(time.Duration(i))
+	case word == needs.WordNodes && isInt:
+		says.Nodes, err = i, needs.CheckSize(word, i)
+	case word == needs.WordMin && isInt:
+		says.Min, err = i, needs.CheckSize(word, i)
 	default:
 		return option{Word: word, Unknown: true}, nil
 	}
@@ -243,7 +245,7 @@ func (p *planPass) given(fn *function, e *edge, options []option) []option {
 		default:
 			value, err := p.readValue(fn, o.Word, args[0])
 			if err != nil {
-				p.reportOnce(BadOption, args[0], "dist.%s is given this: %v", optionName(o.Word), err)
+				p.reportOnce(vet.BadOption, args[0], "dist.%s is given this: %v", optionName(o.Word), err)
 			}
 			known = append(known, value)
 		}

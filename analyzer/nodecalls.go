@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"golang.org/x/tools/go/analysis"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // checkNodeCalls checks the functions and values that calls of dist.Call,
@@ -34,7 +36,7 @@ func (c *callsPass) checkNodeCalls() {
 			fixes = c.registerFix(u, fn)
 			fixed[k] = true
 		}
-		c.report(Unregistered, fn, fixes, "%s is given to %s outside a test file: register it, or the tests that get here cannot call it", types.ExprString(fn), u.callee())
+		c.report(vet.Unregistered, fn, fixes, "%s is given to %s outside a test file: register it, or the tests that get here cannot call it", types.ExprString(fn), u.callee())
 	}
 }
 
@@ -54,11 +56,11 @@ func (c *callsPass) registeredHere() map[string]bool {
 // instanceKey tells the functions that x may name apart. Each instance of a
 // generic one is a function of its own.
 func (c *callsPass) instanceKey(x ast.Expr) string {
-	f := Function{Object: c.plainFunc(x)}
+	f := vet.Function{Object: c.plainFunc(x)}
 	for t := range c.pass.TypesInfo.Instances[calledIdent(x)].TypeArgs.Types() {
 		f.TypeArgs = append(f.TypeArgs, t)
 	}
-	return f.key()
+	return functionKey(&f)
 }
 
 // checkRegister reports a registration that a node may not get to.
@@ -70,7 +72,7 @@ func (c *callsPass) checkRegister(u use) {
 	if u.name == "RegisterErrors" {
 		what = "errors"
 	}
-	c.report(LateRegister, u.call, nil, "dist.%s outside an init function: nodes must know the %s before they are called", u.name, what)
+	c.report(vet.LateRegister, u.call, nil, "dist.%s outside an init function: nodes must know the %s before they are called", u.name, what)
 }
 
 // fromInit reports whether an init function of the package is fn or calls it.
@@ -104,7 +106,7 @@ func (c *callsPass) fromInit(fn *function) bool {
 // reports a finding if it is not.
 func (c *callsPass) checkPlain(u use, fn ast.Expr) bool {
 	bad := func(what string) bool {
-		c.report(NotPlain, fn, nil, "%s given to %s: a node can only look up package-level functions", what, u.callee())
+		c.report(vet.NotPlain, fn, nil, "%s given to %s: a node can only look up package-level functions", what, u.callee())
 		return false
 	}
 	fn = ast.Unparen(fn)

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"golang.org/x/tools/go/analysis"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // nodeFunctions returns the functions of this package that are given to
@@ -49,7 +51,7 @@ func (u *use) nodeFunc() ast.Expr {
 func (c *callsPass) checkNodeFunctions() {
 	for _, fn := range c.nodeFunctions() {
 		for _, r := range fn.reached {
-			c.reportOnce(OutsideTest, r.step, "dist.Require in %s, which runs on nodes: a cluster belongs to a test, a benchmark or a fuzz target", fn.decl.Name.Name)
+			c.reportOnce(vet.OutsideTest, r.step, "dist.Require in %s, which runs on nodes: a cluster belongs to a test, a benchmark or a fuzz target", fn.decl.Name.Name)
 		}
 		c.each(fn, nil, func(at *function, first *edge) {
 			// What the program itself does is its own affair.
@@ -75,6 +77,6 @@ func (c *callsPass) checkTestingVar(fn, at *function, first *edge) {
 		if first != nil {
 			pos, by = first, " (by way of "+at.decl.Name.Name+")"
 		}
-		c.reportOnce(TestOnNode, pos, "%s runs on nodes, where there is no test in %s%s: use dist.T(ctx)", fn.decl.Name.Name, v.Name(), by)
+		c.reportOnce(vet.TestOnNode, pos, "%s runs on nodes, where there is no test in %s%s: use dist.T(ctx)", fn.decl.Name.Name, v.Name(), by)
 	}
 }

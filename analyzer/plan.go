@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 
+	"github.com/distkit/dist/internal/directive/needs"
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -30,7 +32,7 @@ var planAnalyzer = &analysis.Analyzer{
 type planPass struct {
 	*source
 	findings
-	result *Result
+	result *vet.Result
 
 	def          *statement          // the package's default; nil if there is none
 	defIsUsed    bool                // some test has taken its words
@@ -49,7 +51,7 @@ func runPlan(pass *analysis.Pass) (any, error) {
 			namedOutside: make(map[*types.Func]bool),
 			untraced:     make(map[string]bool),
 		},
-		result: new(Result),
+		result: new(vet.Result),
 	}
 	if len(pass.Files) == 0 || pass.Pkg.Name() == "main" && strings.HasSuffix(pass.Pkg.Path(), ".test") {
 		return p, nil // loaded without source, or the main package that the go command writes
@@ -100,19 +102,19 @@ func (p *planPass) checkDefault() {
 	if p.def == nil || len(p.ignored) > 0 { // the tests of another build may have it
 		return
 	}
-	isSimulated := func(t Test) bool { return t.Requirement.Simulate }
+	isSimulated := func(t vet.Test) bool { return t.Requirement.Simulate }
 	switch {
 	case p.def.Simulate && !p.def.SimulateOnly && !slices.ContainsFunc(p.result.Tests, isSimulated):
-		at, _ := p.def.find("", requirement.WordSimulate)
-		p.report(Unused, at, nil, "simulate has no effect: in a package's default it applies only to searches: write it above each test, or write simulate=only")
+		at, _ := p.def.find("", needs.WordSimulate)
+		p.report(vet.Unused, at, nil, "simulate has no effect: in a package's default it applies only to searches: write it above each test, or write simulate=only")
 	case !p.defIsUsed:
-		p.report(Unused, p.def.at(), nil, "the package's default has no effect: it applies only to tests of this package that need a cluster, and give no size")
+		p.report(vet.Unused, p.def.at(), nil, "the package's default has no effect: it applies only to tests of this package that need a cluster, and give no size")
 	}
 }
 
 // planTest combines the directive of one test, the calls it reaches and the
 // package's default.
-func (p *planPass) planTest(fn *function, calls []*reached) Test {
+func (p *planPass) planTest(fn *function, calls []*reached) vet.Test {
 	var def, stated requirement.Requirement
 	if p.def != nil {
 		def = p.def.Requirement
@@ -120,13 +122,13 @@ func (p *planPass) planTest(fn *function, calls []*reached) Test {
 	if fn.stated != nil {
 		stated = fn.stated.Requirement
 	}
-	t := Test{Test: requirement.Test{Name: fn.decl.Name.Name, Faults: p.parts(fn), Disks: p.spoils(fn)}, Constraint: fn.file.constraint}
+	t := vet.Test{Test: requirement.Test{Name: fn.decl.Name.Name, Faults: p.parts(fn), Disks: p.spoils(fn)}, Constraint: fn.file.constraint}
 	var decided *reached
 	usedDefault := false
 	for i, call := range calls {
 		need, agreed := p.agree(fn, stated, call)
 		if need.Nodes == 0 && need.Groups == nil && p.def != nil && !call.Dynamic {
-			need, usedDefault = need.WithDefault(def), true
+			need, usedDefault = needs.WithDefault(need, def), true
 		}
 		if agreed {
 			p.checkNeed(fn, call, need)
@@ -139,12 +141,12 @@ func (p *planPass) planTest(fn *function, calls []*reached) Test {
 		if nodesOf(need) > nodesOf(t.Requirement) {
 			decided = call
 		}
-		t.Requirement = requirement.Join(t.Requirement, need)
+		t.Requirement = needs.Join(t.Requirement, need)
 	}
 	p.checkDirective(fn, calls)
 	switch {
 	case len(calls) == 0:
-		t.Requirement = stated.WithDefault(def)
+		t.Requirement = needs.WithDefault(stated, def)
 		p.defIsUsed = p.defIsUsed || nodesOf(stated) == 0
 	case stated.Nodes != 0:
 		t.Requirement.Nodes = stated.Nodes
@@ -156,13 +158,13 @@ func (p *planPass) planTest(fn *function, calls []*reached) Test {
 	}
 	p.planSimulation(fn, stated, &t.Test)
 	if fn.stated != nil {
-		t.Pos, t.Why = fn.stated.at().pos, stated.Comments()
+		t.Pos, t.Why = fn.stated.at().pos, needs.Comments(stated)
 	} else {
 		t.Pos, t.Why = decided.last.pos, p.why(decided)
 	}
 	if usedDefault {
 		p.defIsUsed = true
-		t.Why += "; the package's default is " + def.Comments()
+		t.Why += "; the package's default is " + needs.Comments(def)
 	}
 	return t
 }
@@ -179,8 +181,8 @@ func nodesOf(r requirement.Requirement) int {
 // agree merges a test's directive with one call it reaches, and reports where
 // they contradict each other.
 func (p *planPass) agree(fn *function, stated requirement.Requirement, call *reached) (requirement.Requirement, bool) {
-	need, err := requirement.Merge(stated, call.Requirement)
-	var conflict *requirement.Conflict
+	need, err := needs.Merge(stated, call.Requirement)
+	var conflict *needs.Conflict
 	if !errors.As(err, &conflict) {
 		return need, true
 	}
@@ -194,7 +196,7 @@ func (p *planPass) agree(fn *function, stated requirement.Requirement, call *rea
 	} else {
 		how = fmt.Sprintf("; %s %s", fn.decl.Name.Name, p.why(call))
 	}
-	p.reportRelated(Disagree, at, []analysis.RelatedInformation{related}, nil, "%v%s", conflict, how)
+	p.reportRelated(vet.Disagree, at, []analysis.RelatedInformation{related}, nil, "%v%s", conflict, how)
 	return need, false
 }
 
@@ -214,15 +216,15 @@ func (p *planPass) checkNeed(fn *function, call *reached, need requirement.Requi
 	}
 	unbound := call.Dynamic && !bounds(fn.stated, call)
 	if unbound {
-		p.reportRelated(NoBound, at(requirement.WordNodes), call.where(), nil,
+		p.reportRelated(vet.NoBound, at(needs.WordNodes), call.where(), nil,
 			"the size of this cluster is not constant: %s needs a //dist:nodes=N directive as its upper bound%s", fn.decl.Name.Name, how)
 	}
-	if err := need.Validate(); err != nil && !call.Open && !unbound {
-		word := requirement.WordShared
+	if err := needs.Validate(need); err != nil && !call.Open && !unbound {
+		word := needs.WordShared
 		if need.Nodes != 0 && need.Min > need.Nodes {
-			word = requirement.WordMin
+			word = needs.WordMin
 		}
-		p.reportRelated(BadRequirement, at(word), call.where(), nil, "%s has an impossible requirement: %v%s", fn.decl.Name.Name, err, how)
+		p.reportRelated(vet.BadRequirement, at(word), call.where(), nil, "%s has an impossible requirement: %v%s", fn.decl.Name.Name, err, how)
 	}
 }
 
@@ -232,7 +234,7 @@ func bounds(s *statement, call *reached) bool {
 		return false
 	}
 	for _, g := range call.Groups {
-		if stated, ok := s.Group(g.Name); g.Nodes == 0 && (!ok || stated.Nodes == 0) {
+		if stated, ok := needs.FindGroup(s.Requirement, g.Name); g.Nodes == 0 && (!ok || stated.Nodes == 0) {
 			return false
 		}
 	}
@@ -255,7 +257,7 @@ func (p *planPass) checkDirective(fn *function, calls []*reached) {
 		if p.registers() || onlyAsksForSimulation(d.Requirement) {
 			return
 		}
-		p.report(Unused, d.at(), nil, "%s has a dist directive and never calls dist.Require: it runs without a cluster", fn.decl.Name.Name)
+		p.report(vet.Unused, d.at(), nil, "%s has a dist directive and never calls dist.Require: it runs without a cluster", fn.decl.Name.Name)
 		return
 	}
 	largest := 0
@@ -265,9 +267,9 @@ func (p *planPass) checkDirective(fn *function, calls []*reached) {
 		}
 		largest = max(largest, call.Nodes)
 	}
-	if at, ok := d.find("", requirement.WordNodes); ok && largest < d.Nodes {
-		right := requirement.Requirement{Nodes: largest}.String()
-		p.reportRelated(LooseBound, at, calls[0].where(), replace("write "+right, at, right),
+	if at, ok := d.find("", needs.WordNodes); ok && largest < d.Nodes {
+		right := needs.Format(requirement.Requirement{Nodes: largest})
+		p.reportRelated(vet.LooseBound, at, calls[0].where(), replace("write "+right, at, right),
 			"the directive says nodes=%d, but no call of %s asks for more than %d", d.Nodes, fn.decl.Name.Name, largest)
 	}
 }
@@ -300,7 +302,7 @@ func (p *planPass) digest() string {
 		}
 		for _, t := range p.result.Plan.Tests {
 			if t.Name == fn.decl.Name.Name {
-				line("test %s %s", t.Name, t.Requirement)
+				line("test %s %s", t.Name, needs.Format(t.Requirement))
 				if t.Faults {
 					line("faults %s", t.Name)
 				}
@@ -318,7 +320,7 @@ func (p *planPass) digest() string {
 		if f.Constraint != "" || named != nil && named.constraint != "" {
 			continue
 		}
-		line("func %s", f.key())
+		line("func %s", functionKey(&f))
 	}
 	slices.Sort(lines)
 	head := fmt.Sprintf("package %s\nown main %t\n", p.result.Plan.Package, p.result.Plan.OwnMain)
@@ -326,8 +328,8 @@ func (p *planPass) digest() string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// key tells functions apart: the full name, with the type arguments.
-func (f *Function) key() string {
+// functionKey tells functions apart: the full name, with the type arguments.
+func functionKey(f *vet.Function) string {
 	key := f.Object.FullName()
 	if len(f.TypeArgs) == 0 {
 		return key

@@ -6,6 +6,8 @@ import (
 	"go/types"
 
 	"golang.org/x/tools/go/analysis"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // checkProcesses reports package variables by which a test means to tell its
@@ -83,7 +85,7 @@ func (c *callsPass) checkToNode(fn, node *function, call token.Pos, sides map[*t
 				pos = first
 			}
 			if pos.Pos() < call {
-				c.reportOnce(OtherProcess, pos, "%s runs on nodes and does not see the %s that this process sets: pass it in the argument", node.decl.Name.Name, v.Name())
+				c.reportOnce(vet.OtherProcess, pos, "%s runs on nodes and does not see the %s that this process sets: pass it in the argument", node.decl.Name.Name, v.Name())
 			}
 		})
 	}
@@ -98,7 +100,7 @@ func (c *callsPass) checkFromNode(fn, node *function, call token.Pos, sides map[
 				continue
 			}
 			if id := c.access(fn).reads[v]; id != nil && id.Pos() > call {
-				c.reportOnce(OtherProcess, id, "%s is set by %s, on nodes, and never in this process: return it in the result", v.Name(), node.decl.Name.Name)
+				c.reportOnce(vet.OtherProcess, id, "%s is set by %s, on nodes, and never in this process: return it in the result", v.Name(), node.decl.Name.Name)
 			}
 		}
 	})

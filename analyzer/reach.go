@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -34,15 +35,15 @@ func newReached(options []option, n *need, step *edge, next *reached) *reached {
 	for _, o := range options {
 		if o.Group != "" {
 			inner := newReached(o.Inner, n, nil, nil)
-			r.Groups = append(r.Groups, requirement.GroupOf(o.Group, inner.Requirement))
+			r.Groups = append(r.Groups, needs.GroupOf(o.Group, inner.Requirement))
 			r.Dynamic, r.Open = r.Dynamic || inner.Dynamic, r.Open || inner.Open
 			continue
 		}
 		if o.isParam() || o.Unknown {
-			if o.Word == requirement.WordNodes || o.Word == "" {
+			if o.Word == needs.WordNodes || o.Word == "" {
 				r.Nodes, r.Dynamic = 0, true
 			}
-			r.Open = r.Open || o.Word != requirement.WordNodes
+			r.Open = r.Open || o.Word != needs.WordNodes
 			continue
 		}
 		if o.Nodes != 0 {
@@ -66,13 +67,13 @@ func newReached(options []option, n *need, step *edge, next *reached) *reached {
 
 // same reports whether two calls ask for the same, whoever their callers are.
 func (r *reached) same(o *reached) bool {
-	return r.Equal(o.Requirement) && r.Dynamic == o.Dynamic && r.Open == o.Open &&
+	return needs.Equal(r.Requirement, o.Requirement) && r.Dynamic == o.Dynamic && r.Open == o.Open &&
 		(!slices.ContainsFunc(r.options, option.isParam) && !slices.ContainsFunc(o.options, option.isParam) ||
 			slices.EqualFunc(r.options, o.options, sameOption))
 }
 
 func sameOption(a, b option) bool {
-	return a.Word == b.Word && a.Param == b.Param && a.Unknown == b.Unknown && a.Equal(b.Requirement) &&
+	return a.Word == b.Word && a.Param == b.Param && a.Unknown == b.Unknown && needs.Equal(a.Requirement, b.Requirement) &&
 		a.Group == b.Group && slices.EqualFunc(a.Inner, b.Inner, sameOption)
 }
 

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"slices"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -28,7 +29,7 @@ func (c *callsPass) shapeOf(test *function, plan requirement.Requirement, at ast
 	hidden := c.opaque(test)
 	groups := plan.Groups
 	if groups == nil {
-		groups = []requirement.Group{requirement.GroupOf("", plan)}
+		groups = []requirement.Group{needs.GroupOf("", plan)}
 	}
 	var parts []part
 	for _, g := range groups {
@@ -39,9 +40,9 @@ func (c *callsPass) shapeOf(test *function, plan requirement.Requirement, at ast
 			if call.Dynamic && !bounds(test.stated, call) {
 				return nil
 			}
-			asked := requirement.GroupOf("", call.Requirement)
+			asked := needs.GroupOf("", call.Requirement)
 			if g.Name != "" {
-				asked, _ = call.Group(g.Name)
+				asked, _ = needs.FindGroup(call.Requirement, g.Name)
 			}
 			p.ports = append(p.ports, asked.Ports...)
 			p.anyPort = p.anyPort || call.Open || asked.Program != ""

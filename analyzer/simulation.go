@@ -8,6 +8,8 @@ import (
 
 	"golang.org/x/tools/go/analysis"
 
+	"github.com/distkit/dist/internal/directive/needs"
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -18,10 +20,10 @@ func (p *planPass) planSimulation(fn *function, stated requirement.Requirement, 
 	if !r.Simulate && !r.SimulateOnly {
 		return
 	}
-	word := requirement.WordSimulate
+	word := needs.WordSimulate
 	switch {
 	case r.SimulateOnly: // even as a default, since such a test must never run on real processes
-		word = requirement.WordSimulateOnly
+		word = needs.WordSimulateOnly
 	case !stated.Simulate: // the package's default is meant for its searches
 		r.Simulate = p.maySearch(fn)
 		return
@@ -35,28 +37,28 @@ func (p *planPass) planSimulation(fn *function, stated requirement.Requirement, 
 		if stated.Simulate || stated.SimulateOnly {
 			at, _ = fn.stated.find("", word)
 		}
-		p.report(BadRequirement, at, nil, "%s cannot be simulated, because %s, or remove the word %s", t.Name, obstacle, word)
+		p.report(vet.BadRequirement, at, nil, "%s cannot be simulated, because %s, or remove the word %s", t.Name, obstacle, word)
 	}
 }
 
 // planWithoutCluster plans a test that has no directive and needs no cluster, if the package's default is to simulate all tests.
 // It gets no word, so it runs as ever where a simulation lacks something: nothing says that it needs virtual time.
-func (p *planPass) planWithoutCluster(fn *function) (_ Test, ok bool) {
+func (p *planPass) planWithoutCluster(fn *function) (_ vet.Test, ok bool) {
 	if p.def == nil || !p.def.SimulateOnly {
-		return Test{}, false
+		return vet.Test{}, false
 	}
 	if p.reaches(fn, isSearch) || p.obstacleToSimulation(fn, requirement.Requirement{}) != "" {
-		return Test{}, false
+		return vet.Test{}, false
 	}
 	p.defIsUsed = true
 	t := requirement.Test{Name: fn.decl.Name.Name, Simulated: true}
-	return Test{Test: t, Constraint: fn.file.constraint, Pos: fn.decl.Name.Pos(), Why: "no cluster; simulated by the package's default"}, true
+	return vet.Test{Test: t, Constraint: fn.file.constraint, Pos: fn.decl.Name.Pos(), Why: "no cluster; simulated by the package's default"}, true
 }
 
 // onlyAsksForSimulation reports whether a directive has an effect even on a test without a cluster, and no word that has none.
 func onlyAsksForSimulation(r requirement.Requirement) bool {
-	text := r.String()
-	return text == requirement.WordSimulate || text == requirement.WordSimulateOnly
+	text := needs.Format(r)
+	return text == needs.WordSimulate || text == needs.WordSimulateOnly
 }
 
 // obstacleToSimulation says why an ordinary test cannot be simulated, with a remedy; "" if nothing is in the way.

@@ -4,6 +4,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // checkStubs reports the servers of package httptest that a test with a sweep starts in its own process.
@@ -19,7 +21,7 @@ func (c *callsPass) checkStubs() {
 		c.each(fn, notCalled, func(at *function, _ *edge) {
 			for _, e := range at.edges {
 				if e.call != nil && isTestServer(e.callee) {
-					c.reportOnce(OutsideServer, e.call, "a sweep cannot break calls to an httptest.Server, or hold them: pass its handler to stub.Serve")
+					c.reportOnce(vet.OutsideServer, e.call, "a sweep cannot break calls to an httptest.Server, or hold them: pass its handler to stub.Serve")
 				}
 			}
 		})

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 func TestFindingsAreDocumented(t *testing.T) {
@@ -28,26 +30,26 @@ const usage = "    go vet -vettool=\"$(go tool -n distvet)\" ./...\n\n" +
 // document renders the table for people.
 func document() string {
 	var b strings.Builder
-	b.WriteString("<!-- Generated from the table in analyzer/table.go: go test ./analyzer -record -->\n\n")
+	b.WriteString("<!-- Generated from the table in internal/generator/vet/table.go: go test ./analyzer -record -->\n\n")
 	b.WriteString("# Findings of distvet\n\n")
 	b.WriteString(usage)
 	b.WriteString("| finding | |\n|---|---|\n")
-	for _, f := range Findings {
+	for _, f := range vet.Findings {
 		asked := ""
 		if f.Guess {
 			asked = "; only with `-dist." + string(f.Code) + "`"
 		}
 		fmt.Fprintf(&b, "| [%s](#%[1]s) | %s%s |\n", f.Code, f.Title, asked)
 	}
-	for _, f := range Findings {
+	for _, f := range vet.Findings {
 		b.WriteString("\n" + f.Entry())
 	}
 	return b.String()
 }
 
 func TestFindingsAreComplete(t *testing.T) {
-	seen := make(map[Code]bool)
-	for _, f := range Findings {
+	seen := make(map[vet.Code]bool)
+	for _, f := range vet.Findings {
 		if seen[f.Code] {
 			t.Errorf("%s is in the table twice", f.Code)
 		}
@@ -55,11 +57,11 @@ func TestFindingsAreComplete(t *testing.T) {
 		if f.Title == "" || f.Text == "" || f.Bad == "" || f.Good == "" {
 			t.Errorf("%s lacks a part", f.Code)
 		}
-		if got, ok := Lookup(string(f.Code)); !ok || got.Title != f.Title {
+		if got, ok := vet.Lookup(string(f.Code)); !ok || got.Title != f.Title {
 			t.Errorf("Lookup(%q) = %v, %v", f.Code, got, ok)
 		}
 	}
-	if _, ok := Lookup("nonsense"); ok {
+	if _, ok := vet.Lookup("nonsense"); ok {
 		t.Error("Lookup found what is not there")
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/tools/go/analysis"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // checkTestMain sees to it that a process that is to be a node becomes one
@@ -28,14 +30,14 @@ func (b *bootstrapPass) checkTestMain() {
 		switch {
 		case state == mainLate:
 			first := fn.decl.Body.List[0]
-			b.reportRelated(LateMain, fn.decl.Name, []analysis.RelatedInformation{{Pos: first.Pos(), End: first.End(), Message: "this runs in every node"}}, b.wrapFix(fn),
+			b.reportRelated(vet.LateMain, fn.decl.Name, []analysis.RelatedInformation{{Pos: first.Pos(), End: first.End(), Message: "this runs in every node"}}, b.wrapFix(fn),
 				"TestMain runs statements before dist.Main, on every node too: move them into the Run method of the value passed to dist.Main")
 		case b.result.UsesDist:
 			fixes := b.mainFix(fn)
 			if fixes == nil {
 				fixes = b.wrapFix(fn)
 			}
-			b.report(NoMain, fn.decl.Name, fixes,
+			b.report(vet.NoMain, fn.decl.Name, fixes,
 				"TestMain does not call dist.Main: its first statement should be os.Exit(dist.Main(%s))", paramName(fn.decl))
 		}
 	}
@@ -55,7 +57,7 @@ func (b *bootstrapPass) checkOtherMain() {
 		}
 		obj, ok := p.Scope().Lookup("TestMain").(*types.Func)
 		if ok && b.pass.ImportObjectFact(obj, new(undiverted)) {
-			b.report(NoMain, b.firstFile().syntax.Name, nil, "TestMain of package %s does not begin with dist.Main, which the tests of %s need", p.Name(), b.pass.Pkg.Name())
+			b.report(vet.NoMain, b.firstFile().syntax.Name, nil, "TestMain of package %s does not begin with dist.Main, which the tests of %s need", p.Name(), b.pass.Pkg.Name())
 		}
 	}
 }

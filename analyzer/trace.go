@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/tools/go/types/typeutil"
 
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -46,7 +47,7 @@ type frame struct {
 }
 
 // traceTests reports code in the package's tests that is certain to fail.
-func (c *callsPass) traceTests(planned []Test) {
+func (c *callsPass) traceTests(planned []vet.Test) {
 	if len(c.uses) == 0 && planned == nil {
 		return
 	}
@@ -63,7 +64,7 @@ func (c *callsPass) traceTests(planned []Test) {
 			continue
 		}
 		t := &trace{callsPass: c, test: fn, sends: sends, skips: skips, entered: make(map[string]bool)}
-		if i := slices.IndexFunc(planned, func(t Test) bool { return t.Name == fn.decl.Name.Name }); i >= 0 {
+		if i := slices.IndexFunc(planned, func(t vet.Test) bool { return t.Name == fn.decl.Name.Name }); i >= 0 {
 			t.plan = planned[i].Requirement
 		}
 		t.adapts = t.looksAtSize()

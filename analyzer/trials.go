@@ -5,6 +5,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // exploreName returns the name of a function or method of package explore: "Run", "Faults"; "" for any other.
@@ -43,12 +45,12 @@ func (c *callsPass) checkTrial(call *ast.CallExpr) {
 			return c.tbOf(n.X) == nil || !slices.Contains(harmless, n.Sel.Name)
 		case *ast.Ident:
 			if v := outer(n); v != nil && isTB(v.Type()) {
-				c.report(OutsideTrial, n, nil, "%s is the enclosing test, not the trial: use the *explore.T", n.Name)
+				c.report(vet.OutsideTrial, n, nil, "%s is the enclosing test, not the trial: use the *explore.T", n.Name)
 			}
 		case *ast.CallExpr:
 			fn, _ := c.pass.TypesInfo.Uses[calledIdent(n.Fun)].(*types.Func)
 			if exploreName(fn) == "Faults" && len(n.Args) > 0 && outer(n.Args[0]) != nil {
-				c.report(OutsideTrial, n.Args[0], nil, "%s is shared by all trials: declare it inside the trial, by calling dist.Require with the *explore.T", types.ExprString(n.Args[0]))
+				c.report(vet.OutsideTrial, n.Args[0], nil, "%s is shared by all trials: declare it inside the trial, by calling dist.Require with the *explore.T", types.ExprString(n.Args[0]))
 			}
 		}
 		return true

@@ -1,9 +1,4 @@
-// Package requirement is the vocabulary that all parts of dist share: what one
-// test needs ([Requirement]), and what the bootstrap of one package knows
-// ([Plan]). distvet and distgen find requirements in source, generated files
-// carry them, the runtime executes them; the rules by which they are checked
-// and combined are here, so that none of the three has rules of its own.
-//
-// It is linked into every test binary and imports next to nothing. The
-// directive's grammar needs go/ast and is in the folder directive.
+// Package requirement is the data in a bootstrap: what one test needs ([Requirement]), and what
+// the bootstrap of one package knows ([Plan]). distgen writes these values from a test's directives,
+// and passes them to [github.com/distkit/dist/runtime.Load]. Tests do not import this package.
 package requirement

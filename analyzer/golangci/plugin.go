@@ -16,6 +16,7 @@ import (
 	"golang.org/x/tools/go/analysis"
 
 	"github.com/distkit/dist/analyzer"
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 func init() { register.Plugin("distvet", newPlugin) }
@@ -61,7 +62,7 @@ func (plugin) BuildAnalyzers() ([]*analysis.Analyzer, error) {
 // stale bootstrap, as it hides all issues in generated files.
 func adapt(pass *analysis.Pass, d analysis.Diagnostic) analysis.Diagnostic {
 	d.Related = nil
-	if d.Category != string(analyzer.StaleBootstrap) {
+	if d.Category != string(vet.StaleBootstrap) {
 		return d
 	}
 	written := slices.DeleteFunc(slices.Clone(pass.Files), ast.IsGenerated)

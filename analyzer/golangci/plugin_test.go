@@ -16,6 +16,7 @@ import (
 	"golang.org/x/tools/go/analysis"
 
 	"github.com/distkit/dist/analyzer"
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // .ci/nightly runs the plugin in golangci-lint itself.
@@ -62,7 +63,7 @@ func TestStaleBootstrapIsShown(t *testing.T) {
 		}
 		pass.Files = append(pass.Files, f)
 	}
-	d := adapt(pass, analysis.Diagnostic{Pos: pass.Files[1].Name.Pos(), Category: string(analyzer.StaleBootstrap)})
+	d := adapt(pass, analysis.Diagnostic{Pos: pass.Files[1].Name.Pos(), Category: string(vet.StaleBootstrap)})
 	if want := pass.Files[0].Name.Pos(); d.Pos != want {
 		t.Errorf("reported at %v, want %v, in the file that is not generated", d.Pos, want)
 	}

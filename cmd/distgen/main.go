@@ -14,8 +14,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
-	"github.com/distkit/dist/analyzer"
 	"github.com/distkit/dist/internal/generator"
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/internal/text/progress"
 )
 
@@ -74,7 +74,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 			fmt.Fprintln(stderr, w)
 		}
 		for _, f := range p.Findings {
-			if f.Code == analyzer.Unused { // nothing else would tell an author who does not run distvet
+			if f.Code == vet.Unused { // nothing else would tell an author who does not run distvet
 				fmt.Fprintln(stderr, f)
 			}
 		}
@@ -118,9 +118,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 // may have to leave to the author. They are no mistakes: a TestMain can get to dist.Main in ways that
 // the analyzer cannot follow, and what it does first may be harmless on nodes.
 func warnOfMain(w io.Writer, findings generator.Errors) {
-	var code analyzer.Code
+	var code vet.Code
 	for _, f := range findings {
-		if f.Code == analyzer.NoMain || f.Code == analyzer.LateMain {
+		if f.Code == vet.NoMain || f.Code == vet.LateMain {
 			fmt.Fprintln(w, f)
 			code = f.Code
 		}
@@ -128,7 +128,7 @@ func warnOfMain(w io.Writer, findings generator.Errors) {
 	if code == "" {
 		return
 	}
-	wrapper, _ := analyzer.Lookup(string(analyzer.LateMain))
+	wrapper, _ := vet.Lookup(string(vet.LateMain))
 	fmt.Fprint(w, "\tNodes run this binary, too. Setup and cleanup go into a wrapper, which only the test process runs:\n\n")
 	for line := range strings.SplitSeq(wrapper.Good, "\n") {
 		fmt.Fprintln(w, strings.TrimRight("\t\t"+line, "\t"))

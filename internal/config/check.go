@@ -12,15 +12,15 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/sys/envvar"
-	"github.com/distkit/dist/requirement"
 )
 
-var nameRule = "go on with letters, digits, - and _, " + strconv.Itoa(requirement.MaxName) + " characters at most"
+var nameRule = "go on with letters, digits, - and _, " + strconv.Itoa(needs.MaxName) + " characters at most"
 
 // checkName judges the name of a port; it is what a directive can say.
 func checkName(text string) (problem, remedy string) {
-	if requirement.CheckPorts(text) != nil {
+	if needs.CheckPorts(text) != nil {
 		return "is not the name of a port", "begin with a letter; " + nameRule
 	}
 	return "", ""
@@ -29,7 +29,7 @@ func checkName(text string) (problem, remedy string) {
 // checkSection judges the name of a program or a cluster; it is what a
 // directive can say.
 func checkSection(text string) (problem, remedy string) {
-	if requirement.CheckProgram(text) != nil {
+	if needs.CheckProgram(text) != nil {
 		return "is not a name", "begin with a letter or a digit; " + nameRule
 	}
 	return "", ""

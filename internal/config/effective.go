@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/config/preset"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -49,7 +50,7 @@ func (c *Config) DefaultNodes() (n int, source string) {
 func (c *Config) Size(r requirement.Requirement) (want, least int, source string) {
 	if r.Groups != nil {
 		for _, g := range r.Groups {
-			w, l, _ := c.Size(g.Part())
+			w, l, _ := c.Size(needs.Part(g))
 			want, least = want+w, least+l
 		}
 		return want, least, "the test"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/internal/directive/needs"
 )
 
 // A field is one key: its full name, where its value is kept and what it may
@@ -21,7 +21,7 @@ var topKeys = []string{"strict", "accept_gaps"}
 
 // fields is the table of the fixed sections, in the order of the reference.
 func (c *Config) fields() []field {
-	nodes := func(p *int) value { return intValue{p, 1, requirement.MaxNodes} }
+	nodes := func(p *int) value { return intValue{p, 1, needs.MaxNodes} }
 	timeout := func(p *time.Duration) value { return durationValue{p, time.Millisecond, 24 * time.Hour} }
 	return []field{
 		{"strict", strictValue{&c.Strict, &c.StrictAll},
@@ -75,14 +75,14 @@ func (c *Config) fields() []field {
 		{"network.trace", enumValue{&c.Network.Trace, []string{"auto", "off"}},
 			"Whether links trace the destinations of nodes' connections and datagrams, to detect brief [traffic that bypasses a fault](network.md#traffic-that-bypasses-the-links). `auto`: if the system allows it."},
 
-		{"resources.max_nodes_on_machine", intValue{&c.Resources.MaxNodesOnMachine, 0, requirement.MaxNodes},
+		{"resources.max_nodes_on_machine", intValue{&c.Resources.MaxNodesOnMachine, 0, needs.MaxNodes},
 			"How many nodes all of a user's test binaries may run at once on this machine; see [limits](limits.md). 0: derived from cores, memory and process limits."},
 
 		{"kubernetes.image", textValue{&c.Kubernetes.Image, "an image", checkImage},
 			"The container image that pods run. It needs a shell and `head`, and the libraries that the test binary is linked with."},
 		{"kubernetes.namespace", textValue{&c.Kubernetes.Namespace, "a namespace", checkText},
 			"The namespace to create pods in; if empty, the namespace of the current kubeconfig context."},
-		{"kubernetes.pods", intValue{&c.Kubernetes.Pods, 1, requirement.MaxNodes},
+		{"kubernetes.pods", intValue{&c.Kubernetes.Pods, 1, needs.MaxNodes},
 			"The maximum number of pods. If there are more nodes, they share pods."},
 		{"kubernetes.cpu", textValue{&c.Kubernetes.CPU, "a quantity", checkText},
 			"The CPU limit of each pod, in Kubernetes notation: `500m` is half a CPU."},

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
 )
@@ -339,7 +340,7 @@ func (c *Config) MisspeltGroups(tests []requirement.Requirement) Errors {
 	var run []string
 	groups := slices.Sorted(maps.Keys(c.Programs)) // by default they have their programs' names
 	for _, t := range tests {
-		run = append(run, t.Programs()...)
+		run = append(run, needs.Programs(t)...)
 		for _, g := range t.Groups {
 			groups = append(groups, g.Name)
 		}

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/text/spelling"
-	"github.com/distkit/dist/requirement"
 )
 
 // A value knows where a key is kept and what it may be. It is set from the
@@ -576,7 +576,7 @@ func (v nodesValue) set(n *node, r report) {
 		wrongKind(n, v, r)
 		return
 	}
-	if len(n.items) == 0 || len(n.items) > requirement.MaxNodes {
+	if len(n.items) == 0 || len(n.items) > needs.MaxNodes {
 		r(pos{}, fmt.Sprintf("has %d elements", len(n.items)), mustBe(v))
 		return
 	}
@@ -652,7 +652,7 @@ func (v nodesValue) literal() string {
 }
 
 func (v nodesValue) allowed() string {
-	return fmt.Sprintf(`a list of 1 to %d nodes, each a table from port names to addresses: [{ client = "host:2379" }]`, requirement.MaxNodes)
+	return fmt.Sprintf(`a list of 1 to %d nodes, each a table from port names to addresses: [{ client = "host:2379" }]`, needs.MaxNodes)
 }
 
 func list(items []string) string {

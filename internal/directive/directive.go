@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -176,14 +177,14 @@ func (d *Directive) parse(words []lexeme) (errs []*Error) {
 			errs = append(errs, &Error{Pos: w.pos, End: end, Code: RepeatedWord, Message: name + " is given twice in one directive"})
 			continue
 		}
-		if name == requirement.WordGroup {
+		if name == needs.WordGroup {
 			_, d.Group, _ = strings.Cut(right, "=")
 		}
 		set(&d.Requirement, right)
 		d.Words = append(d.Words, Word{name, w.pos, end})
 	}
 	if r := d.Requirement; r.Nodes != 0 && r.Min > r.Nodes {
-		w, _ := d.Find(requirement.WordMin)
+		w, _ := d.Find(needs.WordMin)
 		errs = append(errs, &Error{Pos: w.Pos, End: w.End, Code: MinOverNodes,
 			Message: fmt.Sprintf("min=%d is more than nodes=%d", r.Min, r.Nodes)})
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/internal/directive/needs"
 )
 
 // show renders what Parse made of text: the requirement, then each mistake as
@@ -20,7 +20,7 @@ func show(text string) string {
 	if d == nil && errs == nil {
 		return "-"
 	}
-	lines := []string{"<" + d.Requirement.String() + ">"}
+	lines := []string{"<" + needs.Format(d.Requirement) + ">"}
 	if d.Group != "" {
 		lines[0] += " of " + d.Group
 	}
@@ -221,11 +221,11 @@ func TestFind(t *testing.T) {
 	if len(errs) > 0 {
 		t.Fatal(errs)
 	}
-	w, ok := d.Find(requirement.WordMin)
+	w, ok := d.Find(needs.WordMin)
 	if got := text[w.Pos-50 : w.End-50]; !ok || got != "min=2" {
 		t.Errorf("Find(min) = %q, %v", got, ok)
 	}
-	if _, ok := d.Find(requirement.WordPorts); ok {
+	if _, ok := d.Find(needs.WordPorts); ok {
 		t.Error("Find(ports) found what is not there")
 	}
 	if got := text[d.Pos-50 : d.End-50]; got != "//dist:nodes=3  min=2" {
@@ -267,12 +267,12 @@ func FuzzParse(f *testing.F) {
 		}
 
 		// What was made out is right in itself, and its text means the same.
-		words := d.Requirement.String()
+		words := needs.Format(d.Requirement)
 		if words != "" && !d.NearMiss {
 			again, errs := Parse(base, prefix+words)
 			contradicts := slices.ContainsFunc(errs, func(e *Error) bool { return e.Code != MinOverNodes })
-			if again == nil || contradicts || !again.Requirement.Equal(d.Requirement) {
-				t.Errorf("%q means %v; its canonical text %q means %v %v", text, d.Requirement, words, again, errs)
+			if again == nil || contradicts || !needs.Equal(again.Requirement, d.Requirement) {
+				t.Errorf("%q means %v; its canonical text %q means %v %v", text, needs.Format(d.Requirement), words, again, errs)
 			}
 		}
 
@@ -327,8 +327,8 @@ func TestDocs(t *testing.T) {
 	if directives < 2 {
 		t.Errorf("%d directives on the page", directives)
 	}
-	if !strings.Contains(string(page), fmt.Sprintf("1 to %d", requirement.MaxNodes)) {
-		t.Errorf("the page does not say that there are at most %d nodes", requirement.MaxNodes)
+	if !strings.Contains(string(page), fmt.Sprintf("1 to %d", needs.MaxNodes)) {
+		t.Errorf("the page does not say that there are at most %d nodes", needs.MaxNodes)
 	}
 }
 
@@ -356,7 +356,7 @@ func TestTogether(t *testing.T) {
 			source += prefix + line + "\n"
 		}
 		r, errs := Together(all)
-		got := r.String()
+		got := needs.Format(r)
 		for _, e := range errs {
 			got += fmt.Sprintf("; %s [%s]", e.Code, source[e.Pos-1:e.End-1])
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -29,7 +30,7 @@ func Together(all []*Directive) (requirement.Requirement, []*Error) {
 	for _, d := range all {
 		ofNodes := false
 		for _, w := range d.Words {
-			word, _ := requirement.Lookup(w.Name)
+			word, _ := needs.Lookup(w.Name)
 			switch {
 			case word.OfNodes():
 				ofNodes = true
@@ -46,17 +47,17 @@ func Together(all []*Directive) (requirement.Requirement, []*Error) {
 		case name == "":
 			errs = append(errs, d.mistake(SecondDirective, "", "the test has several groups of nodes: name this one, too: group=NAME"))
 			continue
-		case requirement.CheckGroup(name) != nil: // a program's name may begin with a digit
-			errs = append(errs, d.mistake(BadValue, requirement.WordProgram, "%q is not a valid group name: add group=NAME", name))
+		case needs.CheckGroup(name) != nil: // a program's name may begin with a digit
+			errs = append(errs, d.mistake(BadValue, needs.WordProgram, "%q is not a valid group name: add group=NAME", name))
 			continue
 		case slices.ContainsFunc(r.Groups, func(g requirement.Group) bool { return strings.EqualFold(g.Name, name) }):
-			errs = append(errs, d.mistake(BadValue, requirement.WordGroup, "there is a group %s already: names of groups differ by more than case", name))
+			errs = append(errs, d.mistake(BadValue, needs.WordGroup, "there is a group %s already: names of groups differ by more than case", name))
 			continue
 		case d.Requirement.Nodes == 0:
 			errs = append(errs, d.mistake(BadValue, "", "group %s names no size: add nodes=N", name))
 			d.Requirement.Nodes = cmp.Or(d.Requirement.Min, 1)
 		}
-		r.Groups = append(r.Groups, requirement.GroupOf(name, d.Requirement))
+		r.Groups = append(r.Groups, needs.GroupOf(name, d.Requirement))
 	}
 	return r, errs
 }

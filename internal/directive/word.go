@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
 )
 
 var wordList = func() string {
 	var shapes []string
-	for _, w := range requirement.Words {
+	for _, w := range needs.Words {
 		shapes = append(shapes, w.Shape)
 	}
 	return strings.Join(shapes, ", ")
@@ -19,12 +20,12 @@ var wordList = func() string {
 // check reads one word strictly. It returns the word's name, and what is wrong
 // with it if anything is.
 func check(text string) (name, msg string, code Code) {
-	name, value, hasValue := requirement.Cut(text)
-	w, ok := requirement.Lookup(name)
+	name, value, hasValue := needs.Cut(text)
+	w, ok := needs.Lookup(name)
 	switch {
 	case !ok:
 		return "", fmt.Sprintf("%q is not a word of a dist directive", text), UnknownWord
-	case name == requirement.WordSimulate && hasValue:
+	case name == needs.WordSimulate && hasValue:
 		return name, text + ": write simulate, or simulate=only", BadValue
 	case !w.HasValue() && hasValue:
 		return name, fmt.Sprintf("%s: the word %s has no value", text, name), BadValue
@@ -39,8 +40,8 @@ func check(text string) (name, msg string, code Code) {
 
 // set puts a word that check has found right into r.
 func set(r *requirement.Requirement, text string) {
-	name, value, _ := requirement.Cut(text)
-	w, _ := requirement.Lookup(name)
+	name, value, _ := needs.Cut(text)
+	w, _ := needs.Lookup(name)
 	w.Read(r, value)
 }
 
@@ -97,12 +98,12 @@ func repairWord(s string) (string, bool) {
 	}
 	value = strings.Trim(value, "\"'`")
 	switch w.Name {
-	case requirement.WordNodes, requirement.WordMin:
+	case needs.WordNodes, needs.WordMin:
 		value = strings.TrimPrefix(value, "+")
 		if t := strings.TrimLeft(value, "0"); t != "" {
 			value = t
 		}
-	case requirement.WordTimeout:
+	case needs.WordTimeout:
 		value = strings.TrimPrefix(value, "+")
 		if value != "" && strings.TrimLeft(value, "0123456789") == "" {
 			value += "s"
@@ -116,12 +117,12 @@ func repairWord(s string) (string, bool) {
 }
 
 // nearest finds the word that name was meant to be.
-func nearest(name string) (requirement.Word, bool) {
+func nearest(name string) (needs.Word, bool) {
 	var names []string
-	for _, w := range requirement.Words {
+	for _, w := range needs.Words {
 		names = append(names, w.Name)
 	}
-	return requirement.Lookup(Nearest(name, names))
+	return needs.Lookup(Nearest(name, names))
 }
 
 // Nearest returns the one of names that name was meant to be: the same but for case,

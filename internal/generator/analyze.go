@@ -16,6 +16,7 @@ import (
 	"golang.org/x/tools/go/packages"
 
 	"github.com/distkit/dist/analyzer"
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // analyze runs the analyzer over what was loaded and adds the units' packages
@@ -32,7 +33,7 @@ func (g *generation) analyze(units []*unit, pkgs []*packages.Package, ctxt *buil
 	if err != nil {
 		return fmt.Errorf("analyze packages: %w", err)
 	}
-	results := make(map[*packages.Package]*analyzer.Result)
+	results := make(map[*packages.Package]*vet.Result)
 	for _, act := range graph.Roots {
 		u := unitOf(units, act.Package)
 		if u == nil {
@@ -45,16 +46,16 @@ func (g *generation) analyze(units []*unit, pkgs []*packages.Package, ctxt *buil
 		}
 		for _, d := range act.Diagnostics {
 			pos := act.Package.Fset.Position(d.Pos)
-			switch f, ok := analyzer.Lookup(d.Category); {
+			switch f, ok := vet.Lookup(d.Category); {
 			case !ok || f.Plan:
 				u.failed = true
 				g.errors.add(pos, d.Message)
-			case f.Code == analyzer.NoBootstrap: // that is what we are here for
+			case f.Code == vet.NoBootstrap: // that is what we are here for
 			default: // the plan is right whether or not the tests are
 				u.findings.addFinding(pos, f.Code, d.Message)
 			}
 		}
-		result, ok := act.Result.(*analyzer.Result)
+		result, ok := act.Result.(*vet.Result)
 		if !ok {
 			return fmt.Errorf("analyze %s: the analyzer returned a %T", act.Package.ID, act.Result)
 		}
@@ -103,7 +104,7 @@ func pruneImports(pkgs []*packages.Package) {
 }
 
 // assemble turns the results of one directory into what its files should be.
-func (g *generation) assemble(u *unit, results map[*packages.Package]*analyzer.Result, ctxt *build.Context) {
+func (g *generation) assemble(u *unit, results map[*packages.Package]*vet.Result, ctxt *build.Context) {
 	out := &Package{Dir: u.dir.path}
 	var plans []*bootstrapPlan
 	var planned []plannedTest // in both packages
@@ -176,7 +177,7 @@ func (g *generation) assemble(u *unit, results map[*packages.Package]*analyzer.R
 }
 
 // bootstrapPlan collects what the bootstraps of one package say.
-func (g *generation) bootstrapPlan(p *packages.Package, r *analyzer.Result) *bootstrapPlan {
+func (g *generation) bootstrapPlan(p *packages.Package, r *vet.Result) *bootstrapPlan {
 	names, otherMain := declared(p)
 	b := &bootstrapPlan{
 		plan:     r.Plan,
@@ -257,7 +258,7 @@ func (g *generation) checkNames(tests []Test) {
 // one too many in these, or missing in the others. One TestMain here and one in
 // a file of other builds are taken for the two halves of a whole. It is no mistake
 // if the tests that need clusters are in no more builds than TestMain is.
-func (g *generation) checkMain(p *packages.Package, r *analyzer.Result, tests []plannedTest, other token.Position) {
+func (g *generation) checkMain(p *packages.Package, r *vet.Result, tests []plannedTest, other token.Position) {
 	here := r.TestMain.IsValid()
 	switch {
 	case here && !other.IsValid() && !namedEverywhere(p, r.TestMain):
@@ -274,14 +275,14 @@ func (g *generation) checkMain(p *packages.Package, r *analyzer.Result, tests []
 
 // checkSharedMain finds a TestMain without dist.Main in one of a directory's two packages, where only
 // the other uses dist. They are one test binary, but the analyzer sees one package at a time.
-func (u *unit) checkSharedMain(results map[*packages.Package]*analyzer.Result) {
-	if slices.ContainsFunc(u.findings.all, func(e *Error) bool { return e.Code == analyzer.NoMain }) {
+func (u *unit) checkSharedMain(results map[*packages.Package]*vet.Result) {
+	if slices.ContainsFunc(u.findings.all, func(e *Error) bool { return e.Code == vet.NoMain }) {
 		return
 	}
 	for _, p := range []*packages.Package{u.pkg, u.external} {
 		if r := results[p]; r != nil && r.LacksMain && !r.UsesDist {
-			u.findings.addFinding(p.Fset.Position(r.TestMain), analyzer.NoMain,
-				fmt.Sprintf("TestMain does not call dist.Main, which the other tests in this directory need: its first statement should be os.Exit(dist.Main(m)) [%s]", analyzer.NoMain))
+			u.findings.addFinding(p.Fset.Position(r.TestMain), vet.NoMain,
+				fmt.Sprintf("TestMain does not call dist.Main, which the other tests in this directory need: its first statement should be os.Exit(dist.Main(m)) [%s]", vet.NoMain))
 		}
 	}
 }

@@ -12,9 +12,10 @@ import (
 
 	"golang.org/x/tools/go/packages"
 
-	"github.com/distkit/dist/analyzer"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/config/preset"
+	"github.com/distkit/dist/internal/directive/needs"
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/requirement"
@@ -116,7 +117,7 @@ func (c *projectConfig) planPath(dir string) string {
 // check reports the requirements that the configuration rules out wherever the
 // tests run. What only this environment or this machine rules out is for the
 // runtime to say.
-func (c *projectConfig) check(fset *token.FileSet, tests []analyzer.Test, errs *errorList) {
+func (c *projectConfig) check(fset *token.FileSet, tests []vet.Test, errs *errorList) {
 	if c.config == nil {
 		return
 	}
@@ -125,7 +126,7 @@ func (c *projectConfig) check(fset *token.FileSet, tests []analyzer.Test, errs *
 		if msg := c.excess(t); msg != "" {
 			errs.add(fset.Position(t.Pos), msg)
 		}
-		for _, name := range t.Requirement.Programs() {
+		for _, name := range needs.Programs(t.Requirement) {
 			if msg := c.cannotSimulate(t, name); msg != "" {
 				errs.add(fset.Position(t.Pos), msg)
 			}
@@ -137,7 +138,7 @@ func (c *projectConfig) check(fset *token.FileSet, tests []analyzer.Test, errs *
 }
 
 // excess says that a test needs more nodes than there may be; "" if it does not.
-func (c *projectConfig) excess(t *analyzer.Test) string {
+func (c *projectConfig) excess(t *vet.Test) string {
 	const key = "cluster.max_nodes"
 	source := c.config.Source(key)
 	if strings.HasPrefix(source, "DIST_") {
@@ -159,7 +160,7 @@ func (c *projectConfig) excess(t *analyzer.Test) string {
 
 // unknownProgram says that a test names a program that nobody defined; "" if it
 // does not.
-func (c *projectConfig) unknownProgram(t *analyzer.Test, name string) string {
+func (c *projectConfig) unknownProgram(t *vet.Test, name string) string {
 	if c.config.Knows(name) {
 		return ""
 	}
@@ -178,7 +179,7 @@ func (c *projectConfig) unknownProgram(t *analyzer.Test, name string) string {
 }
 
 // cannotSimulate explains why a simulated test cannot use the named program. It returns "" if the test can.
-func (c *projectConfig) cannotSimulate(t *analyzer.Test, name string) string {
+func (c *projectConfig) cannotSimulate(t *vet.Test, name string) string {
 	if !t.Requirement.Simulate && !t.Requirement.SimulateOnly {
 		return ""
 	}

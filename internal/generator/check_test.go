@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/distkit/dist/analyzer"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 func TestCannotSimulateIgnoresEnvironment(t *testing.T) {
@@ -19,7 +19,7 @@ func TestCannotSimulateIgnoresEnvironment(t *testing.T) {
 	if _, version := cfg.Programs["kv"].Source(); version == "" {
 		t.Fatal("the variable did not override the package")
 	}
-	var test analyzer.Test
+	var test vet.Test
 	test.Requirement.Simulate = true
 	if msg := (&projectConfig{config: cfg}).cannotSimulate(&test, "kv"); msg != "" {
 		t.Error(msg)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/distkit/dist/analyzer"
+	"github.com/distkit/dist/internal/generator/vet"
 )
 
 // An Error is a mistake in the packages: a file that does not compile, a
@@ -22,7 +22,7 @@ type Error struct {
 	// Build says that the package cannot be built, which go test finds out as well.
 	Build bool
 	// Code names the finding of distvet, for one of [Package].Findings.
-	Code analyzer.Code
+	Code vet.Code
 }
 
 func (e *Error) Error() string {
@@ -63,7 +63,7 @@ func (l *errorList) add(pos token.Position, msg string) {
 	l.all = append(l.all, &Error{Pos: pos, Msg: msg})
 }
 
-func (l *errorList) addFinding(pos token.Position, code analyzer.Code, msg string) {
+func (l *errorList) addFinding(pos token.Position, code vet.Code, msg string) {
 	l.all = append(l.all, &Error{Pos: pos, Msg: msg, Code: code})
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dave/jennifer/jen"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -278,7 +279,7 @@ func lines(values []jen.Code) jen.Code {
 
 func requirementFields(r *requirement.Requirement) []jen.Code {
 	var fields []jen.Code
-	for _, w := range requirement.Words { // those of groups follow
+	for _, w := range needs.Words { // those of groups follow
 		var value jen.Code
 		switch v := w.Value(r).(type) {
 		case nil:
@@ -302,7 +303,7 @@ func requirementFields(r *requirement.Requirement) []jen.Code {
 	}
 	var groups []jen.Code
 	for _, g := range r.Groups {
-		part := g.Part()
+		part := needs.Part(g)
 		groups = append(groups, jen.Values(append([]jen.Code{jen.Id("Name").Op(":").Lit(g.Name)}, requirementFields(&part)...)...))
 	}
 	if groups != nil {

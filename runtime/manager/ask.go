@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/simulated"
@@ -22,13 +23,13 @@ import (
 // unnamed group.
 func groupsOf(r requirement.Requirement, size int) ([]requirement.Group, []int) {
 	if r.Groups == nil {
-		return []requirement.Group{requirement.GroupOf("", r)}, []int{size}
+		return []requirement.Group{needs.GroupOf("", r)}, []int{size}
 	}
-	return r.Groups, r.Spread(size)
+	return r.Groups, needs.Spread(r, size)
 }
 
 // programs names the programs of a test.
-func programs(r requirement.Requirement) string { return strings.Join(r.Programs(), " and ") }
+func programs(r requirement.Requirement) string { return strings.Join(needs.Programs(r), " and ") }
 
 // ask converts a Request for size nodes into a request to an owner of clusters. used says that nodes of the test binary may have
 // served earlier tests.
@@ -43,7 +44,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	if isAway(r.Config) {
 		a.Pods = new(r.Config.Kubernetes)
 	}
-	if r.Requirement.Programs() != nil {
+	if needs.Programs(r.Requirement) != nil {
 		a.Env = nodeEnv(m.envOf())
 	}
 	if a.Quota > 0 {
@@ -58,7 +59,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 		}
 		a.Groups = append(a.Groups, part)
 	}
-	if !r.Requirement.RunsPrograms() {
+	if !needs.RunsPrograms(r.Requirement) {
 		a.Binary = &lease.Binary{
 			Used: used, Reuse: reusable(r.Requirement, r.Config), Stop: r.Config.StopTimeout(), CoverDir: r.CoverDir, Debug: r.Debug, Say: r.Say,
 			Instrument: r.Config.Instrument,

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -84,7 +85,7 @@ func Decide(s Situation) Decision {
 		return Decision{Action: Skip, Row: "short", Code: diagnostics.ModeShort,
 			Reason: "-short was given, and cluster.short = skip, set by " + c.Source("cluster.short")}
 	}
-	for _, name := range r.Programs() {
+	for _, name := range needs.Programs(r) {
 		if !c.Knows(name) {
 			return s.unavailable("unknown-program", diagnostics.ConfigProgram, Limit{},
 				fmt.Sprintf("neither [program.%s] nor [attach.%[1]s] is configured", name))
@@ -122,14 +123,14 @@ func Decide(s Situation) Decision {
 	}
 	if c.Cluster.Mode == "manual" {
 		what := "clusters of the test binary are never up in advance"
-		if r.RunsPrograms() {
+		if needs.RunsPrograms(r) {
 			what = fmt.Sprintf("no cluster of %s with %s is up", programs(r), plural.Of(size, "node"))
 		}
 		return s.unavailable("manual", diagnostics.ModeManual, Limit{},
 			"cluster.mode = manual, set by "+c.Source("cluster.mode")+", and "+what)
 	}
 	switch {
-	case !r.RunsPrograms() && reusable(r, c) && s.Clean >= size:
+	case !needs.RunsPrograms(r) && reusable(r, c) && s.Clean >= size:
 		return Decision{Action: Reuse, Row: "reuse", Nodes: size,
 			Reason: plural.Of(s.Clean, "used node") + " available, provably clean"}
 	case size < want:

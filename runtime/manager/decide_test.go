@@ -7,6 +7,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -168,7 +169,7 @@ func TestTimeout(t *testing.T) {
 	} {
 		r := Request{Requirement: test.Requirement, Config: c}
 		if got := r.timeout(); got != test.want {
-			t.Errorf("%q: %v, want %v", test.Requirement, got, test.want)
+			t.Errorf("%q: %v, want %v", needs.Format(test.Requirement), got, test.want)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/clustererr"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -129,7 +130,7 @@ func (r *Request) failed(ctx context.Context, d Decision, err error, tried []Try
 // has failed. An image brings all that it needs, so that no other machine would do better.
 func (r *Request) containerFailed(code diagnostics.Code) bool {
 	ran := code == diagnostics.TimeStart || strings.HasPrefix(string(code), "DIST-NODE-") || strings.HasPrefix(string(code), "DIST-PROGRAM-")
-	return ran && slices.ContainsFunc(r.Requirement.Programs(), func(name string) bool {
+	return ran && slices.ContainsFunc(needs.Programs(r.Requirement), func(name string) bool {
 		p := r.Config.Programs[name]
 		return p != nil && p.Image != ""
 	})
@@ -140,7 +141,7 @@ const notStarted = "the cluster did not start"
 // unavailable makes the diagnosis of a failure to have a cluster.
 func (r *Request) unavailable(d Decision, f diagnostics.Failure) *Unavailable {
 	switch {
-	case r.Requirement.RunsPrograms():
+	case needs.RunsPrograms(r.Requirement):
 		f.Op = fmt.Sprintf("get a cluster of %s for %s", programs(r.Requirement), r.Test)
 	case d.Nodes > 0:
 		f.Op = fmt.Sprintf("start %s for %s", plural.Of(d.Nodes, "node"), r.Test)

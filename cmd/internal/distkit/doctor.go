@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/network"
 	"github.com/distkit/dist/internal/cluster/quota"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/text/platform"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -374,7 +375,7 @@ func checkLimits(ctx context.Context, c *check, cfg *config.Config) *check {
 // refused for its size names it. nil where no test has one.
 func largest(cfg *config.Config) *limit {
 	d := manager.New(nil, os.Environ).Decide(manager.Request{
-		Requirement: requirement.Requirement{Nodes: requirement.MaxNodes + 1}, Config: cfg,
+		Requirement: requirement.Requirement{Nodes: needs.MaxNodes + 1}, Config: cfg,
 	})
 	if d.Limit.Nodes == 0 {
 		return nil

@@ -11,8 +11,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/distkit/dist/analyzer"
-	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/internal/directive/needs"
+	"github.com/distkit/dist/internal/generator/vet"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -60,7 +60,7 @@ func runHelp(_ context.Context, args []string, s streams) error {
 // helpOn returns the help text for a topic, or "" if there is none.
 func helpOn(topic string) string {
 	if c := lookup(topic); c != nil {
-		if w, isWordToo := requirement.Lookup(topic); isWordToo {
+		if w, isWordToo := needs.Lookup(topic); isWordToo {
 			return c.long + "\nIt is also a word of directives:\n\n" + wordHelp(w)
 		}
 		return c.long
@@ -73,8 +73,8 @@ func helpOn(topic string) string {
 			return o.text()
 		}
 	}
-	name, _, _ := requirement.Cut(strings.TrimPrefix(topic, "//dist:")) // as copied from a test
-	if w, ok := requirement.Lookup(name); ok {
+	name, _, _ := needs.Cut(strings.TrimPrefix(topic, "//dist:")) // as copied from a test
+	if w, ok := needs.Lookup(name); ok {
 		return wordHelp(w)
 	}
 	if text := variableHelp(name); text != "" {
@@ -83,7 +83,7 @@ func helpOn(topic string) string {
 	if text := diagnostics.Explain(diagnostics.Code(strings.ToUpper(topic))); text != "" {
 		return plain(text)
 	}
-	if f, ok := analyzer.Lookup(strings.ToLower(topic)); ok {
+	if f, ok := vet.Lookup(strings.ToLower(topic)); ok {
 		return plain(f.Entry())
 	}
 	kind, _, _ := strings.Cut(strings.Trim(topic, "[]"), ":") // as copied from a gap's line
@@ -113,7 +113,7 @@ func directivesHelp() string {
 Write //dist: with no spaces, followed by any of these words, each at most once:
 
 `)
-	for _, w := range requirement.Words {
+	for _, w := range needs.Words {
 		summary, _, _ := strings.Cut(w.Doc, ". ")
 		fmt.Fprintf(&b, "  %-18s%s\n", w.Shape, summary)
 	}
@@ -128,13 +128,13 @@ Run go tool distkit help <word> for details.
 	return b.String()
 }
 
-func wordHelp(w requirement.Word) string {
+func wordHelp(w needs.Word) string {
 	scope := "In a test with several groups, it applies to all of them, and goes in just one directive."
 	if w.OfNodes() {
 		scope = "In a test with several groups, it applies per group."
 	}
 	option := "As an option of dist.Require, it is dist." + strings.ToUpper(w.Name[:1]) + w.Name[1:]
-	if strings.HasPrefix(w.Name, requirement.WordSimulate) {
+	if strings.HasPrefix(w.Name, needs.WordSimulate) {
 		option = "dist.Require has no such option, because it is called after the test has started"
 	}
 	return "//dist:" + w.Shape + "\n\n" +
@@ -147,7 +147,7 @@ func helpTopics() []string {
 	for _, o := range overviews {
 		topics = append(topics, o.name)
 	}
-	for _, w := range requirement.Words {
+	for _, w := range needs.Words {
 		if lookup(w.Name) == nil {
 			topics = append(topics, w.Name)
 		}
@@ -155,7 +155,7 @@ func helpTopics() []string {
 	for _, c := range diagnostics.Codes() {
 		topics = append(topics, string(c))
 	}
-	for _, f := range analyzer.Findings {
+	for _, f := range vet.Findings {
 		topics = append(topics, string(f.Code))
 	}
 	for _, name := range append(termNames(), entryNames()...) {

@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/requirement"
 )
 
 // TestHelp checks the help of each command against its flags.
@@ -58,7 +58,7 @@ func TestHelpTopics(t *testing.T) {
 	if text := helpOn("simulate"); strings.Contains(text, "dist.Simulate") {
 		t.Errorf("help simulate names an option that does not exist:\n%s", text)
 	}
-	for _, w := range requirement.Words {
+	for _, w := range needs.Words {
 		if !strings.Contains(w.Doc, ". ") {
 			t.Errorf("the Doc of %s lacks a summary or details: %q", w.Name, w.Doc)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/config/preset"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/generator"
 	buildprogress "github.com/distkit/dist/internal/text/progress"
 	"github.com/distkit/dist/runtime/manager"
@@ -251,7 +252,7 @@ func planned(t generator.Test, d decision) plannedTest {
 		words = append(words, fmt.Sprintf("%s: %d", g.Name, g.Nodes))
 	}
 	r.Nodes, r.Min, r.Program, r.Groups = 0, 0, "", nil
-	pt.words = strings.TrimPrefix(strings.Join(words, ", ")+" "+r.String(), " ")
+	pt.words = strings.TrimPrefix(strings.Join(words, ", ")+" "+needs.Format(r), " ")
 	return pt
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/requirement"
@@ -99,7 +100,7 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 		return n, err
 	}
 	s.prepare(testing.Short())
-	if n.config, err = s.configured(ctx, r.Name, slices.Concat(plan.Requirement.Programs(), r.Options.Programs())); err != nil {
+	if n.config, err = s.configured(ctx, r.Name, slices.Concat(needs.Programs(plan.Requirement), needs.Programs(r.Options))); err != nil {
 		return n, err
 	}
 	if !s.warned {
@@ -147,7 +148,7 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	report := o.report
 	report.Wants(name)
 	flags := gobuild.OwnFlags
-	if n.merged.Programs() != nil || o.terms.Preemptible && len(n.config.Instrument) > 0 {
+	if needs.Programs(n.merged) != nil || o.terms.Preemptible && len(n.config.Instrument) > 0 {
 		flags = gobuild.TestFlags
 	}
 	request := manager.Request{
@@ -191,10 +192,10 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 // unplanned returns an entry for a test that the bootstrap does not know, if the options of its call specify what it needs.
 // distgen cannot see that a test asks for a cluster through the method of a suite, or through a spec.
 func unplanned(top string, options requirement.Requirement) (requirement.Test, bool) {
-	return requirement.Test{Name: top}, top != "" && options.String() != ""
+	return requirement.Test{Name: top}, top != "" && needs.Format(options) != ""
 }
 
 // adviseDirective returns the advice that is logged for such a test.
 func adviseDirective(top string, has requirement.Requirement) string {
-	return fmt.Sprintf("dist: distgen cannot tell that %s needs a cluster: add //dist:%v above it so that its nodes start ahead of time and distkit test -only runs it", top, has)
+	return fmt.Sprintf("dist: distgen cannot tell that %s needs a cluster: add //dist:%v above it so that its nodes start ahead of time and distkit test -only runs it", top, needs.Format(has))
 }

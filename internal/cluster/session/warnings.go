@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sys/simulated"
 )
@@ -16,7 +17,7 @@ func (s *Session) warn(c *config.Config) {
 	if c.Warnings != nil { // c lacks the presets, which the variables may be meant for
 		var programs []string
 		for _, t := range s.plans.Tests() {
-			programs = append(programs, t.Requirement.Programs()...)
+			programs = append(programs, needs.Programs(t.Requirement)...)
 		}
 		if full, err := config.Load(s.configDir, config.Presets(programs...)); err == nil {
 			c = full

@@ -8,7 +8,7 @@ import (
 
 	"github.com/agnivade/levenshtein"
 
-	"github.com/distkit/dist/requirement"
+	"github.com/distkit/dist/internal/directive/needs"
 )
 
 // Nearest returns the candidate that got was most likely meant to be, or "".
@@ -24,7 +24,7 @@ func Nearest(got string, candidates []string) string {
 // Closest returns the first candidate with the smallest edit distance from got, and that distance. Differences in case, and
 // between - and _, do not count as edits.
 func Closest(got string, candidates []string) (c string, distance int) {
-	if len(got) > 2*requirement.MaxName { // no candidate is near, and computing the distance would be expensive
+	if len(got) > 2*needs.MaxName { // no candidate is near, and computing the distance would be expensive
 		return "", 0
 	}
 	norm := func(s string) string { return strings.ReplaceAll(strings.ToLower(s), "-", "_") }

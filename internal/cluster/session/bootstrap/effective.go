@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -28,11 +29,11 @@ func Effective(plan, options requirement.Requirement) (requirement.Requirement, 
 	if options.Timeout != 0 {
 		plan.Timeout = 0
 	}
-	r, err := requirement.Merge(plan, options)
+	r, err := needs.Merge(plan, options)
 	if err != nil {
 		return r, err
 	}
-	return r, r.Validate()
+	return r, needs.Validate(r)
 }
 
 // effectiveGroups implements Effective if both the plan and the options name groups. A call may name fewer groups than the plan,
@@ -49,23 +50,23 @@ func effectiveGroups(plan, options requirement.Requirement) (requirement.Require
 		// A part is validated as a whole cluster, which cannot be late.
 		late := plan.Groups[i].Late || o.Late
 		plan.Groups[i].Late, o.Late = false, false
-		part, err := Effective(plan.Groups[i].Part(), o.Part())
+		part, err := Effective(needs.Part(plan.Groups[i]), needs.Part(o))
 		part.Late = late
 		if err != nil {
 			return plan, fmt.Errorf("group %s: %w", o.Name, err)
 		}
-		plan.Groups[i] = requirement.GroupOf(o.Name, part)
+		plan.Groups[i] = needs.GroupOf(o.Name, part)
 	}
 	options.Groups = others
 	if others != nil { // the plan lacks these groups: Merge reports that
-		return requirement.Merge(plan, options)
+		return needs.Merge(plan, options)
 	}
 	return Effective(plan, options)
 }
 
 // Describe formats a requirement for messages. size is the actual number of nodes, or 0.
 func Describe(r requirement.Requirement, size int) string {
-	text := r.String()
+	text := needs.Format(r)
 	if text == "" {
 		text = "no particular size"
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sys/untracked"
 	"github.com/distkit/dist/requirement"
@@ -35,7 +36,7 @@ func (s *Set) Outdated(dir string, test requirement.Test, at string) error {
 	if word == "" || !s.generatedHere(dir) {
 		return nil
 	}
-	has := test.Requirement.String()
+	has := needs.Format(test.Requirement)
 	if has == "" {
 		has = "none of its words"
 	}
@@ -49,7 +50,7 @@ func (s *Set) SaysSimulate(dir, test, at string) bool {
 }
 
 func (d directive) saysSimulate() bool {
-	return slices.ContainsFunc(slices.Concat(d.lines...), func(word string) bool { return strings.HasPrefix(word, requirement.WordSimulate) })
+	return slices.ContainsFunc(slices.Concat(d.lines...), func(word string) bool { return strings.HasPrefix(word, needs.WordSimulate) })
 }
 
 func (s *Set) directiveOf(dir, test, at string) (d directive, file string, ok bool) {
@@ -152,21 +153,21 @@ func differs(lines [][]string, has requirement.Requirement) string {
 	for _, words := range lines {
 		part := has
 		if has.Groups != nil {
-			of := groupOf(words, has).Part()
-			for _, w := range requirement.Words {
+			of := needs.Part(groupOf(words, has))
+			for _, w := range needs.Words {
 				if w.OfNodes() {
 					w.Set(&part, w.Value(&of))
 				}
 			}
 		}
 		for _, text := range words {
-			name, value, hasValue := requirement.Cut(text)
-			w, ok := requirement.Lookup(name)
+			name, value, hasValue := needs.Cut(text)
+			w, ok := needs.Lookup(name)
 			var says requirement.Requirement
 			if !ok || hasValue != w.HasValue() || w.Read(&says, value) != nil || !w.Same(&says, &part) {
 				return text
 			}
-			if _, there := has.Group(value); name == requirement.WordGroup && !there {
+			if _, there := needs.FindGroup(has, value); name == needs.WordGroup && !there {
 				return text
 			}
 		}
@@ -178,12 +179,12 @@ func differs(lines [][]string, has requirement.Requirement) string {
 func groupOf(words []string, r requirement.Requirement) requirement.Group {
 	name := ""
 	for _, text := range words {
-		if value, ok := strings.CutPrefix(text, requirement.WordGroup+"="); ok {
+		if value, ok := strings.CutPrefix(text, needs.WordGroup+"="); ok {
 			name = value
-		} else if value, ok := strings.CutPrefix(text, requirement.WordProgram+"="); ok && name == "" {
+		} else if value, ok := strings.CutPrefix(text, needs.WordProgram+"="); ok && name == "" {
 			name = value
 		}
 	}
-	g, _ := r.Group(name)
+	g, _ := needs.FindGroup(r, name)
 	return g
 }

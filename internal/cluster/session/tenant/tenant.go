@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/bootstrap"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"
@@ -58,7 +59,7 @@ func (h *Tenant) Admits(o requirement.Requirement) error {
 // admitsGroups implements Admits if the test's cluster has groups, or the call names some. The call may leave out groups.
 func (h *Tenant) admitsGroups(o requirement.Requirement) error {
 	for _, g := range o.Groups {
-		has, ok := h.Request.Requirement.Group(g.Name)
+		has, ok := needs.FindGroup(h.Request.Requirement, g.Name)
 		if !ok {
 			return fmt.Errorf("group %s asked for, the test's cluster has %s", g.Name, bootstrap.Describe(h.Request.Requirement, 0))
 		}
@@ -119,7 +120,7 @@ func (h *Tenant) PortsOf(n *manager.Node) []string {
 	if a := h.Request.Config.Attach[n.Program()]; a != nil && len(a.Nodes) > 0 {
 		return slices.Collect(maps.Keys(a.Nodes[0]))
 	}
-	if g, ok := h.Request.Requirement.Group(n.Group()); ok {
+	if g, ok := needs.FindGroup(h.Request.Requirement, n.Group()); ok {
 		return g.Ports
 	}
 	return h.Request.Requirement.Ports

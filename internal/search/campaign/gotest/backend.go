@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/corpus"
@@ -145,14 +146,14 @@ func (f fallback) report(t testing.TB, others owed.List) {
 // buildSimulator builds the simulation of the test.
 func (s subject) buildSimulator() (*sim.Simulator, error) {
 	planned := scope.Planned(s.id.Top)
-	c, err := config.Load(scope.ConfigDir, config.Presets(planned.Programs()...))
+	c, err := config.Load(scope.ConfigDir, config.Presets(needs.Programs(planned)...))
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := beforeTimeout(s.t)
 	defer cancel()
 	simulator, err := sim.New(ctx, sim.Test{
-		ID: s.id, Ordinary: s.ordinary, Only: s.word == simulation.Only, Package: packagePath(), Config: c, Programs: planned.Programs(),
+		ID: s.id, Ordinary: s.ordinary, Only: s.word == simulation.Only, Package: packagePath(), Config: c, Programs: needs.Programs(planned),
 		Twice: s.settings.simulate.IsTwice(), Debug: s.settings.debug, Leaks: c.Simulation.Leaks,
 		Progress: s.buildProgress(),
 		CoverDir: theSession.CoverDir, ProgramCoverDir: theSession.ProgramCoverDir,

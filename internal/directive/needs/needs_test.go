@@ -1,4 +1,4 @@
-package requirement
+package needs
 
 import (
 	"errors"
@@ -6,47 +6,49 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distkit/dist/requirement"
 )
 
 func TestString(t *testing.T) {
 	for _, test := range []struct {
-		r    Requirement
+		r    requirement.Requirement
 		want string
 	}{
-		{Requirement{}, ""},
-		{Requirement{Nodes: 3}, "nodes=3"},
-		{Requirement{Timeout: 2 * time.Minute, Optional: true}, "optional timeout=2m"},
-		{Requirement{Timeout: 3 * time.Hour}, "timeout=3h"},
-		{Requirement{Timeout: 3*time.Hour + 5*time.Second}, "timeout=3h0m5s"},
-		{Requirement{3, 2, "etcd", []string{"a", "b"}, false, true, true, true, 1500 * time.Millisecond, true, false, nil, nil, nil},
+		{requirement.Requirement{}, ""},
+		{requirement.Requirement{Nodes: 3}, "nodes=3"},
+		{requirement.Requirement{Timeout: 2 * time.Minute, Optional: true}, "optional timeout=2m"},
+		{requirement.Requirement{Timeout: 3 * time.Hour}, "timeout=3h"},
+		{requirement.Requirement{Timeout: 3*time.Hour + 5*time.Second}, "timeout=3h0m5s"},
+		{requirement.Requirement{3, 2, "etcd", []string{"a", "b"}, false, true, true, true, 1500 * time.Millisecond, true, false, nil, nil, nil},
 			"nodes=3 min=2 program=etcd ports=a,b reuse shared optional timeout=1.5s simulate"},
-		{Requirement{Optional: true, Groups: []Group{{"broker", 3, 2, "nats", []string{"client"}, false, nil, nil}, {Name: "worker", Nodes: 4, Late: true}}},
+		{requirement.Requirement{Optional: true, Groups: []requirement.Group{{"broker", 3, 2, "nats", []string{"client"}, false, nil, nil}, {Name: "worker", Nodes: 4, Late: true}}},
 			"nodes=3 min=2 program=nats ports=client group=broker optional; nodes=4 late group=worker"},
 	} {
-		if got := test.r.String(); got != test.want {
-			t.Errorf("%#v is %q, want %q", test.r, got, test.want)
+		if got := Format(test.r); got != test.want {
+			t.Errorf("%#v is %q, want %q", Format(test.r), got, test.want)
 		}
 	}
 }
 
 func TestValidate(t *testing.T) {
 	for _, test := range []struct {
-		r    Requirement
+		r    requirement.Requirement
 		want string
 	}{
-		{Requirement{}, ""},
-		{Requirement{Nodes: 3, Min: 3, Program: "etcd", Shared: true, Ports: []string{"a"}}, ""},
-		{Requirement{Min: 3}, ""},
-		{Requirement{Nodes: -1}, "nodes=-1: a cluster has at least 1 node"},
-		{Requirement{Nodes: 100000}, "nodes=100000: a cluster has at most 4096 nodes"},
-		{Requirement{Min: 5000}, "min=5000: a cluster has at most 4096 nodes"},
-		{Requirement{Nodes: 3, Min: 4}, "min=4 is more than nodes=3"},
-		{Requirement{Program: "a b"}, "program=a b: a program's name is of letters, digits, '-' and '_', begins with a letter or a digit and has 64 characters at most"},
-		{Requirement{Ports: []string{"a", "b", "a"}}, "ports=a,b,a: port a is named twice"},
-		{Requirement{Ports: []string{"a", ""}}, "ports=a,: the name of a port is empty"},
-		{Requirement{Ports: []string{"1a"}}, "ports=1a: \"1a\" is not a valid port name: letters, digits, '-' and '_', beginning with a letter, 64 characters at most"},
-		{Requirement{Shared: true}, "shared needs a program: nodes of the test binary are never shared"},
-		{Requirement{Timeout: -time.Second}, "timeout=-1s: a timeout is longer than 0"},
+		{requirement.Requirement{}, ""},
+		{requirement.Requirement{Nodes: 3, Min: 3, Program: "etcd", Shared: true, Ports: []string{"a"}}, ""},
+		{requirement.Requirement{Min: 3}, ""},
+		{requirement.Requirement{Nodes: -1}, "nodes=-1: a cluster has at least 1 node"},
+		{requirement.Requirement{Nodes: 100000}, "nodes=100000: a cluster has at most 4096 nodes"},
+		{requirement.Requirement{Min: 5000}, "min=5000: a cluster has at most 4096 nodes"},
+		{requirement.Requirement{Nodes: 3, Min: 4}, "min=4 is more than nodes=3"},
+		{requirement.Requirement{Program: "a b"}, "program=a b: a program's name is of letters, digits, '-' and '_', begins with a letter or a digit and has 64 characters at most"},
+		{requirement.Requirement{Ports: []string{"a", "b", "a"}}, "ports=a,b,a: port a is named twice"},
+		{requirement.Requirement{Ports: []string{"a", ""}}, "ports=a,: the name of a port is empty"},
+		{requirement.Requirement{Ports: []string{"1a"}}, "ports=1a: \"1a\" is not a valid port name: letters, digits, '-' and '_', beginning with a letter, 64 characters at most"},
+		{requirement.Requirement{Shared: true}, "shared needs a program: nodes of the test binary are never shared"},
+		{requirement.Requirement{Timeout: -time.Second}, "timeout=-1s: a timeout is longer than 0"},
 		{build("nodes=3 group=a; nodes=4 min=1 ports=x group=b"), ""},
 		{build("nodes=3 group=a; nodes=4 group=A"), "two groups are called A: names of groups differ by more than case"},
 		{build("nodes=3 group=a; min=4 group=b"), "group b names no size: add nodes=N"},
@@ -54,36 +56,36 @@ func TestValidate(t *testing.T) {
 		{build("nodes=3 program=p group=a shared; nodes=4 group=b"), "shared needs a program in group b, too: nodes of the test binary are never shared"},
 		{build("nodes=4000 group=a; nodes=97 group=b"), "4097 nodes in all: a cluster has at most 4096"},
 		{build("nodes=4 group=1"), "group=1: a group's name is of letters, digits, '-' and '_', begins with a letter and has 64 characters at most"},
-		{Requirement{Nodes: 2, Groups: build("nodes=3 group=a").Groups}, "nodes=2 belongs to none of the groups a: name its group"},
+		{requirement.Requirement{Nodes: 2, Groups: build("nodes=3 group=a").Groups}, "nodes=2 belongs to none of the groups a: name its group"},
 	} {
 		got := ""
-		if err := test.r.Validate(); err != nil {
+		if err := Validate(test.r); err != nil {
 			got = err.Error()
 		}
 		if got != test.want {
-			t.Errorf("%#v: %q, want %q", test.r, got, test.want)
+			t.Errorf("%#v: %q, want %q", Format(test.r), got, test.want)
 		}
 	}
 }
 
 // build makes a Requirement of words without the directive package, which
 // imports this one. Between the directives of groups there is a semicolon.
-func build(words string) (r Requirement) {
+func build(words string) (r requirement.Requirement) {
 	for words := range strings.SplitSeq(words, ";") {
 		one := buildOne(words)
 		if _, name, ok := strings.Cut(words, WordGroup+"="); ok {
 			name, _, _ = strings.Cut(name, " ")
 			r.Groups = append(r.Groups, GroupOf(name, one))
-			one = one.ofTest()
+			one = ofTest(one)
 		}
 		one.Groups = r.Groups
-		r = r.or(one)
+		r = or(r, one)
 		r.Groups = one.Groups
 	}
 	return r
 }
 
-func buildOne(words string) (r Requirement) {
+func buildOne(words string) (r requirement.Requirement) {
 	for w := range strings.FieldsSeq(words) {
 		name, v, _ := strings.Cut(w, "=")
 		switch name {
@@ -143,21 +145,21 @@ func TestMerge(t *testing.T) {
 		if c := (*Conflict)(nil); errors.As(err, &c) {
 			conflict = c.Word + ": " + c.Error()
 		}
-		if got.String() != test.want || conflict != test.conflict {
-			t.Errorf("Merge(%s, %s) = %s, %q; want %s, %q", test.directive, test.call, got, conflict, test.want, test.conflict)
+		if Format(got) != test.want || conflict != test.conflict {
+			t.Errorf("Merge(%s, %s) = %s, %q; want %s, %q", test.directive, test.call, Format(got), conflict, test.want, test.conflict)
 		}
 	}
 }
 
 // Arguments that name no group are those of all programs.
 func TestMergeArgs(t *testing.T) {
-	call := Requirement{Args: []string{"-v"}, Env: []string{"A=1"}, Groups: []Group{{Name: "a", Args: []string{"-a"}}}}
+	call := requirement.Requirement{Args: []string{"-v"}, Env: []string{"A=1"}, Groups: []requirement.Group{{Name: "a", Args: []string{"-a"}}}}
 	r, err := Merge(build("nodes=1 program=x group=a; nodes=1 program=y group=b; nodes=1 group=c"), call)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{"a": "[-v -a] [A=1]", "b": "[-v] [A=1]", "c": "[] []"} {
-		if g, _ := r.Group(name); fmt.Sprint(g.Args, g.Env) != want {
+		if g, _ := FindGroup(r, name); fmt.Sprint(g.Args, g.Env) != want {
 			t.Errorf("group %s: %v %v, want %s", name, g.Args, g.Env, want)
 		}
 	}
@@ -165,7 +167,7 @@ func TestMergeArgs(t *testing.T) {
 
 func TestMergeCopiesPorts(t *testing.T) {
 	call := build("ports=a,b")
-	r, _ := Merge(Requirement{}, call)
+	r, _ := Merge(requirement.Requirement{}, call)
 	r.Ports[0] = "x"
 	if call.Ports[0] != "a" {
 		t.Error("changing the result changed the argument")
@@ -180,8 +182,8 @@ func TestWithDefault(t *testing.T) {
 		{"reuse", "nodes=3 group=a optional; nodes=1 group=b", "nodes=3 group=a reuse optional; nodes=1 group=b"},
 		{"nodes=2 group=c", "nodes=3 group=a optional; nodes=1 group=b", "nodes=2 group=c"},
 	} {
-		if got := build(test.r).WithDefault(build(test.def)); got.String() != test.want {
-			t.Errorf("%s with default %s = %s, want %s", test.r, test.def, got, test.want)
+		if got := WithDefault(build(test.r), build(test.def)); Format(got) != test.want {
+			t.Errorf("%s with default %s = %s, want %s", test.r, test.def, Format(got), test.want)
 		}
 	}
 }
@@ -198,15 +200,15 @@ func TestJoin(t *testing.T) {
 		{"timeout=1s", "timeout=2s", ""},
 		{"nodes=3 group=a reuse", "nodes=5 group=a reuse; nodes=2 group=b", "nodes=5 group=a reuse; nodes=2 group=b"},
 	} {
-		if got := Join(build(test.a), build(test.b)); got.String() != test.want {
-			t.Errorf("Join(%s, %s) = %s, want %s", test.a, test.b, got, test.want)
+		if got := Join(build(test.a), build(test.b)); Format(got) != test.want {
+			t.Errorf("Join(%s, %s) = %s, want %s", test.a, test.b, Format(got), test.want)
 		}
 	}
 }
 
 // What Join promises: each call still gets what it asks for.
 func TestJoinThenMerge(t *testing.T) {
-	var calls []Requirement
+	var calls []requirement.Requirement
 	for _, size := range []string{"", "nodes=2", "nodes=3", "min=2", "min=4", "nodes=5 min=2"} {
 		for _, rest := range []string{"", "program=etcd shared", "ports=a,b reuse", "ports=b,a timeout=1s optional"} {
 			calls = append(calls, build(size+" "+rest))
@@ -215,10 +217,10 @@ func TestJoinThenMerge(t *testing.T) {
 	for _, a := range calls {
 		for _, b := range calls {
 			j := Join(a, b)
-			if err := j.Validate(); err != nil {
-				t.Errorf("Join(%s, %s) = %s: %v", a, b, j, err)
+			if err := Validate(j); err != nil {
+				t.Errorf("Join(%s, %s) = %s: %v", Format(a), Format(b), Format(j), err)
 			}
-			for _, call := range []Requirement{a, b} {
+			for _, call := range []requirement.Requirement{a, b} {
 				got, err := Merge(j, call)
 				want := call
 				want.Nodes, want.Ports = 0, nil // no size: takes the other's; ports: in the other's order
@@ -227,8 +229,8 @@ func TestJoinThenMerge(t *testing.T) {
 				}
 				got.Ports = nil
 				want.Nodes = call.Nodes
-				if err != nil || !got.Equal(want) {
-					t.Errorf("Merge(Join(%s, %s) = %s, %s) = %s, %v", a, b, j, call, got, err)
+				if err != nil || !Equal(got, want) {
+					t.Errorf("Merge(Join(%s, %s) = %s, %s) = %s, %v", Format(a), Format(b), Format(j), Format(call), Format(got), err)
 				}
 			}
 		}
@@ -241,7 +243,7 @@ func TestSpread(t *testing.T) {
 		n    int
 		want string
 	}{{12, "[5 3 4]"}, {11, "[5 3 3]"}, {9, "[5 3 1]"}, {8, "[4 3 1]"}, {6, "[2 3 1]"}} {
-		if got := fmt.Sprint(r.Spread(test.n)); got != test.want {
+		if got := fmt.Sprint(Spread(r, test.n)); got != test.want {
 			t.Errorf("of %d nodes the groups have %s, want %s", test.n, got, test.want)
 		}
 	}

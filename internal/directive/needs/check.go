@@ -1,10 +1,12 @@
-package requirement
+package needs
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/distkit/dist/requirement"
 )
 
 // MaxNodes bounds every number of nodes, here and in the configuration. It is far
@@ -96,7 +98,7 @@ func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 // Validate tells what is wrong with r, taken as complete: one that still has to
 // be merged with another may yet become valid. Fields that name nothing are
 // not wrong.
-func (r Requirement) Validate() error {
+func Validate(r requirement.Requirement) error {
 	for _, w := range Words {
 		if v := w.Value(&r); v != nil && w.check != nil {
 			if err := w.check(v); err != nil {
@@ -105,7 +107,7 @@ func (r Requirement) Validate() error {
 		}
 	}
 	if r.Groups != nil {
-		return r.validateGroups()
+		return validateGroups(r)
 	}
 	if r.Late {
 		return fmt.Errorf("%s is about a group: a cluster without any of its nodes would be none", WordLate)
@@ -119,10 +121,10 @@ func (r Requirement) Validate() error {
 	if r.Shared && r.Program == "" {
 		return fmt.Errorf("%s needs a %s: nodes of the test binary are never shared", WordShared, WordProgram)
 	}
-	return r.checkMin()
+	return checkMin(r)
 }
 
-func (r Requirement) checkMin() error {
+func checkMin(r requirement.Requirement) error {
 	if r.Nodes != 0 && r.Min > r.Nodes {
 		return fmt.Errorf("%s=%d is more than %s=%d", WordMin, r.Min, WordNodes, r.Nodes)
 	}

@@ -1,4 +1,4 @@
-package analyzer
+package vet
 
 import (
 	"fmt"
@@ -36,7 +36,7 @@ func Lookup(category string) (Finding, bool) {
 	return Finding{}, false
 }
 
-// Findings are all that the Analyzer may report, in the order of the
+// Findings are all that the analyzer may report, in the order of the
 // documentation, docs/reference/findings.md, which is written from here.
 var Findings = []Finding{
 	// The directive.

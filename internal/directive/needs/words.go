@@ -1,4 +1,4 @@
-package requirement
+package needs
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/distkit/dist/requirement"
 )
 
 // The names of the words.
@@ -26,13 +28,13 @@ const (
 	WordSimulateOnly = "simulate=only"
 )
 
-// A Word is one word of a directive. The field of [Requirement] that it sets, and
+// A Word is one word of a directive. The field of [requirement.Requirement] that it sets, and
 // the option of package dist if there is one, are spelled the same way.
 type Word struct {
 	Name  string
 	Shape string // how a directive has it
 	Doc   string // what it means, in plain text; the first sentence is a summary
-	field func(*Requirement) any
+	field func(*requirement.Requirement) any
 	check func(value any) error // nil if every value is right
 }
 
@@ -41,40 +43,40 @@ type Word struct {
 var Words = []Word{
 	{WordNodes, "nodes=N",
 		"The number of nodes. The test gets exactly this many, from 1 to 4096, unless it sets min. The default is default_nodes in [cluster] of distributed.toml, which is 2.",
-		func(r *Requirement) any { return &r.Nodes }, func(v any) error { return CheckSize(WordNodes, v.(int)) }},
+		func(r *requirement.Requirement) any { return &r.Nodes }, func(v any) error { return CheckSize(WordNodes, v.(int)) }},
 	{WordMin, "min=N",
 		"Accept as few as N nodes. This applies if the configured limits or the machine do not allow more.",
-		func(r *Requirement) any { return &r.Min }, func(v any) error { return CheckSize(WordMin, v.(int)) }},
+		func(r *requirement.Requirement) any { return &r.Min }, func(v any) error { return CheckSize(WordMin, v.(int)) }},
 	{WordProgram, "program=NAME",
 		"Run a server instead of the test binary. [program.NAME] in distributed.toml defines it.",
-		func(r *Requirement) any { return &r.Program }, func(v any) error { return CheckProgram(v.(string)) }},
+		func(r *requirement.Requirement) any { return &r.Program }, func(v any) error { return CheckProgram(v.(string)) }},
 	{WordPorts, "ports=NAME,NAME",
 		"Give each node an address for each named port. Programs declare their ports in distributed.toml instead.",
-		func(r *Requirement) any { return &r.Ports }, func(v any) error { return CheckPorts(v.([]string)...) }},
+		func(r *requirement.Requirement) any { return &r.Ports }, func(v any) error { return CheckPorts(v.([]string)...) }},
 	{WordLate, "late",
 		"Do not start this group's nodes with the others. They start when the test calls Restart on them. At least one group must not be late.",
-		func(r *Requirement) any { return &r.Late }, nil},
+		func(r *requirement.Requirement) any { return &r.Late }, nil},
 	{WordGroup, "group=NAME",
 		"Declare one of several groups of nodes. Write one directive for each group, with its own nodes=N. A group that runs a program is named after it by default.",
-		func(*Requirement) any { return new(string) }, func(v any) error { return CheckGroup(v.(string)) }}, // see Group
+		func(*requirement.Requirement) any { return new(string) }, func(v any) error { return CheckGroup(v.(string)) }}, // see Group
 	{WordReuse, "reuse",
 		"Reuse nodes from earlier tests if they are verifiably clean. Later tests may reuse this test's nodes too. Tests with network or disk faults get new nodes.",
-		func(r *Requirement) any { return &r.Reuse }, nil},
+		func(r *requirement.Requirement) any { return &r.Reuse }, nil},
 	{WordShared, "shared",
 		"Share a program's cluster with tests that run at the same time. They share its data too, and cannot inject faults.",
-		func(r *Requirement) any { return &r.Shared }, nil},
+		func(r *requirement.Requirement) any { return &r.Shared }, nil},
 	{WordOptional, "optional",
 		"Skip the test if no cluster is available. A container that cannot be pulled, built or started still fails it.",
-		func(r *Requirement) any { return &r.Optional }, nil},
+		func(r *requirement.Requirement) any { return &r.Optional }, nil},
 	{WordTimeout, "timeout=DURATION",
 		"How long to wait for the cluster. The value is a Go duration, such as 30s or 1m30s.",
-		func(r *Requirement) any { return &r.Timeout }, func(v any) error { return CheckTimeout(v.(time.Duration)) }},
+		func(r *requirement.Requirement) any { return &r.Timeout }, func(v any) error { return CheckTimeout(v.(time.Duration)) }},
 	{WordSimulate, "simulate",
 		"Simulate the test, or the trials of its explore.Run. It runs deterministically, in virtual time. Programs must be built from Go packages.",
-		func(r *Requirement) any { return &r.Simulate }, nil},
+		func(r *requirement.Requirement) any { return &r.Simulate }, nil},
 	{WordSimulateOnly, "simulate=only",
 		"Simulate the test, and never run it on real processes. It is skipped where it cannot be simulated, and with DIST_SIMULATE=off.",
-		func(r *Requirement) any { return &r.SimulateOnly }, nil},
+		func(r *requirement.Requirement) any { return &r.SimulateOnly }, nil},
 }
 
 // OfNodes reports whether w is about nodes: where there are groups, each says it for itself.
@@ -101,7 +103,7 @@ func Cut(text string) (name, value string, hasValue bool) {
 
 // Value is what r names for w: an int, a string, a []string, true or a
 // [time.Duration]; nil if r names nothing.
-func (w Word) Value(r *Requirement) any {
+func (w Word) Value(r *requirement.Requirement) any {
 	switch v := w.field(r).(type) {
 	case *int:
 		if *v != 0 {
@@ -128,7 +130,7 @@ func (w Word) Value(r *Requirement) any {
 }
 
 // Set makes r name v for w, which is a Value. With nil r names nothing.
-func (w Word) Set(r *Requirement, v any) {
+func (w Word) Set(r *requirement.Requirement, v any) {
 	switch field := w.field(r).(type) {
 	case *int:
 		*field, _ = v.(int)
@@ -148,7 +150,7 @@ func (w Word) HasValue() bool { return w.Name != w.Shape }
 
 // Read makes r name what a directive says: value is what follows the = after the
 // word's name. The error tells what is wrong with value; r may have been changed.
-func (w Word) Read(r *Requirement, value string) (err error) {
+func (w Word) Read(r *requirement.Requirement, value string) (err error) {
 	var v any
 	switch w.field(r).(type) {
 	case *int:
@@ -218,7 +220,7 @@ func (w Word) text(v any) string {
 }
 
 // Same reports whether a and b name the same for w, ports in any order.
-func (w Word) Same(a, b *Requirement) bool {
+func (w Word) Same(a, b *requirement.Requirement) bool {
 	sorted := func(v any) any {
 		if ports, ok := v.([]string); ok {
 			return slices.Sorted(slices.Values(ports))
@@ -228,26 +230,28 @@ func (w Word) Same(a, b *Requirement) bool {
 	return w.text(sorted(w.Value(a))) == w.text(sorted(w.Value(b)))
 }
 
-// String returns r as the words of a directive, in canonical order:
+// Format returns r as the words of a directive, in canonical order:
 //
 //	nodes=3 min=2 program=etcd ports=client,peer reuse shared optional timeout=30s simulate
 //
 // What r does not name is left out; the zero Requirement is "". With groups, there are
 // as many directives, and "; " between them.
-func (r Requirement) String() string { return strings.Join(r.directives(), "; ") }
+func Format(r requirement.Requirement) string { return strings.Join(directives(r), "; ") }
 
 // Comments returns r as the comments above a test: "//dist:nodes=3".
-func (r Requirement) Comments() string { return "//dist:" + strings.Join(r.directives(), " //dist:") }
+func Comments(r requirement.Requirement) string {
+	return "//dist:" + strings.Join(directives(r), " //dist:")
+}
 
-func (r Requirement) directives() []string {
+func directives(r requirement.Requirement) []string {
 	if len(r.Groups) > 0 {
-		return r.groupDirectives()
+		return groupDirectives(r)
 	}
-	return []string{r.words("")}
+	return []string{words(r, "")}
 }
 
 // words returns one directive, for a group or for none.
-func (r Requirement) words(group string) string {
+func words(r requirement.Requirement, group string) string {
 	var words []string
 	for _, w := range Words {
 		if v := w.Value(&r); v != nil {
@@ -273,8 +277,8 @@ func formatTimeout(d time.Duration) string {
 }
 
 // Equal reports whether r and o name the same, ports in the same order.
-func (r Requirement) Equal(o Requirement) bool {
-	return r.words("") == o.words("") && slices.EqualFunc(r.Groups, o.Groups, func(a, b Group) bool {
-		return a.Name == b.Name && a.Part().Equal(b.Part())
+func Equal(r requirement.Requirement, o requirement.Requirement) bool {
+	return words(r, "") == words(o, "") && slices.EqualFunc(r.Groups, o.Groups, func(a, b requirement.Group) bool {
+		return a.Name == b.Name && Equal(Part(a), Part(b))
 	})
 }

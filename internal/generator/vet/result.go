@@ -1,4 +1,4 @@
-package analyzer
+package vet
 
 import (
 	"go/token"
@@ -7,7 +7,7 @@ import (
 	"github.com/distkit/dist/requirement"
 )
 
-// A Result is what the Analyzer found in one package: its plan, and what else
+// A Result is what the analyzer found in one package: its plan, and what else
 // a bootstrap has to know. Positions belong to the pass's file set.
 type Result struct {
 	Plan      requirement.Plan // Package, OwnMain, Tests and Digest; Config is for the caller to fill

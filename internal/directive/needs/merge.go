@@ -1,9 +1,11 @@
-package requirement
+package needs
 
 import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"github.com/distkit/dist/requirement"
 )
 
 // A Conflict is a word on which a directive and a requirement call disagree.
@@ -30,11 +32,11 @@ func (c *Conflict) Error() string {
 // agree, ports in any order; nodes alone may differ: the directive is then the
 // upper bound of a size that the call computed. The error is a *Conflict, and
 // the result is still the best that could be made of the two.
-func Merge(directive, call Requirement) (Requirement, error) {
+func Merge(directive, call requirement.Requirement) (requirement.Requirement, error) {
 	if directive.Groups != nil || call.Groups != nil {
 		return mergeGroups(directive, call)
 	}
-	r := call.or(directive)
+	r := or(call, directive)
 	var conflict error
 	for _, w := range Words {
 		d, c := w.Value(&directive), w.Value(&call)
@@ -46,7 +48,7 @@ func Merge(directive, call Requirement) (Requirement, error) {
 			conflict = &Conflict{Word: w.Name, Directive: w.text(d), Call: w.text(c)}
 		}
 	}
-	if conflict == nil && directive.checkMin() == nil && call.checkMin() == nil && r.checkMin() != nil {
+	if conflict == nil && checkMin(directive) == nil && checkMin(call) == nil && checkMin(r) != nil {
 		// One names the size, the other a minimum above it.
 		if call.Nodes != 0 && directive.Min > call.Nodes {
 			conflict = &Conflict{Word: WordMin, Directive: word(WordMin, directive.Min), Call: word(WordNodes, call.Nodes)}
@@ -62,15 +64,15 @@ func word(name string, n int) string { return name + "=" + strconv.Itoa(n) }
 
 // WithDefault is r completed from the package's default, which is for
 // requirements that name no size and no group, and leaves all others as they are.
-func (r Requirement) WithDefault(def Requirement) Requirement {
+func WithDefault(r requirement.Requirement, def requirement.Requirement) requirement.Requirement {
 	if r.Nodes != 0 || r.Groups != nil {
 		return r
 	}
-	r = r.or(def)
+	r = or(r, def)
 	if r.Groups = slices.Clone(def.Groups); r.Groups != nil {
 		args, env := r.Args, r.Env
 		r.Args, r.Env = nil, nil
-		r.give(args, env)
+		give(&r, args, env)
 	}
 	r.Ports = slices.Clone(r.Ports)
 	return r
@@ -78,7 +80,7 @@ func (r Requirement) WithDefault(def Requirement) Requirement {
 
 // or takes what r does not name from o. A word without a value holds if either
 // has it: there is no way to say its opposite.
-func (r Requirement) or(o Requirement) Requirement {
+func or(r requirement.Requirement, o requirement.Requirement) requirement.Requirement {
 	for _, w := range Words {
 		if w.Value(&r) == nil {
 			w.Set(&r, w.Value(&o))
@@ -91,14 +93,14 @@ func (r Requirement) or(o Requirement) Requirement {
 // different paths or in different subtests: the largest size, and beyond that
 // only what all of them say. [Merge] of the result with any one of the calls
 // is therefore free of conflict, and gives that call what it asks for.
-func Join(a, b Requirement) Requirement {
+func Join(a, b requirement.Requirement) requirement.Requirement {
 	if a.Groups != nil || b.Groups != nil {
-		j := Join(a.ofTest(), b.ofTest())
+		j := Join(ofTest(a), ofTest(b))
 		j.Shared = a.Shared && b.Shared
 		j.Groups = joinGroups(a.Groups, b.Groups)
 		return j
 	}
-	var j Requirement
+	var j requirement.Requirement
 	for _, w := range Words {
 		if w.Same(&a, &b) {
 			w.Set(&j, w.Value(&a))
@@ -109,7 +111,7 @@ func Join(a, b Requirement) Requirement {
 		// One that names only a minimum may need more than the other's size.
 		j.Nodes = max(j.Nodes, a.Min, b.Min)
 	}
-	if a.checkMin() != nil || b.checkMin() != nil {
+	if checkMin(a) != nil || checkMin(b) != nil {
 		j.Min = 0
 	}
 	if j.Program == "" {
