@@ -5,33 +5,34 @@ import (
 	"time"
 )
 
-// A Proxy gives the packages of this module access to a network of links, beyond the network's released methods.
-type Proxy struct {
-	*Meter
+// A Proxy is a network that sees the traffic between nodes: one of links, or a simulated one.
+type Proxy interface {
+	// Meter returns the meter that counts the hits of faults.
+	Meter() *Meter
 	// Identify finds out where the open connections come from.
-	Identify func()
+	Identify()
 	// Tap installs a tap until remove is called. It fails if a tap is already installed.
-	Tap func(Tap) (remove func(), err error)
+	Tap(Tap) (remove func(), err error)
 	// Watch is like Tap, for a tap that changes no byte. A simulation has only this kind.
-	Watch func(Watch) (remove func(), err error)
+	Watch(Watch) (remove func(), err error)
 	// Untapped returns the addresses outside the cluster that the tap's nodes have dialed. It returns an error if they have
 	// dialed a node directly, bypassing the links.
-	Untapped func() ([]netip.AddrPort, error)
+	Untapped() ([]netip.AddrPort, error)
 
 	// SetSevered sets the links across which TCP keep-alives fail. Call it after each change of the conditions.
-	SetSevered func(map[Target]bool)
+	SetSevered(map[Target]bool)
 	// ResetSevered resets the connections of severed links that are about to heal, except those that stay half-open.
-	ResetSevered func([]Target) error
+	ResetSevered([]Target) error
 	// PowerOff discards what a node had sent into blocked links when it lost power, including the ends of its connections,
 	// which become half-open. A second call with the same time does no harm.
-	PowerOff func(node int, at time.Time)
+	PowerOff(node int, at time.Time)
 	// HalfOpen returns the number of half-open connections.
-	HalfOpen func() int
+	HalfOpen() int
 	// ExpireKeepAlives skips the wait for the next probe of the half-open connections that have keep-alives. That wait can last
 	// hours, and must not count against a time limit that dist has chosen.
-	ExpireKeepAlives func()
+	ExpireKeepAlives()
 	// ResetHalfOpen resets all half-open connections.
-	ResetHalfOpen func()
+	ResetHalfOpen()
 }
 
 // A Tap observes the TCP connections that Nodes dial, and the client's connections to Nodes.

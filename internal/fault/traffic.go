@@ -20,7 +20,7 @@ func (in *Injector) Traffic() *Traffic {
 	if err != nil {
 		return in.newTraffic(nil)
 	}
-	t := in.newTraffic(proxy.Survey())
+	t := in.newTraffic(proxy.Meter().Survey())
 	proxy.Identify()
 	return t
 }

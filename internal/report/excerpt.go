@@ -117,7 +117,7 @@ func marksOf(t *Test, all []Event, own []int, witness []witnessOp) (marks []rema
 		return []remark{{at: t.End, class: "log", text: "the test ends"}}, t.Begin, t.End
 	}
 	for _, i := range own {
-		if e := &all[i]; events.IsInevitable(e) {
+		if e := &all[i]; e.IsInevitable() {
 			mark(e.At, e.Text)
 		}
 	}

@@ -225,7 +225,7 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 		s.Steps = append(s.Steps, Step{Events: []int{anomaly}, At: until, Kind: string(events.Anomaly), Bad: true, Text: Describe(&all[anomaly])})
 	}
 	for _, i := range own {
-		if e := &all[i]; events.IsInevitable(e) {
+		if e := &all[i]; e.IsInevitable() {
 			s.Steps = append(s.Steps, Step{Events: []int{i}, At: e.At, Kind: string(e.Kind), Bad: true, Text: e.Text})
 		}
 	}

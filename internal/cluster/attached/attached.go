@@ -44,7 +44,7 @@ func (o Owner) Acquire(ctx context.Context, r lease.Request) (*lease.Lease, erro
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
-	for i, err := range lease.UntilHealthy(ctx, info, nil, l.Health) {
+	for i, err := range l.UntilHealthy(ctx, nil) {
 		if err != nil {
 			return nil, o.unreachable(info.Nodes[i], err, time.Since(began))
 		}

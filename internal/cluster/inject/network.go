@@ -19,6 +19,7 @@ import (
 	proxies "github.com/distkit/dist/internal/cluster/network/links"
 	"github.com/distkit/dist/internal/cluster/network/namespaces"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -183,28 +184,28 @@ func (l Lease) Faults() (network.Faults, error) {
 func (l Lease) Proxy() (fault.Proxy, error) {
 	net, err := l.Faults()
 	if err != nil {
-		return fault.Proxy{}, err
+		return nil, err
 	}
-	if own, ok := unwrap(net).(proxied); ok {
-		return own.Proxy(), nil
-	}
-	between, ok := unwrap(net).(*proxies.Network)
+	proxy, ok := unwrap(net).(fault.Proxy)
 	switch {
 	case net.Backend() == namespaces.Backend:
-		return fault.Proxy{}, fmt.Errorf(`the network is made of %v, so no proxy sees the traffic between nodes: set faults = "links" in [network]`, net)
+		return nil, fmt.Errorf(`the network is made of %v, so no proxy sees the traffic between nodes: set faults = "links" in [network]`, net)
 	case !ok:
-		return fault.Proxy{}, errors.New(`the test cannot see the traffic between pods: set engine = "process" in [cluster]`)
+		return nil, errors.New(`the test cannot see the traffic between pods: set engine = "process" in [cluster]`)
 	}
-	proxy := proxies.ProxyOf(between)
-	proxy.Untapped = func() ([]netip.AddrPort, error) {
-		addrs, err := proxies.ProxyOf(between).Untapped()
-		return addrs, l.withNames(err)
-	}
-	return proxy, nil
+	return namingProxy{proxy, l}, nil
 }
 
-// A proxied network sees all traffic without links, as a simulated one does.
-type proxied interface{ Proxy() fault.Proxy }
+// A namingProxy names the nodes in its errors. A network knows only their indexes.
+type namingProxy struct {
+	fault.Proxy
+	lease Lease
+}
+
+func (p namingProxy) Untapped() ([]netip.AddrPort, error) {
+	addrs, err := p.Proxy.Untapped()
+	return addrs, p.lease.withNames(err)
+}
 
 // unwrap returns the backend that was chosen.
 func unwrap(net network.Faults) network.Faults {
@@ -225,7 +226,7 @@ const dialLimits = "this fault does not slow or block a dial, so no connect time
 
 // missesDials reports whether an op should hold up a TCP handshake on some link, but a proxy completes the handshake there.
 func missesDials(net network.Faults, e fault.Entry) bool {
-	if _, simulated := unwrap(net).(proxied); simulated {
+	if simulated.On {
 		return false
 	}
 	return slices.ContainsFunc(e.Targets, func(t fault.Target) bool {
@@ -258,14 +259,11 @@ func (l Lease) deliversFIN(backend string, e fault.Entry) (nodes []string) {
 // meterOf returns the meter of a network, or nil for a backend that cannot count hits.
 func meterOf(net network.Faults) *fault.Meter {
 	net = unwrap(net)
-	if own, ok := net.(proxied); ok {
-		return own.Proxy().Meter
-	}
 	if behind, ok := net.(interface{ Front() *proxies.Network }); ok {
 		net = behind.Front()
 	}
-	if between, ok := net.(*proxies.Network); ok {
-		return proxies.ProxyOf(between).Meter
+	if proxy, ok := net.(fault.Proxy); ok {
+		return proxy.Meter()
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func (NoCalls) Next(context.Context, int, string) ([]byte, bool) { return nil, f
 
 // Dump describes the node as it was when the lease began.
 func (c NoCalls) Dump(_ context.Context, node int, _ time.Duration) dump.Dump {
-	return DumpOf(c[node], c[node].State)
+	return c[node].Dump(c[node].State)
 }
 
 // RecordPending does nothing.
@@ -99,8 +99,8 @@ func (NoCalls) OnWait(func()) {}
 // FailBarriers does nothing.
 func (NoCalls) FailBarriers() {}
 
-// DumpOf returns the dump of a node that runs a program: its state, and the end of its log.
-func DumpOf(n NodeInfo, s State) dump.Dump {
+// Dump returns the dump of a node that runs a program: its state, and the end of its log.
+func (n NodeInfo) Dump(s State) dump.Dump {
 	program := cmp.Or(s.As, n.Program)
 	d := dump.Dump{Node: n.Name, PID: s.PID, Log: engine.Tail(n.Log, dump.LogLines), Silent: "has exited; it ran " + program}
 	if s.Up {

@@ -111,18 +111,18 @@ func (l *Lease) Health(ctx context.Context, nodes []int) ([]error, error) {
 // ErrOwnerGone marks the error of an operation whose owner has exited or hung up.
 var ErrOwnerGone = errors.New("the owner of the cluster is gone")
 
-// UntilHealthy calls health, which is like [Lease.Health], until all nodes are healthy or ctx is done. It returns each node's
+// UntilHealthy calls [Lease.Health] until all nodes are healthy or ctx is done. It returns each node's
 // error. It keeps waiting for a program that the test has stopped and may restart, but not for a node that has crashed or for
 // an exited node of the test binary.
-func UntilHealthy(ctx context.Context, info Info, nodes []int, health func(context.Context, []int) ([]error, error)) []error {
+func (l *Lease) UntilHealthy(ctx context.Context, nodes []int) []error {
 	if nodes == nil {
-		for i := range info.Nodes {
+		for i := range l.Info.Nodes {
 			nodes = append(nodes, i)
 		}
 	}
 	var last []error
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
-		errs, err := health(ctx, nodes)
+		errs, err := l.Health(ctx, nodes)
 		if err == nil && errors.Join(errs...) == nil {
 			return errs
 		}
@@ -139,7 +139,7 @@ func UntilHealthy(ctx context.Context, info Info, nodes []int, health func(conte
 			return errs
 		}
 		for i, err := range errs {
-			if lost, ok := errors.AsType[*supervisor.LostError](err); ok && (lost.Diagnosis != nil || info.Nodes[nodes[i]].Program == "") {
+			if lost, ok := errors.AsType[*supervisor.LostError](err); ok && (lost.Diagnosis != nil || l.Info.Nodes[nodes[i]].Program == "") {
 				return errs
 			}
 		}
@@ -191,7 +191,7 @@ func (l *Lease) Dump(ctx context.Context, node int, quit time.Duration) dump.Dum
 	if err != nil {
 		s = n.State
 	}
-	return DumpOf(n, s)
+	return n.Dump(s)
 }
 
 // Release ends the lease, and reports what happened to the nodes. With keep, the cluster or its

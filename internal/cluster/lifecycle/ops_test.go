@@ -164,18 +164,18 @@ func TestUntilHealthy(t *testing.T) {
 		clustertest.Act(t, l, 1, lease.Kill)
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
-		if errs := lease.UntilHealthy(ctx, l.Info, []int{1}, l.Health); len(errs) != 1 || errs[0] == nil {
+		if errs := l.UntilHealthy(ctx, []int{1}); len(errs) != 1 || errs[0] == nil {
 			t.Errorf("a node that stays down: %v", errs)
 		}
 		done := make(chan []error, 1)
-		go func() { done <- lease.UntilHealthy(t.Context(), l.Info, nil, l.Health) }()
+		go func() { done <- l.UntilHealthy(t.Context(), nil) }()
 		clustertest.Act(t, l, 1, lease.Restart)
 		if errs := <-done; len(errs) != 2 || errors.Join(errs...) != nil {
 			t.Errorf("a node that is restarted: %v", errs)
 		}
 		clustertest.Talk(l.Info.Nodes[0], "exit 4")
 		l.Do(t.Context(), lease.Op{Kind: lease.Wait})
-		if errs := lease.UntilHealthy(t.Context(), l.Info, nil, l.Health); clustertest.Code(errs[0]) != diagnostics.NodeExit || errs[1] != nil {
+		if errs := l.UntilHealthy(t.Context(), nil); clustertest.Code(errs[0]) != diagnostics.NodeExit || errs[1] != nil {
 			t.Errorf("a node that has exited: %v", errs)
 		}
 	})

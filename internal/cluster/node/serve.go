@@ -37,7 +37,7 @@ func (l *Lease) serve(f *functions.Function, argument []byte) error {
 	l.serving.Lock()
 	defer l.serving.Unlock()
 	if i := slices.IndexFunc(l.services, func(o *service) bool { return o.function == f }); i >= 0 {
-		if !functions.SameArgument(f, []byte(l.services[i].argument), argument) {
+		if !f.SameArgument([]byte(l.services[i].argument), argument) {
 			return Misuse("the node already serves it with another argument: to change that, stop the node, call Serve, and restart it")
 		}
 		return nil
@@ -58,7 +58,7 @@ func (l *Lease) serve(f *functions.Function, argument []byte) error {
 func (l *Lease) run(s *service, argument []byte) {
 	defer close(s.returned)
 	call := func() {
-		_, s.err = functions.Run(&callContext{Context: serviceContext{l.ctx, l}, l: l}, s.function, argument)
+		_, s.err = s.function.Run(&callContext{Context: serviceContext{l.ctx, l}, l: l}, argument)
 	}
 	catch.Call(call, func(o catch.Outcome) {
 		err := s.err

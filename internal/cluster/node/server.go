@@ -235,7 +235,7 @@ func (n *nodeSide) call(ctx context.Context, name string, body []byte) (out []by
 			panic(v) // for package wire, which still finds its frames on the stack
 		}
 	}()
-	if out, err = functions.Run(&callContext{Context: ctx, l: l, step: step}, f, body); err != nil {
+	if out, err = f.Run(&callContext{Context: ctx, l: l, step: step}, body); err != nil {
 		return nil, withCause(l.explainBind(err))
 	}
 	return out, nil

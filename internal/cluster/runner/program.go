@@ -110,7 +110,7 @@ func (r *Program) Stop(ctx context.Context, p *supervisor.Process, discard bool)
 	// In this order: a process that is reaped between the two checks would escape both.
 	s.Exiting = pastSignals(p.Node)
 	s.Exiting = errors.Is(p.Resume(), os.ErrProcessDone) || s.Exiting
-	if s.Forced, err = program.Stop(ctx, spec, p.Node); err != nil {
+	if s.Forced, err = spec.Stop(ctx, p.Node); err != nil {
 		return s, err
 	}
 	r.node.Site.HoldPorts()

@@ -135,7 +135,7 @@ func (d *directory) recipe(spec program.Spec) string {
 	if !reusable {
 		return ""
 	}
-	digest, complete, err := program.InputDigest(spec)
+	digest, complete, err := spec.InputDigest()
 	if err != nil {
 		return ""
 	}

@@ -18,7 +18,7 @@ const MergedName = "merged.log"
 const inevitable = "inevitable"
 
 // IsInevitable reports whether an event is the mark of [MarkInevitable].
-func IsInevitable(e *Event) bool { return e.Kind == Print && e.What == inevitable }
+func (e *Event) IsInevitable() bool { return e.Kind == Print && e.What == inevitable }
 
 // MarkInevitable adds the moment at which its failure became inevitable to the closed recording of a trial. It returns that moment on
 // the report's clock, which is negative before the trial's history begins.

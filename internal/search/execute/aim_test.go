@@ -49,7 +49,7 @@ func TestAimAtTraffic(t *testing.T) {
 			Serves: func(int) bool { return true },
 			Proxy: func() (fault.Proxy, error) {
 				m := new(fault.Meter)
-				return fault.Proxy{Meter: m, Identify: func() { m.Dial(test.dialed) }}, nil
+				return fakeProxy{meter: m, identify: func() { m.Dial(test.dialed) }}, nil
 			},
 		})
 		nodes := &world{nodes: map[string]*fakeNode{"api-1": {}, "api-2": {}}}

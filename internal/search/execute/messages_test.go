@@ -8,9 +8,22 @@ import (
 	"github.com/distkit/dist/internal/fault/point"
 )
 
+// A fakeProxy has the methods of a proxy that the executor calls.
+type fakeProxy struct {
+	fault.Proxy
+	meter    *fault.Meter
+	identify func()
+	watch    func(fault.Watch) (func(), error)
+}
+
+func (p fakeProxy) Meter() *fault.Meter                 { return p.meter }
+func (p fakeProxy) Identify()                           { p.identify() }
+func (p fakeProxy) Watch(w fault.Watch) (func(), error) { return p.watch(w) }
+func (p fakeProxy) ExpireKeepAlives()                   {}
+
 // proxy has a1 send each of the world's requests to a3, one a second.
 func (w *world) proxy() (fault.Proxy, error) {
-	return fault.Proxy{Meter: new(fault.Meter), Identify: nothing, Watch: func(watch fault.Watch) (func(), error) {
+	return fakeProxy{meter: new(fault.Meter), identify: nothing, watch: func(watch fault.Watch) (func(), error) {
 		for i, path := range w.requests {
 			time.AfterFunc(time.Duration(i+1)*time.Second-time.Millisecond, func() {
 				if hold := watch.Open(fault.Target{From: 0, To: 2}, nil)(fault.Requests, []byte("GET "+path+" HTTP/1.1\r\n\r\n")); hold != nil {

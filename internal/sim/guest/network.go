@@ -152,38 +152,48 @@ func (n *simulatedNetwork) eachHalfOpen(f func(*netstack.Conn)) (count int) {
 	return count
 }
 
-// Proxy is for package inject.
-func (n *simulatedNetwork) Proxy() fault.Proxy {
-	return fault.Proxy{
-		Meter:    &n.meter,
-		Identify: n.identify,
-		Watch:    n.install,
-		Tap: func(fault.Tap) (func(), error) {
-			return nil, &network.Unsupported{Fault: "a tap", Backend: n.Backend(), Why: "Exchanges needs real processes"}
-		},
-		SetSevered: func(severed map[fault.Target]bool) {
-			machine.InKernel(func() {
-				for _, l := range n.links {
-					l.Severed = severed[l.target]
-				}
-				n.net.Update()
-			})
-		},
-		ResetSevered: func(healing []fault.Target) error {
-			n.reset(func(c *netstack.Conn, t fault.Target) bool { return !c.IsHalfOpen() && slices.Contains(healing, t) })
-			return nil
-		},
-		PowerOff:         func(int, time.Time) {}, // the disk has told the host
-		HalfOpen:         func() int { return n.eachHalfOpen(func(*netstack.Conn) {}) },
-		ExpireKeepAlives: func() { n.eachHalfOpen((*netstack.Conn).ExpireKeepAlives) },
-		ResetHalfOpen:    func() { n.eachHalfOpen((*netstack.Conn).Reset) },
-	}
+// The methods from here to ResetHalfOpen, and Watch, implement fault.Proxy.
+
+func (n *simulatedNetwork) Meter() *fault.Meter { return &n.meter }
+
+func (n *simulatedNetwork) Tap(fault.Tap) (func(), error) { return nil, n.errNoTap() }
+
+func (n *simulatedNetwork) Untapped() ([]netip.AddrPort, error) { return nil, n.errNoTap() }
+
+func (n *simulatedNetwork) errNoTap() error {
+	return &network.Unsupported{Fault: "a tap", Backend: n.Backend(), Why: "Exchanges needs real processes"}
 }
 
-func (n *simulatedNetwork) identify() {
+func (n *simulatedNetwork) Identify() {
 	for _, c := range n.conns() {
 		if up, _ := c.Links(); n.has(up) {
 			up.Observer.Dialed()
 		}
 	}
 }
+
+func (n *simulatedNetwork) SetSevered(severed map[fault.Target]bool) {
+	machine.InKernel(func() {
+		for _, l := range n.links {
+			l.Severed = severed[l.target]
+		}
+		n.net.Update()
+	})
+}
+
+func (n *simulatedNetwork) ResetSevered(healing []fault.Target) error {
+	n.reset(func(c *netstack.Conn, t fault.Target) bool { return !c.IsHalfOpen() && slices.Contains(healing, t) })
+	return nil
+}
+
+// PowerOff does nothing, because the disk has told the host.
+func (n *simulatedNetwork) PowerOff(int, time.Time) {}
+
+func (n *simulatedNetwork) HalfOpen() int { return n.eachHalfOpen(func(*netstack.Conn) {}) }
+
+func (n *simulatedNetwork) ExpireKeepAlives() { n.eachHalfOpen((*netstack.Conn).ExpireKeepAlives) }
+
+func (n *simulatedNetwork) ResetHalfOpen() { n.eachHalfOpen((*netstack.Conn).Reset) }
+
+// Package inject finds the proxy by a type assertion.
+var _ fault.Proxy = (*simulatedNetwork)(nil)

@@ -29,8 +29,8 @@ type watched struct {
 	isHeld [2]bool // by direction
 }
 
-// install implements fault.Proxy.Watch. The client's connections are left out: the trace has them for the report.
-func (n *simulatedNetwork) install(f fault.Watch) (remove func(), err error) {
+// Watch implements fault.Proxy.Watch. The client's connections are left out: the trace has them for the report.
+func (n *simulatedNetwork) Watch(f fault.Watch) (remove func(), err error) {
 	if slices.ContainsFunc(n.links, func(l *link) bool { return l.Gate != nil }) {
 		return nil, errors.New("the cluster's messages are being watched already")
 	}

@@ -87,15 +87,22 @@ func simulate(t *testing.T, c *dist.Cluster, name string, handle func(*order) er
 	})
 }
 
+// A serviceProxy has the methods of a proxy that a sweep calls.
+type serviceProxy struct {
+	fault.Proxy
+	s *service
+}
+
+func (serviceProxy) Identify() {}
+
+func (p serviceProxy) Untapped() ([]netip.AddrPort, error) { return p.s.untapped() }
+
+func (p serviceProxy) Tap(tap fault.Tap) (func(), error) {
+	p.s.do(func() { p.s.tap = &tap })
+	return func() { p.s.do(func() { p.s.tap = nil }) }, nil
+}
+
 func (s *service) injector() *fault.Injector {
-	proxy := fault.Proxy{
-		Identify: func() {},
-		Untapped: func() ([]netip.AddrPort, error) { return s.untapped() },
-		Tap: func(tap fault.Tap) (func(), error) {
-			s.do(func() { s.tap = &tap })
-			return func() { s.do(func() { s.tap = nil }) }, nil
-		},
-	}
 	return fault.New(fault.Cluster{
 		Nodes: []fault.Node{
 			{Name: "node-1", Group: "api", Place: fault.InProcess},
@@ -108,7 +115,7 @@ func (s *service) injector() *fault.Injector {
 		Running:   func(int) bool { return true },
 		Serves:    func(int) bool { return true },
 		Exit:      func(int) fault.Exit { return fault.NoExit },
-		Proxy:     func() (fault.Proxy, error) { return proxy, nil },
+		Proxy:     func() (fault.Proxy, error) { return serviceProxy{s: s}, nil },
 		Record:    func(fault.Event) {},
 	})
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Covers reports whether a fault applies to a kind of operation at a crash point, apart from the names of its files.
-func Covers(f Fault, op Op, at string) bool {
+func (f Fault) Covers(op Op, at string) bool {
 	return (f.Ops == 0 || f.Ops&op != 0) && (f.Point == "" || point.Selects(f.Point, at))
 }
 

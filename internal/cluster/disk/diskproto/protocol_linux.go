@@ -58,8 +58,8 @@ func (f *Failed) Fail(op string, err error) {
 	}
 }
 
-// ErrorOf converts f back to an error; nil if nothing has failed.
-func ErrorOf(f Failed) error {
+// AsError converts f back to an error; nil if nothing has failed.
+func (f Failed) AsError() error {
 	switch {
 	case f.Err == "":
 		return nil

@@ -13,7 +13,6 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/cluster/disk/diskproto"
 	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/sys/procfs"
 )
@@ -72,7 +71,7 @@ type request struct {
 
 // selects reports whether a fault applies to a request.
 func (d *Disk) selects(f volume.Fault, r *request) bool {
-	if !diskproto.Covers(f, r.op, r.point) {
+	if !f.Covers(r.op, r.point) {
 		return false
 	}
 	if f.Files == "" {

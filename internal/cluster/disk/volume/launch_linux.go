@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/cluster/disk/diskproto"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/passfd"
@@ -175,7 +174,7 @@ func (s *Started) Run() error {
 		return nil
 	}
 	if err == nil {
-		err = diskproto.ErrorOf(f.Failed)
+		err = f.Failed.AsError()
 	}
 	if err != nil {
 		return failed(f.Op, err)
@@ -206,7 +205,7 @@ func (s *Started) Run() error {
 	if _, err := passfd.Receive(s.ours, &f); err != nil {
 		return nil // the exec has closed the socket; if the process was killed instead, its exit is noticed elsewhere
 	}
-	return &os.PathError{Op: "fork/exec", Path: strings.TrimPrefix(f.Op, "fork/exec "), Err: diskproto.ErrorOf(f.Failed)}
+	return &os.PathError{Op: "fork/exec", Path: strings.TrimPrefix(f.Op, "fork/exec "), Err: f.Failed.AsError()}
 }
 
 // hasDied reports whether the process has exited before its exec. That says nothing about disks: its exit status, which the

@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/cluster/disk/diskproto"
 	"github.com/distkit/dist/internal/sys/forkexec"
 	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/internal/sys/host"
@@ -105,7 +104,7 @@ func tryMount(l launch, namespaces launcher.Namespaces) *Unsupported {
 		}
 		return failed("try to mount", err)
 	}
-	if err := diskproto.ErrorOf(f); err != nil {
+	if err := f.AsError(); err != nil {
 		return failed(f.Op, err)
 	}
 	return nil

@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/distkit/dist/internal/cluster/disk/diskproto"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 )
@@ -132,7 +131,7 @@ func (v *Volume) askLocked(r Request, descriptors ...int) (a Reply, err error) {
 			v.crashes = append(v.crashes, a.Crashes...)
 			v.faults = v.unfired(v.faults)
 		}
-		return a, diskproto.ErrorOf(a.Failed)
+		return a, a.Failed.AsError()
 	}
 	if errors.Is(err, unix.EAGAIN) {
 		err = fmt.Errorf("it did not answer in %v", launcher.ReplyTimeout)

@@ -60,7 +60,7 @@
 //
 // # Stopping
 //
-// [Stop] sends the signal to the first process of the node, which knows how to
+// [Spec.Stop] sends the signal to the first process of the node, which knows how to
 // end its children. After the grace, the whole process group is killed.
 //
 // This package has its own small clients for HTTP and gRPC. It is linked into

@@ -479,7 +479,7 @@ func Attached(ctx context.Context, e engine.Engine, a *config.Attach, v config.V
 // still runs when the grace or ctx ends. Stop returns when the node and its descendants
 // are gone. killed reports whether Stop had to kill the node. The error is an *engine.Error,
 // and says that the node could not be ended.
-func Stop(ctx context.Context, s Spec, n engine.Node) (killed bool, err error) {
+func (s *Spec) Stop(ctx context.Context, n engine.Node) (killed bool, err error) {
 	kill := func() error {
 		if err := n.Kill(); err != nil {
 			return &engine.Error{Failure: diagnostics.Failure{

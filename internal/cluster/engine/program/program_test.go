@@ -232,7 +232,7 @@ func TestReady(t *testing.T) {
 			if err := Healthy(t.Context(), e, s, n); err != nil {
 				t.Errorf("not healthy: %s", buildtest.Explain(err))
 			}
-			if killed, err := Stop(t.Context(), s, n); killed || err != nil {
+			if killed, err := s.Stop(t.Context(), n); killed || err != nil {
 				t.Errorf("Stop: killed %v, error %v", killed, err)
 			}
 			buildtest.WantError(t, Healthy(t.Context(), e, s, n), diagnostics.NodeSignal, "signal: terminated")
@@ -503,7 +503,7 @@ func TestStop(t *testing.T) {
 		s := spec(t, "stubborn", func(p *config.Program) { p.Ready.TCP = "client" })
 		s.Grace = 50 * time.Millisecond
 		n := startNode(t, newEngine(t), s)
-		if killed, err := Stop(t.Context(), s, n); !killed || err != nil || n.Exit().Signal != "killed" {
+		if killed, err := s.Stop(t.Context(), n); !killed || err != nil || n.Exit().Signal != "killed" {
 			t.Errorf("killed %v, error %v, exit %v", killed, err, n.Exit())
 		}
 	})
@@ -512,20 +512,20 @@ func TestStop(t *testing.T) {
 		n := startNode(t, newEngine(t), s)
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
-		if killed, err := Stop(ctx, s, n); !killed || err != nil {
+		if killed, err := s.Stop(ctx, n); !killed || err != nil {
 			t.Errorf("killed %v, error %v", killed, err)
 		}
 	})
 	t.Run("its signal", func(t *testing.T) {
 		s := spec(t, "stubborn", func(p *config.Program) { p.Ready.TCP, p.Stop.Signal = "client", "SIGUSR1" })
 		n := startNode(t, newEngine(t), s)
-		if killed, err := Stop(t.Context(), s, n); killed || err != nil {
+		if killed, err := s.Stop(t.Context(), n); killed || err != nil {
 			t.Errorf("killed %v, error %v", killed, err)
 		}
 		if log, _ := os.ReadFile(s.Log); !strings.HasSuffix(string(log), "good bye\n") {
 			t.Errorf("its log: %s", log)
 		}
-		if killed, err := Stop(t.Context(), s, n); killed || err != nil { // it has ended
+		if killed, err := s.Stop(t.Context(), n); killed || err != nil { // it has ended
 			t.Errorf("again: killed %v, error %v", killed, err)
 		}
 	})
@@ -536,7 +536,7 @@ func TestStop(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Stop(t.Context(), s, n); err != nil {
+		if _, err := s.Stop(t.Context(), n); err != nil {
 			t.Error(err)
 		}
 		pid, _ := strconv.Atoi(string(child))

@@ -252,7 +252,7 @@ func TestPostgresRecovery(t *testing.T) {
 	if err := <-started; err != nil {
 		t.Fatal(buildtest.Explain(err))
 	}
-	defer Stop(t.Context(), s, n)
+	defer s.Stop(t.Context(), n)
 	if out, err := exec.Command(bin+"psql", "-X", "-c", "select 1", "postgres://postgres@"+s.node().Listen["client"]).CombinedOutput(); err != nil {
 		t.Errorf("the first query: %v\n%s", err, out)
 	}

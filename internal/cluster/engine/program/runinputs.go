@@ -173,7 +173,7 @@ func CacheInputs(p *config.Program) inputs.List {
 
 // InputDigest returns a hash of the current contents of a node's inputs, and whether these are all that it has. The error is
 // an *engine.Error.
-func InputDigest(s Spec) (digest string, complete bool, err error) {
+func (s *Spec) InputDigest() (digest string, complete bool, err error) {
 	list, err := runInputs(s.Program, s.View.Beside)
 	digest = s.Executable.Key + list.Digest((&gobuild.Options{Env: s.Env}).Getenv)
 	return digest, s.Program.Inputs != nil && !slices.Contains(list, inputs.Unknown), err

@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// ProxyOf returns the meter and the taps of a network. It is not a method, because the methods of Network are public API.
-func ProxyOf(n *Network) fault.Proxy { return n.proxy }
+// Meter implements fault.Proxy.Meter.
+func (n *Network) Meter() *fault.Meter { return n.meter }
 
 // A direction holds the state that all traffic from one node to another shares, apart from its condition.
 type direction struct {
@@ -23,7 +23,7 @@ type direction struct {
 func (n *Network) direction(from, to int, c network.Condition) *direction {
 	d := &direction{link: fault.Target{From: from, To: to}}
 	if source := min(from, to); source >= outside || source == unknown {
-		d.meter = n.proxy.Meter
+		d.meter = n.meter
 	}
 	if p := network.Pair(d.link); random(c) {
 		if d.chance = n.chances[p]; d.chance == nil || d.chance.seed != c.Seed {
@@ -43,8 +43,8 @@ func (n *Network) direct(l *link) (up, down network.Condition) {
 	return up, down
 }
 
-// identifyOpen implements fault.Proxy.Identify.
-func (n *Network) identifyOpen() {
+// Identify implements fault.Proxy.Identify.
+func (n *Network) Identify() {
 	n.identifyLinks()
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -63,7 +63,7 @@ func (n *Network) noteTraffic(from, to int) {
 	if from == foreign {
 		from = outside
 	}
-	n.proxy.Dial(fault.Target{From: from, To: to})
+	n.meter.Dial(fault.Target{From: from, To: to})
 }
 
 func (d *direction) hit(effect fault.Effect, connection *fault.Counted) {
@@ -107,3 +107,6 @@ func (c *chance) jitter(most time.Duration) time.Duration {
 	defer c.mu.Unlock()
 	return time.Duration(c.delays.Int64N(int64(most) + 1))
 }
+
+// Package inject finds the proxy by a type assertion.
+var _ fault.Proxy = (*Network)(nil)

@@ -13,8 +13,8 @@ import (
 
 var errHalfOpen = errors.New("one end of the connection has lost power")
 
-// powerOff implements fault.Proxy.PowerOff.
-func (n *Network) powerOff(node int, at time.Time) {
+// PowerOff implements fault.Proxy.PowerOff.
+func (n *Network) PowerOff(node int, at time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for l := range n.links {
@@ -75,24 +75,24 @@ func (n *Network) eachHalfOpen(f func(*link)) {
 	}
 }
 
-// countHalfOpen implements fault.Proxy.HalfOpen.
-func (n *Network) countHalfOpen() (count int) {
+// HalfOpen implements fault.Proxy.HalfOpen.
+func (n *Network) HalfOpen() (count int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.eachHalfOpen(func(*link) { count++ })
 	return count
 }
 
-// expireKeepAlives implements fault.Proxy.ExpireKeepAlives.
-func (n *Network) expireKeepAlives() {
+// ExpireKeepAlives implements fault.Proxy.ExpireKeepAlives.
+func (n *Network) ExpireKeepAlives() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.eachHalfOpen(func(l *link) { l.expired = true })
 	n.review()
 }
 
-// resetHalfOpen implements fault.Proxy.ResetHalfOpen.
-func (n *Network) resetHalfOpen() {
+// ResetHalfOpen implements fault.Proxy.ResetHalfOpen.
+func (n *Network) ResetHalfOpen() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.eachHalfOpen(func(l *link) { l.endLocked(true) })

@@ -22,17 +22,17 @@ func (w *world) sever(pairs ...network.Pair) {
 		conditions[p], severed[fault.Target(p)] = cut, true
 	}
 	w.set(conditions)
-	w.setSevered(severed)
+	w.SetSevered(severed)
 }
 
 func (w *world) heal() {
 	for link := range w.severed {
-		if err := w.resetSevered([]fault.Target{link}); err != nil {
+		if err := w.ResetSevered([]fault.Target{link}); err != nil {
 			w.t.Fatal(err)
 		}
 	}
 	w.set(nil)
-	w.setSevered(nil)
+	w.SetSevered(nil)
 }
 
 // established returns a connection without keep-alives between nodes 0 and 1, by node.
@@ -49,7 +49,7 @@ func (w *world) established() [2]*net.TCPConn {
 func (w *world) die(node int, c net.Conn) {
 	say(w.t, c, "last words")
 	c.Close()
-	w.powerOff(node, time.Now())
+	w.PowerOff(node, time.Now())
 }
 
 func wantTimeout(t *testing.T, c net.Conn) {
@@ -79,7 +79,7 @@ func TestPowerOffBehindBlockedLink(t *testing.T) {
 				w.heal()
 				wantReset(t, busy[survivor])
 				silent(t, probing[survivor])
-				w.expireKeepAlives()
+				w.ExpireKeepAlives()
 				wantReset(t, probing[survivor])
 				silent(t, idle[survivor])
 				say(t, idle[survivor], "anyone there?")
@@ -99,7 +99,7 @@ func TestPowerOffLeavesNothingHalfOpen(t *testing.T) {
 			wantEOF(w.t, client)
 		},
 		"the connection is newer": func(w *world, client, server net.Conn) {
-			w.powerOff(1, time.Now().Add(-time.Hour))
+			w.PowerOff(1, time.Now().Add(-time.Hour))
 			say(w.t, server, "alive")
 			w.heal()
 			hear(w.t, client, "alive")
@@ -127,7 +127,7 @@ func TestPowerOffLeavesNothingHalfOpen(t *testing.T) {
 			c := w.established()
 			w.set(both)
 			test(w, c[0], c[1])
-			if n := w.countHalfOpen(); n != 0 {
+			if n := w.HalfOpen(); n != 0 {
 				t.Errorf("%d connections are half-open", n)
 			}
 		})

@@ -31,8 +31,8 @@ func (s peerSocket) probing() bool {
 	return s.keepAlive && s.idle >= minIdle && (s.probes > 0 || s.due <= muteAhead)
 }
 
-// setSevered implements fault.Proxy.SetSevered.
-func (n *Network) setSevered(links map[fault.Target]bool) {
+// SetSevered implements fault.Proxy.SetSevered.
+func (n *Network) SetSevered(links map[fault.Target]bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.severed = maps.Clone(links)

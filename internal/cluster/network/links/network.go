@@ -58,7 +58,7 @@ type Network struct {
 
 	shortage shortage
 	owners   owners
-	proxy    fault.Proxy
+	meter    *fault.Meter
 	datagrams
 }
 
@@ -100,12 +100,7 @@ func newNetwork(dial dialFunc) (*Network, error) {
 		conditions: make(map[network.Pair]network.Condition), links: make(map[*link]bool),
 		behind: make(map[netip.AddrPort]int), done: make(chan struct{}),
 		fronts: make(map[netip.AddrPort]int), advertised: make(map[netip.Addr]netip.Addr),
-		datagrams: newDatagrams(),
-	}
-	n.proxy = fault.Proxy{
-		Meter: new(fault.Meter), Identify: n.identifyOpen, Tap: n.install, Watch: n.watch, Untapped: n.untapped,
-		SetSevered: n.setSevered, ResetSevered: n.resetSevered,
-		PowerOff: n.powerOff, HalfOpen: n.countHalfOpen, ExpireKeepAlives: n.expireKeepAlives, ResetHalfOpen: n.resetHalfOpen,
+		datagrams: newDatagrams(), meter: new(fault.Meter),
 	}
 	if err := n.shortage.end(); err != nil {
 		return nil, err
@@ -214,7 +209,7 @@ func (n *Network) Serve(node int, addr, to string) error {
 func (n *Network) connect(l *link, to netip.AddrPort) {
 	client, node := l.client, l.to
 	n.mu.Lock()
-	if n.distinguishes(node) || n.tap != nil || n.proxy.Surveys() || len(n.dialled[addrPort(client.LocalAddr())]) > 0 { // no dial may be left over
+	if n.distinguishes(node) || n.tap != nil || n.meter.Surveys() || len(n.dialled[addrPort(client.LocalAddr())]) > 0 { // no dial may be left over
 		n.mu.Unlock()
 		n.identifyLink(l, n.look)
 		n.mu.Lock()
@@ -425,8 +420,8 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 	return n.reset(pairs, func(*link) bool { return false })
 }
 
-// resetSevered implements fault.Proxy.ResetSevered.
-func (n *Network) resetSevered(links []fault.Target) error {
+// ResetSevered implements fault.Proxy.ResetSevered.
+func (n *Network) ResetSevered(links []fault.Target) error {
 	var pairs []network.Pair
 	for _, t := range links {
 		pairs = append(pairs, network.Pair(t))
@@ -451,7 +446,7 @@ func (n *Network) reset(pairs []network.Pair, exempt func(*link) bool) (int, err
 	}
 	var links []*link
 	for l := range n.links {
-		if exempt(l) || l.from == outside && n.proxy.SparesIdle(fault.Target{From: l.to, To: outside}) && !l.holdsReply() {
+		if exempt(l) || l.from == outside && n.meter.SparesIdle(fault.Target{From: l.to, To: outside}) && !l.holdsReply() {
 			continue
 		}
 		for _, p := range pairs {

@@ -27,8 +27,8 @@ const maxElsewhere = 8
 
 func (t *tap) covers(node int) bool { return t != nil && slices.Contains(t.Nodes, node) }
 
-// install implements fault.Proxy.Tap.
-func (n *Network) install(t fault.Tap) (remove func(), err error) {
+// Tap implements fault.Proxy.Tap.
+func (n *Network) Tap(t fault.Tap) (remove func(), err error) {
 	n.mu.Lock()
 	if n.tap != nil {
 		n.mu.Unlock()
@@ -37,7 +37,7 @@ func (n *Network) install(t fault.Tap) (remove func(), err error) {
 	n.tap = &tap{Tap: t, elsewhere: make(map[netip.AddrPort]bool)}
 	n.mu.Unlock()
 	n.expectClient(network.Pair{From: outside})
-	n.identifyOpen()
+	n.Identify()
 	return func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -48,9 +48,9 @@ func (n *Network) install(t fault.Tap) (remove func(), err error) {
 	}, nil
 }
 
-// watch implements fault.Proxy.Watch.
-func (n *Network) watch(w fault.Watch) (remove func(), err error) {
-	return n.install(fault.Tap{
+// Watch implements fault.Proxy.Watch.
+func (n *Network) Watch(w fault.Watch) (remove func(), err error) {
+	return n.Tap(fault.Tap{
 		Nodes: w.Nodes,
 		Open: func(link fault.Target, c fault.Conn, past []fault.Burst) fault.Filter {
 			return gated(c, w.Open(link, past))
@@ -232,8 +232,8 @@ func (n *Network) noteEscape(t *tap, from, to int, addr netip.AddrPort) {
 	}
 }
 
-// untapped implements fault.Proxy.Untapped.
-func (n *Network) untapped() ([]netip.AddrPort, error) {
+// Untapped implements fault.Proxy.Untapped.
+func (n *Network) Untapped() ([]netip.AddrPort, error) {
 	n.setting.Lock()
 	defer n.setting.Unlock()
 	n.mu.Lock()

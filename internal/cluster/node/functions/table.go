@@ -173,12 +173,11 @@ func Named(name string) *Function {
 	return table.byName[name]
 }
 
-// Run decodes the argument, calls f in this process, and encodes the result. It is not a method,
-// because package runtime exports Function.
-func Run(ctx context.Context, f *Function, body []byte) ([]byte, error) { return f.call(ctx, body) }
+// Run decodes the argument, calls f in this process, and encodes the result.
+func (f *Function) Run(ctx context.Context, body []byte) ([]byte, error) { return f.call(ctx, body) }
 
 // SameArgument reports whether two encoded arguments of f are equal.
-func SameArgument(f *Function, a, b []byte) bool { return f.same(a, b) }
+func (f *Function) SameArgument(a, b []byte) bool { return f.same(a, b) }
 
 // Show says for people what a function was asked, and what it answered. There is no answer if
 // out is nil.

@@ -60,7 +60,7 @@ func (c *Caller) IsFull(n *Inode) bool {
 }
 
 func (d *Disk) selects(f diskproto.Fault, r request) bool {
-	if covers := diskproto.Covers(f, r.op, r.point); !covers || f.Files == "" {
+	if covers := f.Covers(r.op, r.point); !covers || f.Files == "" {
 		return covers
 	}
 	i := slices.IndexFunc(r.names, f.Matches)

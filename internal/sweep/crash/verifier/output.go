@@ -56,7 +56,7 @@ func lastWords(exit, output string) (symptom, detail string) {
 }
 
 // runFrame is on the stack of the goroutine that runs verify.
-const runFrame stack.Symbol = "functions.Run"
+const runFrame stack.Symbol = "functions.(*Function).Run"
 
 // verifyTrace returns the stack of that goroutine in a dump; "" if the dump lacks it.
 func verifyTrace(dump string) string {
