@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sort"
 	"time"
+
+	"github.com/distkit/dist/internal/failure/ddmin"
 )
 
 // shrinkTime bounds the shrinking of one witness. It has no bearing on the verdict.
@@ -96,8 +98,8 @@ func (p *problem[S, In, Out]) forget(keep []int) (ops []Op[In, Out]) {
 	return ops
 }
 
-// shrink removes ever smaller chunks of keep while judge finds the rest invalid, as delta debugging
-// does. Reads go first, then old writes: a recent write explains a stale read best.
+// shrink removes operations from keep while judge finds the rest invalid, by delta debugging.
+// Reads go first, then old writes: a recent write explains a stale read best.
 func (p *problem[S, In, Out]) shrink(ctx context.Context, keep []int, judge func([]int) Verdict) (_ []int, minimal bool) {
 	// Most violations are local, and short histories are cheap to judge.
 	for n := 16; n < len(keep); n *= 2 {
@@ -107,25 +109,37 @@ func (p *problem[S, In, Out]) shrink(ctx context.Context, keep []int, judge func
 	}
 	minimal = true
 	for _, writes := range []bool{false, true} {
-		for size := max(len(keep)/2, 1); size > 0; size /= 2 {
-			for at := 0; at < len(keep); {
-				if ctx.Err() != nil {
-					return keep, false
-				}
-				end := min(at+size, len(keep))
-				spared := slices.DeleteFunc(slices.Clone(keep[at:end]), func(i int) bool { return p.ops[i].Write == writes })
-				if len(spared) < end-at {
-					rest := slices.Concat(keep[:at], spared, keep[end:])
-					switch judge(rest) {
-					case Invalid:
-						keep, end = rest, at+len(spared)
-					case Unknown:
-						minimal = minimal && size > 1
-					}
-				}
-				at = end
-			}
-		}
+		var isMinimal bool
+		keep, isMinimal = p.shrinkKind(ctx, keep, writes, judge)
+		minimal = minimal && isMinimal
 	}
 	return keep, minimal
+}
+
+// shrinkKind removes the writes of keep that judge does not need, or else its reads.
+func (p *problem[S, In, Out]) shrinkKind(ctx context.Context, keep []int, writes bool, judge func([]int) Verdict) (_ []int, minimal bool) {
+	isOther := func(i int) bool { return p.ops[i].Write != writes }
+	// with returns the operations of the other kind and some of this one, all in the order of keep.
+	with := func(some []int) (rest []int) {
+		for _, i := range keep {
+			if len(some) > 0 && some[0] == i {
+				rest, some = append(rest, i), some[1:]
+			} else if isOther(i) {
+				rest = append(rest, i)
+			}
+		}
+		return rest
+	}
+	own := slices.DeleteFunc(slices.Clone(keep), isOther)
+	size, inDoubt := len(own), false // inDoubt: one of the operations that are left may be needless
+	own, minimal = ddmin.Minimize(ctx, own, func(some []int) bool {
+		verdict := judge(with(some))
+		if verdict == Invalid {
+			size, inDoubt = len(some), false
+		} else if verdict == Unknown && len(some) == size-1 {
+			inDoubt = true
+		}
+		return verdict == Invalid
+	})
+	return with(own), minimal && !inDoubt
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/ddmin"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -134,8 +135,8 @@ func (s *search) ownFailures(a attempt, f sim.PlainFailure) (own []*failureCase)
 	return own
 }
 
-// fewestTests returns a failure in a trial with as few other tests as it needs, and those. It is delta debugging (Zeller and
-// Hildebrandt, 2002), so a failure that needs one of n tests costs about as much as a few trials of all.
+// fewestTests returns a failure in a trial with as few other tests as it needs, and those. It is delta debugging, so a failure
+// that needs one of n tests costs about as much as a few trials of all.
 func (s *search) fewestTests(ctx context.Context, o occurrence) (_ occurrence, others []string, _ error) {
 	victim, hasBegun := transcript.Top(o.Test), make(map[string]bool)
 	for t := range o.run.Log.All() { // those that have not begun cannot matter
@@ -177,27 +178,23 @@ func (s *search) fewestTests(ctx context.Context, o occurrence) (_ occurrence, o
 	if m := s.members[victim]; m != nil && !slices.ContainsFunc(m.failures, func(c failureCase) bool { return c.isWaiting() }) {
 		fewest = 0
 	}
-	for size := (len(others) + 1) / 2; size > 0 && budget > 0; {
-		isSmaller := false
-		for end := len(others); end > 0 && !isSmaller; end -= size {
-			rest := slices.Concat(others[:max(end-size, 0)], others[end:])
-			if len(rest) < fewest {
-				continue
-			}
-			fails, err := failsWith(rest)
-			if err != nil {
-				return o, others, err
-			}
-			if fails {
-				others, isSmaller = rest, true
-			}
+	reducing, stop := context.WithCancel(ctx)
+	defer stop()
+	var err error
+	slices.Reverse(others) // the tests that have begun last are the least likely to matter
+	others, _ = ddmin.Minimize(reducing, others, func(some []string) (fails bool) {
+		if len(some) < fewest {
+			return false
 		}
-		if !isSmaller {
-			size /= 2
+		inOrder := slices.Clone(some)
+		slices.Reverse(inOrder)
+		if fails, err = failsWith(inOrder); err != nil || budget <= 0 {
+			stop()
 		}
-		size = min(size, (len(others)+1)/2)
-	}
-	return o, others, nil
+		return fails
+	})
+	slices.Reverse(others)
+	return o, others, err
 }
 
 // failsAgain reports whether the tests of a failure also have it with one of a few other seeds.
