@@ -85,7 +85,7 @@ func leaseKept(ctx context.Context, p *place, _ int) (s sample, err error) {
 	}
 	k := p.kept
 	begin := time.Now()
-	records, _, err := remote.Records()
+	records, _, err := remote.Registry.Records()
 	if err != nil {
 		return s, err
 	}

@@ -284,7 +284,7 @@ func TestReleasedFiles(t *testing.T) {
 	if err := os.WriteFile(owner, []byte(text), 0o600); err != nil { // with its original mode, which a checkout does not preserve
 		t.Fatal(err)
 	}
-	record, err := remote.ReadRecord(owner)
+	record, err := remote.Registry.Read(owner)
 	if err != nil {
 		t.Fatal(err)
 	}

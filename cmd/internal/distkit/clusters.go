@@ -51,7 +51,7 @@ const surveyTime = 5 * time.Second
 
 // lookAround asks all owners of this user what clusters they have.
 func lookAround(ctx context.Context) (*survey, error) {
-	records, notes, err := remote.Records()
+	records, notes, err := remote.Registry.Records()
 	if err != nil {
 		return nil, fmt.Errorf("look for clusters that are up: %w", err)
 	}

@@ -144,7 +144,7 @@ var profileName = regexp.MustCompile(`^[\w.-]*$`)
 
 // running finds all nodes of this user's that run, and the processes of their tests.
 func running(ctx context.Context) (all []*dumped, notes []string, err error) {
-	records, notes, err := inspect.Records()
+	records, notes, err := inspect.Registry.Records()
 	if err != nil {
 		return nil, nil, fmt.Errorf("look for test binaries: %w", err)
 	}

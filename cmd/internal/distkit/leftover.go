@@ -63,11 +63,11 @@ func findLeftovers(ctx context.Context, d *daemon) ([]*leftover, error) {
 		found = append(found, &leftover{Kind: "run", Path: path, Processes: r.Processes, remove: unlessInUse(r.Remove)})
 	}
 	found = append(found, deadTests()...)
-	owners, ownersErr := remote.Dead()
+	owners, ownersErr := remote.Registry.Dead()
 	for _, file := range owners {
 		found = append(found, &leftover{Kind: "owner", Path: file, remove: unlessInUse(func() bool { return usersocket.RemoveDead(file) })})
 	}
-	asked, askedErr := inspect.Dead()
+	asked, askedErr := inspect.Registry.Dead()
 	for _, file := range asked {
 		found = append(found, &leftover{Kind: "run", Path: file, remove: unlessInUse(func() bool { return usersocket.RemoveDead(file) })})
 	}

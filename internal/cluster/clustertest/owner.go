@@ -74,7 +74,7 @@ func Serve(t *testing.T, o remote.Options) (*remote.Server, *pool.Pool) {
 // Dial connects to the owner that a registry file describes, until the test ends.
 func Dial(t *testing.T, file string) *remote.Client {
 	t.Helper()
-	r, err := remote.ReadRecord(file)
+	r, err := remote.Registry.Read(file)
 	if err != nil {
 		t.Fatal(err)
 	}

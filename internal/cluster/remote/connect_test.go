@@ -22,13 +22,14 @@ import (
 	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/sys/lockfile"
+	"github.com/distkit/dist/internal/sys/usersocket"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 func recordOf(t *testing.T, s *remote.Server) remote.Record {
 	t.Helper()
-	r, err := remote.ReadRecord(s.File())
+	r, err := remote.Registry.Read(s.File())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +55,7 @@ func TestConnect(t *testing.T) {
 	if err != nil || len(infos) != 0 {
 		t.Errorf("Clusters() = %v, %v", infos, err)
 	}
-	records, notes, err := remote.Records()
+	records, notes, err := remote.Registry.Records()
 	if err != nil || len(notes) > 0 || len(records) != 1 || records[0].File != s.File() || records[0].Kind != "dist up" || !records[0].Open || records[0].PID != os.Getpid() {
 		t.Errorf("Records() = %+v, %q, %v", records, notes, err)
 	}
@@ -90,7 +91,7 @@ func TestVersions(t *testing.T) {
 		wire.Greeted(c, &h)
 		wire.Greet(c, map[string]any{"protocol": 99, "module": "v9.0.0", "refused": "protocol", "unheard": "of"})
 	}()
-	_, mismatch := remote.Dial(t.Context(), remote.Record{Kind: "dist up", PID: 7, Socket: l.Addr().String(), Secret: "s"})
+	_, mismatch := remote.Dial(t.Context(), remote.Record{Kind: "dist up", Entry: usersocket.Entry{PID: 7, Socket: l.Addr().String(), Secret: "s"}})
 	s, _ := clustertest.Serve(t, remote.Options{})
 	c, err := net.Dial("unix", recordOf(t, s).Socket)
 	if err != nil {

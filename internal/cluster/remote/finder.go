@@ -62,7 +62,7 @@ func (f *Finder) Find(ctx context.Context, r *lease.Request, run string, b place
 	case r.Cluster != "":
 		return found, clustererr.Unfit(r.Cluster, unfit[0].reason)
 	case run != "":
-		record, err := ReadRecord(run)
+		record, err := Registry.Read(run)
 		if err == nil {
 			found.Owner, err = f.dial(ctx, record)
 		}
@@ -75,7 +75,7 @@ func (f *Finder) Find(ctx context.Context, r *lease.Request, run string, b place
 
 // survey asks all open owners for their clusters, at once. It returns the owner of each offer, too.
 func (f *Finder) survey(ctx context.Context, found *Found) (owners []*Client, offers []pool.Offer) {
-	records, notes, err := Records()
+	records, notes, err := Registry.Records()
 	if found.Notes = notes; err != nil {
 		found.Notes = append(notes, fmt.Sprintf("the registry of clusters cannot be read: %v", err))
 	}

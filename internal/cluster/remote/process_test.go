@@ -343,7 +343,7 @@ func TestOwnerKilled(t *testing.T) {
 	a, mark := markedRequest(t, 3)
 	owner := startChild(t, "owner", ownerTask{remote.Options{Kind: "dist up", Open: true}, []lease.Request{a}})
 	file := owner.line(t)
-	record, err := remote.ReadRecord(file)
+	record, err := remote.Registry.Read(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -377,7 +377,7 @@ func TestOwnerKilled(t *testing.T) {
 		t.Errorf("who has it: %q", got)
 	}
 	held.finish(t)
-	if records, notes, err := remote.Records(); len(records)+len(notes) > 0 || err != nil {
+	if records, notes, err := remote.Registry.Records(); len(records)+len(notes) > 0 || err != nil {
 		t.Errorf("Records() = %+v, %q, %v", records, notes, err)
 	}
 	if left := isEmpty(dir)(); left != "" {
@@ -448,7 +448,7 @@ func TestTwoOwners(t *testing.T) {
 	one := startChild(t, "owner", ownerTask{remote.Options{Kind: "dist up", Open: true}, []lease.Request{a}})
 	two := startChild(t, "owner", ownerTask{remote.Options{Kind: "dist up", Open: true}, []lease.Request{b}})
 	fileOne, fileTwo := one.line(t), two.line(t)
-	if records, _, err := remote.Records(); len(records) != 2 || err != nil {
+	if records, _, err := remote.Registry.Records(); len(records) != 2 || err != nil {
 		t.Fatalf("Records() = %+v, %v", records, err)
 	}
 	f := &remote.Finder{}

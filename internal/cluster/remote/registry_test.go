@@ -52,8 +52,8 @@ func registryDir(t *testing.T) string {
 
 func validRecord(dir string) remote.Record {
 	return remote.Record{
-		Version: registryFormat, Module: "v1.2.3", Kind: "dist up", Open: true, PID: os.Getpid(), Started: time.Now().UTC(),
-		Socket: filepath.Join(dir, "x.sock"), Secret: usersocket.Random(),
+		Module: "v1.2.3", Kind: "dist up", Open: true,
+		Entry: usersocket.Entry{Version: registryFormat, PID: os.Getpid(), Started: time.Now().UTC(), Socket: filepath.Join(dir, "x.sock"), Secret: usersocket.Random()},
 	}
 }
 
@@ -69,15 +69,15 @@ func TestRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	want.File = f.Path()
-	records, notes, err := remote.Records()
+	records, notes, err := remote.Registry.Records()
 	if err != nil || len(notes) > 0 || len(records) != 1 || records[0] != want {
 		t.Errorf("Records() = %+v, %q, %v, want %+v", records, notes, err, want)
 	}
-	if r, err := remote.ReadRecord(f.Path()); err != nil || r != want {
+	if r, err := remote.Registry.Read(f.Path()); err != nil || r != want {
 		t.Errorf("ReadRecord() = %+v, %v, want %+v", r, err, want)
 	}
 	f.Remove()
-	if _, err := remote.ReadRecord(f.Path()); !os.IsNotExist(err) {
+	if _, err := remote.Registry.Read(f.Path()); !os.IsNotExist(err) {
 		t.Errorf("ReadRecord() of what has been removed: %v", err)
 	}
 }
@@ -157,7 +157,7 @@ func TestHostile(t *testing.T) {
 				}
 				done := make(chan result, 1)
 				go func() {
-					r, n, err := remote.Records()
+					r, n, err := remote.Registry.Records()
 					done <- result{r, n, err}
 				}()
 				select {
@@ -210,7 +210,7 @@ func TestDeadOwner(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "x"+registrySuffix), b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if records, notes, err := remote.Records(); len(records)+len(notes) > 0 || err != nil {
+	if records, notes, err := remote.Registry.Records(); len(records)+len(notes) > 0 || err != nil {
 		t.Errorf("%v, %q, %v", records, notes, err)
 	}
 	for file, want := range map[string]bool{
@@ -228,7 +228,7 @@ func TestDeadOwner(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "x"+registrySuffix), b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	remote.Records()
+	remote.Registry.Records()
 	if _, err := os.Lstat(innocent); err == nil {
 		t.Errorf("%s is still there", innocent)
 	}
@@ -254,7 +254,7 @@ func TestRegistryPlace(t *testing.T) {
 	if dir, err := lockfile.Dir(registry); err == nil {
 		t.Errorf("Dir() = %q, though others may look into it", dir)
 	}
-	if _, _, err := remote.Records(); err == nil {
+	if _, _, err := remote.Registry.Records(); err == nil {
 		t.Error("Records() has no word about that")
 	}
 	found, err := new(remote.Finder).Find(t.Context(), &lease.Request{Groups: []lease.Group{clustertest.Group(1)}}, "", placement.Builder{})
@@ -277,7 +277,7 @@ func TestDead(t *testing.T) {
 		defer close(served)
 		s.Serve(ctx)
 	}()
-	if dead, err := remote.Dead(); err != nil || len(dead) > 0 {
+	if dead, err := remote.Registry.Dead(); err != nil || len(dead) > 0 {
 		t.Errorf("dead while it lives: %v, %v", dead, err)
 	}
 	if usersocket.RemoveDead(s.File()) {
@@ -293,7 +293,7 @@ func TestDead(t *testing.T) {
 	if err := os.WriteFile(s.File(), content, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	dead, err := remote.Dead()
+	dead, err := remote.Registry.Dead()
 	if err != nil || len(dead) != 1 || dead[0] != s.File() {
 		t.Fatalf("dead: %v, %v", dead, err)
 	}

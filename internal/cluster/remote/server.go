@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/wire"
-	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/usersocket"
 )
 
@@ -75,19 +73,10 @@ func Listen(p *pool.Pool, o Options) (*Server, error) {
 	if !usersocket.Available {
 		return fail(errors.New("clusters can be leased to other processes on Unix systems only"))
 	}
-	dir, err := lockfile.Dir(registry)
-	if err != nil {
-		return fail(err)
-	}
-	s := &Server{pool: p, options: o, emptied: make(chan struct{}, 1), streams: make(map[*net.UnixConn]bool), record: Record{
-		Version: registryFormat, Module: wire.ModuleVersion(), Kind: o.Kind, Open: o.Open,
-		PID: os.Getpid(), Started: time.Now(), Secret: usersocket.Random(),
-	}}
-	s.listener, err = usersocket.Listen(dir, registrySuffix, func(socket string) any {
-		s.record.Socket = socket
-		return s.record
-	})
-	if err != nil {
+	s := &Server{pool: p, options: o, emptied: make(chan struct{}, 1), streams: make(map[*net.UnixConn]bool)}
+	s.record = Record{Module: wire.ModuleVersion(), Kind: o.Kind, Open: o.Open}
+	var err error
+	if s.listener, err = Registry.Listen(&s.record); err != nil {
 		return fail(err)
 	}
 	return s, nil

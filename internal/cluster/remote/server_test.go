@@ -62,7 +62,7 @@ func serve(t *testing.T) (context.Context, *Server) {
 
 func dial(t *testing.T, s *Server) *Client {
 	t.Helper()
-	r, err := ReadRecord(s.File())
+	r, err := Registry.Read(s.File())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,8 +192,8 @@ func FuzzRequest(f *testing.F) {
 
 func FuzzRecord(f *testing.F) {
 	b, _ := json.Marshal(Record{
-		Version: registryFormat, Module: "v1.2.3", Kind: "dist up", Open: true, PID: 7, Started: time.Now().UTC(),
-		Socket: "/tmp/x.sock", Secret: usersocket.Random(),
+		Module: "v1.2.3", Kind: "dist up", Open: true,
+		Entry: usersocket.Entry{Version: Registry.Format, PID: 7, Started: time.Now().UTC(), Socket: "/tmp/x.sock", Secret: usersocket.Random()},
 	})
 	f.Add(b)
 	f.Add(b[:50])
@@ -201,7 +201,7 @@ func FuzzRecord(f *testing.F) {
 	f.Add([]byte(`{"version":1e9}`))
 	f.Add([]byte(`{"version":1,"Version":2,"pid":-1,"started":"never"}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		r, err := parseRecord(b)
+		r, err := Registry.Parse(b)
 		if err != nil {
 			return
 		}

@@ -91,7 +91,7 @@ func TestTorture(t *testing.T) {
 			owner = nil
 			<-c.Done()
 			clustertest.Eventually(t, func() string { // a child that it has just forked shares its lock until exec
-				records, notes, err := remote.Records()
+				records, notes, err := remote.Registry.Records()
 				if len(notes) > 0 || err != nil {
 					t.Fatalf("Records(): %q, %v", notes, err)
 				}

@@ -68,7 +68,7 @@ func listen(t *testing.T, answer func(context.Context, Request) Answer) *Server 
 // names are what there is in the directory of test binaries.
 func names(t *testing.T) (names []string) {
 	t.Helper()
-	dir, err := lockfile.Dir(place)
+	dir, err := lockfile.Dir(Registry.Dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +90,7 @@ func TestAsk(t *testing.T) {
 		}
 		return Answer{Lines: []string{q.Test, q.Node, q.For.String()}, Data: make([]byte, 1<<20)}
 	})
-	records, notes, err := Records()
+	records, notes, err := Registry.Records()
 	if err != nil || len(notes) > 0 || len(records) != 1 || records[0].Package != "example.com/kv" || records[0].PID != os.Getpid() {
 		t.Fatalf("Records() = %+v, %q, %v", records, notes, err)
 	}
@@ -343,14 +343,14 @@ func TestKilled(t *testing.T) {
 		return strings.TrimSpace(string(b[:n])), func() { cmd.Process.Kill(); cmd.Wait() }
 	}
 	file, kill := start()
-	if records, _, _ := Records(); len(records) != 2 {
+	if records, _, _ := Registry.Records(); len(records) != 2 {
 		t.Fatalf("%+v", records)
 	}
 	kill()
-	if dead, err := Dead(); err != nil || len(dead) != 1 || dead[0] != file {
+	if dead, err := Registry.Dead(); err != nil || len(dead) != 1 || dead[0] != file {
 		t.Errorf("Dead() = %q, %v", dead, err)
 	}
-	if records, notes, err := Records(); err != nil || len(records) != 1 || len(notes) > 0 || records[0].File != alive.record.File {
+	if records, notes, err := Registry.Records(); err != nil || len(records) != 1 || len(notes) > 0 || records[0].File != alive.record.File {
 		t.Errorf("Records() = %+v, %q, %v", records, notes, err)
 	}
 	if left := names(t); len(left) != 2 {
@@ -383,17 +383,17 @@ func TestHostile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{"a": string(b), "b": "", "c": `{"version":99}`, "d": strings.Repeat("x", usersocket.FileMost+1)} {
-		if err := os.WriteFile(filepath.Join(dir, name+recordSuffix), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name+Registry.Suffix), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := syscall.Mkfifo(filepath.Join(dir, "e"+recordSuffix), 0o600); err != nil {
+	if err := syscall.Mkfifo(filepath.Join(dir, "e"+Registry.Suffix), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Symlink(precious, filepath.Join(dir, "f"+recordSuffix)); err != nil {
+	if err := os.Symlink(precious, filepath.Join(dir, "f"+Registry.Suffix)); err != nil {
 		t.Fatal(err)
 	}
-	records, _, err := Records()
+	records, _, err := Registry.Records()
 	if err != nil || len(records) != 1 || records[0].PID != os.Getpid() {
 		t.Errorf("Records() = %+v, %v", records, err)
 	}
@@ -403,13 +403,13 @@ func TestHostile(t *testing.T) {
 }
 
 func FuzzRecord(f *testing.F) {
-	b, _ := json.Marshal(Record{Version: format, Package: "p", PID: 1, Socket: "/tmp/x.sock", Secret: usersocket.Random()})
+	b, _ := json.Marshal(Record{Package: "p", Entry: usersocket.Entry{Version: Registry.Format, PID: 1, Socket: "/tmp/x.sock", Secret: usersocket.Random()}})
 	f.Add(b)
 	f.Add(b[:40])
 	f.Add([]byte(`{"version":2}`))
 	f.Add([]byte(`{"version":1,"pid":-1,"started":"never"}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		r, err := parseRecord(b)
+		r, err := Registry.Parse(b)
 		if err != nil {
 			return
 		}

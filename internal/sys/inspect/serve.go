@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/internal/sys/usersocket"
 )
@@ -45,24 +44,13 @@ func Listen(pkg string, answer func(context.Context, Request) Answer) (*Server, 
 	if !usersocket.Available {
 		return fail(errors.ErrUnsupported)
 	}
-	dir, err := lockfile.Dir(place)
-	if err != nil {
-		return fail(err)
-	}
 	Tidy()
-	s := &Server{
-		answer: answer, seats: make(chan struct{}, askersMost),
-		record: Record{Version: format, Package: pkg, PID: os.Getpid(), Started: time.Now(), Secret: usersocket.Random()},
-	}
+	s := &Server{answer: answer, seats: make(chan struct{}, askersMost), record: Record{Package: pkg}}
 	s.hello.Store(int64(helloTime))
-	s.listen, err = usersocket.Listen(dir, recordSuffix, func(socket string) any {
-		s.record.Socket = socket
-		return s.record
-	})
-	if err != nil {
+	var err error
+	if s.listen, err = Registry.Listen(&s.record); err != nil {
 		return fail(err)
 	}
-	s.record.File = s.listen.File()
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.wg.Add(1)
 	standby.Read(s.listen, s.listen.SetDeadline, s.accept, func(error) { s.wg.Done() })
