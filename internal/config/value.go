@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/directive/needs"
+	"github.com/distkit/dist/internal/text/clip"
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
@@ -706,7 +707,7 @@ func spellKey(key string) string {
 func quote(s string) string {
 	const most = 100
 	if len(s) > most {
-		return strconv.Quote(strings.ToValidUTF8(s[:most], "")) + "…"
+		return strconv.Quote(clip.Prefix(s, most)) + "…"
 	}
 	return strconv.Quote(s)
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"unicode"
+
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // This file reduces a command to what identifies it. Replay commands depend on the result, so refine labels in Conceal.
@@ -45,14 +47,7 @@ func printable(text string) string {
 }
 
 // Shorten cuts a label off at the length of a line.
-func Shorten(label string) string { return shortenTo(maxLabel, label) }
-
-func shortenTo(length int, text string) string {
-	if runes := []rune(text); len(runes) > length {
-		return string(runes[:length-1]) + "…"
-	}
-	return text
-}
+func Shorten(label string) string { return clip.Width(label, maxLabel) }
 
 // Redact cuts a command off where values or credentials begin, and removes the words that look generated.
 func Redact(text string) string {

@@ -2,6 +2,8 @@ package protocol
 
 import (
 	"strings"
+
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // This file words commands for the output of sweeps. Unlike the result of Label, which names points in saved plans and in replay
@@ -39,7 +41,7 @@ func withColumns(label, columns string) string {
 	}
 	for column := range strings.SplitSeq(columns, ", ") {
 		if !strings.Contains(assignments, column) {
-			return shortenTo(maxColumns, lead+" SET "+columns+" …")
+			return clip.Width(lead+" SET "+columns+" …", maxColumns)
 		}
 	}
 	return label
@@ -53,5 +55,5 @@ func TellApart(whole, other string) string {
 	for same < min(len(words), len(others)) && words[same] == others[same] {
 		same++
 	}
-	return " (… " + shortenTo(maxLabel/2, strings.Join(words[max(same-1, 0):], " ")) + ")"
+	return " (… " + clip.Width(strings.Join(words[max(same-1, 0):], " "), maxLabel/2) + ")"
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // A Test is what a run's events tell of one test that had to do with clusters;
@@ -730,10 +731,7 @@ func suffix(s string) string {
 func firstLine(s string) string {
 	line, _, _ := strings.Cut(strings.TrimLeft(s, "\n"), "\n")
 	const most = 300
-	if r := []rune(line); len(line) > most && len(r) > most {
-		return string(r[:most]) + "…"
-	}
-	return line
+	return clip.Width(line, most)
 }
 
 // short is a duration with three digits or so.

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // A Run is a file of events: one run of one test binary. Unlike an
@@ -293,11 +294,7 @@ func (r *Run) settleClusters() {
 // what follows are shown as what they are, and what is very long is cut.
 func printable(s string) string {
 	if len(s) > maxText {
-		end := maxText
-		for end > 0 && !utf8.RuneStart(s[end]) {
-			end--
-		}
-		s = fmt.Sprintf("%s… (%d bytes in all)", s[:end], len(s))
+		s = fmt.Sprintf("%s… (%d bytes in all)", clip.Prefix(s, maxText), len(s))
 	}
 	if strings.IndexFunc(s, unprintable) < 0 {
 		return s

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"github.com/distkit/dist/internal/text/clip"
 	"github.com/distkit/dist/internal/text/secret"
 )
 
@@ -42,10 +43,7 @@ func CommandLine(args []string) string {
 		}
 		return r
 	}, b.String()), "\ufffd"))
-	if len(line) > most {
-		line = strings.ToValidUTF8(line[:most], "") + "…"
-	}
-	return line
+	return clip.Bytes(line, most)
 }
 
 // Hide returns a text for people, or what stands for it: if it is the value of a name that is

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // A logTail is what the last lines of a node's log tell, read the way the Go
@@ -60,11 +61,7 @@ func readLog(lines []string, exit *Exit) *logTail {
 		l.own, exit = lines[:i], nil // SIGQUIT has ended it
 	}
 	for _, line := range lines {
-		line = strings.TrimRight(line, "\r\n")
-		if len(line) > maxWidth {
-			line = strings.ToValidUTF8(line[:maxWidth], "") + "…"
-		}
-		l.lines = append(l.lines, line)
+		l.lines = append(l.lines, clip.Bytes(strings.TrimRight(line, "\r\n"), maxWidth))
 	}
 	l.readCause(exit)
 	for i, line := range l.lines {

@@ -138,17 +138,16 @@ func candidates(before []string, cur string) []string {
 	} else if last == "=" && len(before) > 1 {
 		last = before[len(before)-2]
 	}
-	if name, value, ok := strings.Cut(cur, "="); ok && strings.HasPrefix(name, "-") { // the other shells do not
+	if name, value, hasValue, _ := goflags.SplitFlag(cur); hasValue { // the other shells do not
 		var all []string
-		for _, w := range flagWords[strings.TrimLeft(name, "-")] {
+		for _, w := range flagWords[name] {
 			if strings.HasPrefix(w, value) {
-				all = append(all, name+"="+w)
+				all = append(all, strings.TrimSuffix(cur, value)+w)
 			}
 		}
 		return all
 	}
-	if name, ok := strings.CutPrefix(last, "-"); ok {
-		name = strings.TrimPrefix(name, "-")
+	if name, _, hasValue, isFlag := goflags.SplitFlag(last); isFlag && !hasValue {
 		if words := flagWords[name]; words != nil && flags.Lookup(name) != nil {
 			return fitting(words)
 		}

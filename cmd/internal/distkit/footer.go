@@ -6,6 +6,8 @@ import (
 	"runtime"
 
 	"golang.org/x/term"
+
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // A footer is a line at the foot of a terminal, kept apart from what others
@@ -47,9 +49,7 @@ func (f *footer) show(text string) {
 		f.leave()
 		return
 	}
-	if runes := []rune(text); len(runes) > cols-1 {
-		text = string(runes[:cols-2]) + "…"
-	}
+	text = clip.Width(text, cols-1)
 	if cols != f.cols || rows != f.rows {
 		f.leave()
 		// Down and up first, so that the cursor is not on the row that is taken away.

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/distkit/dist/internal/sys/lockfile"
+	"github.com/distkit/dist/internal/text/clip"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -107,5 +108,5 @@ func printable(s string) string {
 		}
 		return -1
 	}, s)
-	return strings.ToValidUTF8(s[:min(len(s), mostText)], "")
+	return clip.Prefix(s, mostText)
 }

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/distkit/dist/internal/cluster/wire/protobuf"
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // A previewer writes the first fields of protobuf messages as CBOR, for Show: their wire format lacks the field names, which
@@ -35,7 +36,7 @@ func (p *previewer) append(b []byte, v reflect.Value) []byte {
 		return appendText(b, v.String())
 	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		first := v.Bytes()[:min(v.Len(), shownString+utf8.UTFMax)]
-		if readable, _ := looks(shownPart(first)); readable {
+		if readable, _ := looks(clip.Prefix(first, shownString)); readable {
 			return appendString(b, cborBytes, first)
 		}
 		return appendLength(b, v.Len())

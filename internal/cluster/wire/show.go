@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // The maximum size of a shown value, and of each string in it, in bytes.
@@ -152,7 +154,7 @@ func (s *shower) simple(info byte, n uint64) {
 
 // text writes a string, in quotes if its end would otherwise be unclear. For binary data it writes the number of bytes.
 func (s *shower) text(key, b []byte) {
-	part := shownPart(b)
+	part := clip.Prefix(b, shownString)
 	readable, plain := looks(part)
 	if !readable {
 		s.out = append(strconv.AppendInt(s.out, int64(len(b)), 10), " bytes"...)
@@ -167,17 +169,6 @@ func (s *shower) text(key, b []byte) {
 	if len(part) < len(b) {
 		s.out = append(s.out, "…"...)
 	}
-}
-
-// shownPart returns the beginning of a text, in whole characters.
-func shownPart(b []byte) []byte {
-	part := b[:min(len(b), shownString)]
-	if len(b) > shownString {
-		for len(part) > 0 && !utf8.RuneStart(b[len(part)]) {
-			part = part[:len(part)-1]
-		}
-	}
-	return part
 }
 
 // looks reports whether a text is readable, and whether it is plain: its end is clear without quotes.

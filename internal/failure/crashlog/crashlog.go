@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/text/clip"
 	"github.com/distkit/dist/internal/text/lazy"
 )
 
@@ -341,12 +342,7 @@ func timeOfDay(line string) (d time.Duration, ok bool) {
 	return d, true
 }
 
-func shorten(text string, n int) string {
-	if text = strings.TrimSpace(text); len(text) > n {
-		return strings.ToValidUTF8(text[:n], "") + "…"
-	}
-	return text
-}
+func shorten(text string, n int) string { return clip.Bytes(strings.TrimSpace(text), n) }
 
 func isIndented(line string) bool { return hasPrefix(line, "\t", "  ") }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 const (
@@ -60,10 +61,7 @@ func nextLine(r *bufio.Reader) (line string, ok bool) {
 	if err != nil {
 		return "", false
 	}
-	line = strings.TrimRight(string(start), "\r")
-	if len(line) > maxLine {
-		line = strings.ToValidUTF8(line[:maxLine], "") + "…"
-	}
+	line = clip.Bytes(strings.TrimRight(string(start), "\r"), maxLine)
 	for more && err == nil {
 		_, more, err = r.ReadLine()
 	}

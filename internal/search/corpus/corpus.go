@@ -15,6 +15,7 @@ import (
 
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/shrink"
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // Root is the directory that holds all saved plans of a package, relative to the package's directory.
@@ -39,7 +40,7 @@ func Dir(test string) string {
 		name := b.String()
 		if len(name) > maxName {
 			sum := sha256.Sum256([]byte(part))
-			name = fmt.Sprintf("%s~%x", strings.ToValidUTF8(name[:maxName/4], ""), sum[:8])
+			name = fmt.Sprintf("%s~%x", clip.Prefix(name, maxName/4), sum[:8])
 		}
 		dir = filepath.Join(dir, name)
 	}

@@ -9,7 +9,7 @@ import (
 
 // cut splits a flag. The value of a flag that has none is "true".
 func cut(flag string) (name, value string) {
-	name, value, ok := strings.Cut(strings.TrimLeft(flag, "-"), "=")
+	name, value, ok, _ := SplitFlag(flag)
 	if !ok {
 		value = "true"
 	}

@@ -35,8 +35,7 @@ func Split(goflags string) []string {
 func Value(flags []string, name string) string {
 	value := ""
 	for _, f := range flags {
-		f = strings.TrimPrefix(strings.TrimPrefix(f, "-"), "-")
-		if v, ok := strings.CutPrefix(f, name+"="); ok {
+		if n, v, hasValue, _ := SplitFlag(f); n == name && hasValue {
 			value = v
 		}
 	}

@@ -2,26 +2,21 @@ package sockets
 
 import (
 	"encoding/binary"
-	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/distkit/dist/internal/sys/host"
 )
 
 // Peers returns the Unix stream sockets of other processes to which a process is connected, and the peers of its UDP sockets. It
 // leaves out what the kernel cannot report.
 func Peers(pid int) (peers []Peer) {
 	own := make(map[uint32]bool)
-	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
-	for _, link := range links {
-		var inode uint64
-		target, _ := os.Readlink(link)
-		if _, err := fmt.Sscanf(target, "socket:[%d]", &inode); err == nil {
-			own[uint32(inode)] = true
-		}
+	inodes, _ := host.OpenSockets(pid)
+	for _, inode := range inodes {
+		own[uint32(inode)] = true
 	}
 	all := listUnix()
 	for inode := range own {

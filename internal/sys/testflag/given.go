@@ -4,6 +4,8 @@ import (
 	"flag"
 	"os"
 	"strings"
+
+	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 // Given returns the words of those flags on the command line whose names keep accepts.
@@ -15,8 +17,11 @@ func IsOwn(name string) bool {
 }
 
 func given(defined *flag.FlagSet, args []string, keep func(name string) bool) (own []string) {
-	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
-		name, _, hasValue := strings.Cut(strings.TrimLeft(args[0], "-"), "=")
+	for len(args) > 0 {
+		name, _, hasValue, isFlag := goflags.SplitFlag(args[0])
+		if !isFlag {
+			break
+		}
 		words := 1
 		if f := defined.Lookup(name); f != nil && !hasValue && !isBool(f) {
 			words = min(2, len(args))

@@ -3,7 +3,8 @@ package testflag
 import (
 	"flag"
 	"os"
-	"strings"
+
+	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 // Value returns the value of -test.NAME, or "" if the flag is not set.
@@ -22,20 +23,13 @@ func flagValue(args []string, name string) (value string) {
 		return ""
 	}
 	for i := 0; i < len(args); i++ {
-		arg := args[i]
-		if arg == "--" || len(arg) < 2 || arg[0] != '-' {
+		flagName, v, has, isFlag := goflags.SplitFlag(args[i])
+		if !isFlag || args[i] == "--" {
 			break
 		}
-		flagName, v, has := strings.Cut(strings.TrimPrefix(arg[1:], "-"), "=")
-		f := flag.Lookup(flagName)
-		isBool := false
-		if f != nil {
-			b, ok := f.Value.(interface{ IsBoolFlag() bool })
-			isBool = ok && b.IsBoolFlag()
-		}
-		switch {
+		switch f := flag.Lookup(flagName); {
 		case has:
-		case isBool:
+		case f != nil && isBool(f):
 			v = "true"
 		case i+1 < len(args):
 			i++

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // maxAnswer bounds what is read of an answer.
@@ -87,10 +89,7 @@ func terse(text string) string {
 		}
 		return r
 	}, text)
-	if len(text) > 200 {
-		text = strings.ToValidUTF8(text[:200], "")
-	}
-	return strings.TrimSpace(text)
+	return strings.TrimSpace(clip.Prefix(text, 200))
 }
 
 // firstWords returns the first line of a body that is not empty.

@@ -26,6 +26,7 @@ import (
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/noproxy"
 	"github.com/distkit/dist/internal/sys/simulated"
+	"github.com/distkit/dist/internal/text/clip"
 	"github.com/distkit/dist/internal/text/shellword"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -397,7 +398,7 @@ func shell(path string, args []string) string {
 		}
 		b.WriteString(shellword.QuoteIfNeeded(word))
 		if b.Len() > most {
-			return strings.ToValidUTF8(b.String()[:most], "") + "…"
+			return clip.Bytes(b.String(), most)
 		}
 	}
 	return strings.ReplaceAll(b.String(), "\n", "␊")
