@@ -13,8 +13,7 @@ import (
 )
 
 // syntaxError explains err, the error from parsing doc. The parser only reports the unexpected
-// byte. It helps more to name the likely cause: a character from an editor or a word processor, or
-// a habit from another language.
+// byte. It helps more to name the likely cause: another encoding, or a habit from another language.
 func syntaxError(doc []byte, err error) (at pos, problem, remedy string) {
 	if i := invalidUTF8(doc); i >= 0 {
 		before := doc[:i]
@@ -26,20 +25,12 @@ func syntaxError(doc []byte, err error) (at pos, problem, remedy string) {
 		at.line, at.col = d.Position()
 	}
 	line := lineOf(doc, at.line)
-	for _, r := range withoutComment(line) {
-		switch {
-		case strings.ContainsRune("“”„‟«»", r):
-			return at, fmt.Sprintf("%c (%U) is not a TOML quotation mark", r, r), `write " instead`
-		case strings.ContainsRune("‘’‚‛´`", r):
-			return at, fmt.Sprintf("%c (%U) is not a TOML quotation mark", r, r), `write " or ' instead`
-		case r != ' ' && r != '\t' && unicode.IsSpace(r) || r == '\u200b' || r == '\ufeff':
-			return at, fmt.Sprintf("there is a space that TOML does not know (%U)", r), "replace it with an ordinary space"
-		case r != '\t' && unicode.IsControl(r):
-			return at, fmt.Sprintf("there is a control character (%U)", r), "remove it"
-		}
+	// The parser would name only the first byte of a character that is not ASCII.
+	if r, size := utf8.DecodeRuneInString(line[min(max(at.col-1, 0), len(line)):]); size > 1 && !unicode.IsLetter(r) {
+		return at, fmt.Sprintf("unexpected character %#U", r), ""
 	}
 	// Match only words: the parser, or the check of the key's value, explains 1.2.3 and 5m better.
-	bareValue := regexp.MustCompile(`^[^=#"']+=[ \t]*([\p{L}./~$][^\s"'#,\[\]{}]*)[ \t]*(?:#.*)?$`)
+	bareValue := regexp.MustCompile(`^[^=#"']+=[ \t]*([\p{L}./~$][^\s\p{C}"'#,\[\]{}]*)[ \t]*(?:#.*)?$`)
 	if m := bareValue.FindStringSubmatch(line); m != nil && at.col > strings.Index(line, "=") {
 		switch strings.ToLower(m[1]) {
 		case "true", "yes", "on":
@@ -71,14 +62,6 @@ func lineOf(doc []byte, n int) string {
 		}
 	}
 	return ""
-}
-
-// withoutComment cuts a line at its first # or quotation mark.
-func withoutComment(line string) string {
-	if i := strings.IndexAny(line, "#\"'"); i >= 0 {
-		return line[:i]
-	}
-	return line
 }
 
 // printable replaces unprintable characters, so that text quoted from a broken file cannot garble
