@@ -13,6 +13,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/protocol/h2"
 	"github.com/distkit/dist/internal/protocol/mongo"
 )
 
@@ -38,8 +39,8 @@ func resp(args ...string) string {
 	return text
 }
 
-func h2(kind, flags byte, stream uint32, body string) string {
-	return string(h2Frame{kind, flags, stream, []byte(body)}.encode())
+func h2Frame(kind, flags byte, stream uint32, body string) string {
+	return string(h2.Frame{Kind: kind, Flags: flags, Stream: stream, Body: []byte(body)}.Encode())
 }
 
 func amq(kind int, body string) string {
@@ -58,13 +59,13 @@ func conversations(big string) []conversation {
 		for f := range slices.Chunk([]string{":method", "POST", ":scheme", "http", ":path", path, "content-type", contentType}, 2) {
 			encoder.WriteField(hpack.HeaderField{Name: f[0], Value: f[1]})
 		}
-		return h2(h2Headers, h2EndHeaders, stream, block.String())
+		return h2Frame(h2.Headers, h2.EndHeaders, stream, block.String())
 	}
 	command := func(name string, value any) string {
 		return string(mongo.Message(0, mongo.Document{{Name: name, Value: value}, {Name: "pad", Value: big[:9]}}))
 	}
 	const ok, grpc = "HTTP/1.1 200 OK\r\n\r\n", "application/grpc"
-	ping, sync, ready := h2(6, 0, 0, "12345678"), pg('S', ""), pg('Z', "I")
+	ping, sync, ready := h2Frame(6, 0, 0, "12345678"), pg('S', ""), pg('Z', "I")
 	content := amq(amqpContent, be(4, 60<<16)+be(8, 2*len(big))+be(2, 0)) + amq(amqpBody, big) + amq(amqpBody, big)
 	return []conversation{
 		{"HTTP/1", []string{
@@ -73,13 +74,13 @@ func conversations(big string) []conversation {
 			"POST / HTTP/1.1\r\nX-Amz-Target: AmazonSQS.SendMessage\r\nTransfer-Encoding: chunked\r\n\r\n13\r\nGET /c HTTP/1.1\r\n\r\n\r\n0\r\n\r\n", ok,
 		}, "GET /a 23/4 refusable, PUT /b 19/0 refusable, POST / SendMessage 19/0 refusable"},
 		{"HTTP/2", []string{
-			h2Preface, "",
-			headers(1, "/kv.KV/Put", grpc) + headers(3, "/kv.KV/Put", grpc) + h2(h2Data, 0, 1, "\x00a") + ping + h2(h2Data, h2EndStream, 3, "\x00b") + h2(h2Data, h2EndStream, 1, big),
-			h2(h2Data, h2EndStream, 3, "three") + ping + h2(h2Data, h2EndStream, 1, "1"),
-			headers(5, "/plain", "text/plain") + h2(h2Data, h2EndStream, 5, big), h2(h2Headers, h2EndHeaders|h2EndStream, 5, "\x88"),
+			h2.Preface, "",
+			headers(1, "/kv.KV/Put", grpc) + headers(3, "/kv.KV/Put", grpc) + h2Frame(h2.Data, 0, 1, "\x00a") + ping + h2Frame(h2.Data, h2.EndStream, 3, "\x00b") + h2Frame(h2.Data, h2.EndStream, 1, big),
+			h2Frame(h2.Data, h2.EndStream, 3, "three") + ping + h2Frame(h2.Data, h2.EndStream, 1, "1"),
+			headers(5, "/plain", "text/plain") + h2Frame(h2.Data, h2.EndStream, 5, big), h2Frame(h2.Headers, h2.EndHeaders|h2.EndStream, 5, "\x88"),
 		}, "/kv.KV/Put 10/10 refusable, /kv.KV/Put 14/14 refusable, POST /plain 10/0 refusable"},
 		{"HTTP/2 without its beginning", []string{
-			headers(7, "/kv.KV/Put", grpc), "", h2(h2Data, h2EndStream, 7, "\x00a") + headers(9, "/new", "text/html"), h2(h2Data, h2EndStream, 7, "7"),
+			headers(7, "/kv.KV/Put", grpc), "", h2Frame(h2.Data, h2.EndStream, 7, "\x00a") + headers(9, "/new", "text/html"), h2Frame(h2.Data, h2.EndStream, 7, "7"),
 		}, "10/10, POST /new 0/0 refusable"},
 		{"PostgreSQL", []string{
 			"\x00\x00\x00\x08\x04\xd2\x16\x2f", "N", "\x00\x00\x00\x10\x00\x03\x00\x00user\x00a\x00\x00", pg('R', ""), pg('p', "swordfish"), ready,
@@ -192,10 +193,10 @@ func TestPayloadOfRequests(t *testing.T) {
 	const put = "PUT /a HTTP/1.1\r\n"
 	headers := func(contentType string) string {
 		block := headerBlock(":method", "POST", ":scheme", "http", ":path", "/a", "content-type", contentType)
-		return h2Preface + h2(h2Headers, h2EndHeaders, 1, string(block))
+		return h2.Preface + h2Frame(h2.Headers, h2.EndHeaders, 1, string(block))
 	}
-	data := h2(h2Data, 0, 1, "\x00a")
-	end := h2(h2Data, h2EndStream, 1, "")
+	data := h2Frame(h2.Data, 0, 1, "\x00a")
+	end := h2Frame(h2.Data, h2.EndStream, 1, "")
 	for _, c := range []conversation{
 		{"no body", []string{put + "\r\n"}, ""},
 		{"length", []string{put + "Content-Length: 4\r\n\r\nbody"}, "body"},

@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/net/http2/hpack"
+
+	"github.com/distkit/dist/internal/protocol/h2"
 )
 
 // printable reports whether an error can be shown in one line.
@@ -58,19 +60,19 @@ func frames(status string, state byte) []byte {
 	enc = hpack.NewEncoder(&trailer)
 	enc.WriteField(hpack.HeaderField{Name: "grpc-status", Value: status})
 	enc.WriteField(hpack.HeaderField{Name: "grpc-message", Value: "%41%zz\x1b"})
-	b := appendFrame(nil, frameSettings, 0, 0, nil)
-	b = appendFrame(b, framePing, 0, 0, make([]byte, 8))
-	b = appendFrame(b, frameHeaders, flagEndHeaders, 1, block)
-	b = appendFrame(b, frameData, 0, 1, []byte{0, 0, 0, 0, 2, 8, state})
-	return appendFrame(b, frameHeaders, flagEndHeaders|flagEndStream, 1, trailer.Bytes())
+	b := appendFrame(nil, h2.Settings, 0, 0, nil)
+	b = appendFrame(b, h2.Ping, 0, 0, make([]byte, 8))
+	b = appendFrame(b, h2.Headers, h2.EndHeaders, 1, block)
+	b = appendFrame(b, h2.Data, 0, 1, []byte{0, 0, 0, 0, 2, 8, state})
+	return appendFrame(b, h2.Headers, h2.EndHeaders|h2.EndStream, 1, trailer.Bytes())
 }
 
 // FuzzGRPC has anything answer a call of the health service.
 func FuzzGRPC(f *testing.F) {
 	f.Add(frames("0", 1))
 	f.Add(frames("12", 0))
-	f.Add(appendFrame(nil, frameHeaders, flagPadded|flagPriority|flagEndHeaders, 1, []byte{4, 0}))
-	f.Add(appendFrame(nil, frameContinuation, 0, 1, bytes.Repeat([]byte{0xbe}, 100)))
+	f.Add(appendFrame(nil, h2.Headers, h2.Padded|h2.Priority|h2.EndHeaders, 1, []byte{4, 0}))
+	f.Add(appendFrame(nil, h2.Continuation, 0, 1, bytes.Repeat([]byte{0xbe}, 100)))
 	f.Add([]byte{0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 1})
 	f.Add([]byte("HTTP/1.1 400 Bad Request\r\n\r\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -115,4 +117,8 @@ func FuzzHealthStatus(f *testing.F) {
 			t.Errorf("% x: %q", b, state)
 		}
 	})
+}
+
+func appendFrame(b []byte, kind, flags byte, stream uint32, body []byte) []byte {
+	return append(b, h2.Frame{Kind: kind, Flags: flags, Stream: stream, Body: body}.Encode()...)
 }

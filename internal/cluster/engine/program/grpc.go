@@ -2,39 +2,24 @@ package program
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/protocol/h2"
 )
 
-// These are the parts of HTTP/2 that one call of a health service needs (RFC 9113).
-const (
-	preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-
-	frameData         = 0x0
-	frameHeaders      = 0x1
-	frameReset        = 0x3
-	frameSettings     = 0x4
-	framePing         = 0x6
-	frameGoAway       = 0x7
-	frameContinuation = 0x9
-
-	flagEndStream  = 0x1
-	flagAck        = 0x1
-	flagEndHeaders = 0x4
-	flagPadded     = 0x8
-	flagPriority   = 0x20
-
-	maxFrame = 16 << 10 // what a peer may send that was told nothing else
-)
+// maxFrame is what a peer may send that was told nothing else.
+const maxFrame = 16 << 10
 
 // The states of a server: grpc.health.v1.HealthCheckResponse.ServingStatus.
 var serving = []string{"UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"}
@@ -46,7 +31,7 @@ const (
 )
 
 // askGRPC calls grpc.health.v1.Health/Check for the server as a whole. It returns nil for SERVING.
-// It does not use the gRPC library, which would be linked into every test binary.
+// It uses no library for gRPC or HTTP/2; the package comment says why.
 //
 // It tries TLS if the server accepts the connection but gives no answer in plain text.
 func (c *check) askGRPC(ctx context.Context, addr, port string) error {
@@ -132,18 +117,16 @@ func healthRequest(scheme, authority string) []byte {
 	} {
 		enc.WriteField(f)
 	}
-	b := []byte(preface)
-	b = appendFrame(b, frameSettings, 0, 0, nil)
-	b = appendFrame(b, frameHeaders, flagEndHeaders, 1, block.Bytes())
-	return appendFrame(b, frameData, flagEndStream, 1, make([]byte, 5)) // not compressed, of length 0
+	return slices.Concat(
+		[]byte(h2.Preface),
+		h2.Frame{Kind: h2.Settings}.Encode(),
+		h2.Frame{Kind: h2.Headers, Flags: h2.EndHeaders, Stream: callStream, Body: block.Bytes()}.Encode(),
+		h2.Frame{Kind: h2.Data, Flags: h2.EndStream, Stream: callStream, Body: make([]byte, 5)}.Encode(), // not compressed, of length 0
+	)
 }
 
-func appendFrame(b []byte, kind, flags byte, stream uint32, payload []byte) []byte {
-	n := len(payload)
-	b = append(b, byte(n>>16), byte(n>>8), byte(n), kind, flags)
-	b = binary.BigEndian.AppendUint32(b, stream)
-	return append(b, payload...)
-}
+// callStream is the stream of the only call on a connection.
+const callStream = 1
 
 // An answer is the server's: headers and trailers, and the messages.
 type answer struct {
@@ -151,91 +134,80 @@ type answer struct {
 	body   []byte
 }
 
-var errHTTP1 = errors.New("HTTP/1")
+var (
+	errHTTP1   = errors.New("HTTP/1")
+	errNotGRPC = errors.New("it does not speak gRPC")
+)
+
+// readFrame reads the next frame, and no byte beyond it.
+func readFrame(in io.Reader) (h2.Frame, error) {
+	for read := []byte(nil); ; { // a block of headers may take several frames
+		head := make([]byte, h2.HeaderSize)
+		if _, err := io.ReadFull(in, head); err != nil {
+			return h2.Frame{}, fmt.Errorf("the connection ended before the answer: %w", plain(err))
+		}
+		if bytes.HasPrefix(head, []byte("HTTP/")) {
+			return h2.Frame{}, errHTTP1
+		}
+		if h2.PayloadSize(head) > maxFrame {
+			return h2.Frame{}, errNotGRPC
+		}
+		payload := make([]byte, h2.PayloadSize(head))
+		if _, err := io.ReadFull(in, payload); err != nil {
+			return h2.Frame{}, fmt.Errorf("the connection ended within the answer: %w", plain(err))
+		}
+		read = append(append(read, head...), payload...)
+		switch f, _, err := h2.Read(read); err {
+		case nil:
+			return f, nil
+		case h2.ErrInvalid:
+			return h2.Frame{}, errNotGRPC
+		}
+	}
+}
 
 // readAnswer reads frames until the stream of the call has ended.
 func readAnswer(conn io.Reader, acks io.Writer) (*answer, error) {
 	a := &answer{header: make(map[string]string)}
 	dec := hpack.NewDecoder(4096, func(f hpack.HeaderField) { a.header[f.Name] = f.Value })
 	dec.SetMaxStringLength(maxAnswer)
-	var block []byte // headers that go on in another frame
-	ending := false
 	in := io.LimitReader(conn, 1<<20)
 	for {
-		var head [9]byte
-		if _, err := io.ReadFull(in, head[:]); err != nil {
-			return nil, fmt.Errorf("the connection ended before the answer: %w", plain(err))
+		f, err := readFrame(in)
+		if err != nil {
+			return nil, err
 		}
-		if string(head[:5]) == "HTTP/" {
-			return nil, errHTTP1
-		}
-		length := int(head[0])<<16 | int(head[1])<<8 | int(head[2])
-		kind, flags, stream := head[3], head[4], binary.BigEndian.Uint32(head[5:])&(1<<31-1)
-		if length > maxFrame {
-			return nil, errors.New("it does not speak gRPC")
-		}
-		payload := make([]byte, length)
-		if _, err := io.ReadFull(in, payload); err != nil {
-			return nil, fmt.Errorf("the connection ended within the answer: %w", plain(err))
-		}
-		if flags&flagPadded != 0 && (kind == frameData || kind == frameHeaders) {
-			if length == 0 || int(payload[0]) >= length {
-				return nil, errors.New("it sends a frame with wrong padding")
-			}
-			payload = payload[1 : length-int(payload[0])]
-		}
-		switch kind {
-		case frameSettings, framePing:
-			if flags&flagAck == 0 {
-				reply := payload
-				if kind == frameSettings {
-					reply = nil
+		switch f.Kind {
+		case h2.Settings, h2.Ping:
+			if f.Flags&h2.Ack == 0 {
+				ack := h2.Frame{Kind: f.Kind, Flags: h2.Ack}
+				if f.Kind == h2.Ping {
+					ack.Body = f.Body
 				}
-				if _, err := acks.Write(appendFrame(nil, kind, flagAck, 0, reply)); err != nil {
+				if _, err := acks.Write(ack.Encode()); err != nil {
 					return nil, plain(err)
 				}
 			}
-		case frameGoAway:
-			if len(payload) >= 8 && binary.BigEndian.Uint32(payload[4:]) != 0 {
-				return nil, fmt.Errorf("it ends the connection (HTTP/2 error %d)", binary.BigEndian.Uint32(payload[4:]))
+		case h2.GoAway:
+			if len(f.Body) >= 8 && binary.BigEndian.Uint32(f.Body[4:]) != 0 {
+				return nil, fmt.Errorf("it ends the connection (HTTP/2 error %d)", binary.BigEndian.Uint32(f.Body[4:]))
 			}
-		case frameReset:
-			if stream == 1 && len(payload) == 4 {
-				return nil, fmt.Errorf("it ends the call (HTTP/2 error %d)", binary.BigEndian.Uint32(payload))
+		case h2.Reset:
+			if f.Stream == callStream && len(f.Body) == 4 {
+				return nil, fmt.Errorf("it ends the call (HTTP/2 error %d)", binary.BigEndian.Uint32(f.Body))
 			}
-		case frameData:
-			if stream != 1 {
-				break
+		case h2.Data:
+			if f.Stream == callStream {
+				a.body = append(a.body, f.Body...)
 			}
-			a.body = append(a.body, payload...)
-			if flags&flagEndStream != 0 {
-				return a, nil
-			}
-		case frameHeaders, frameContinuation:
-			if kind == frameHeaders {
-				if flags&flagPriority != 0 {
-					if len(payload) < 5 {
-						return nil, errors.New("it sends a frame that is too short")
-					}
-					payload = payload[5:]
-				}
-				ending = flags&flagEndStream != 0
-			}
-			block = append(block, payload...)
-			if flags&flagEndHeaders == 0 {
-				break
-			}
-			_, err := dec.Write(block)
-			if err == nil {
-				err = dec.Close()
-			}
-			if err != nil {
+		case h2.Headers:
+			_, err := dec.Write(f.Body)
+			if err = cmp.Or(err, dec.Close()); err != nil {
 				return nil, fmt.Errorf("it sends headers that cannot be read: %w", err)
 			}
-			block = nil
-			if stream == 1 && ending {
-				return a, nil
-			}
+		}
+		if (f.Kind == h2.Data || f.Kind == h2.Headers) && f.Stream == callStream && f.Flags&h2.EndStream != 0 {
+			return a, nil
 		}
 	}
 }
