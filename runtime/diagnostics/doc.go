@@ -2,6 +2,9 @@
 // could not be done, why, what to do about it, and whether trying again can
 // help.
 //
+// Tests see a [Diagnosis] and an [Exit] in a dist.LostError. Those two types, with [Code], [Phase] and
+// their constants, keep working in later releases. The rest of the API is for dist itself.
+//
 // It is one table and three small steps. The table (table.go) has a row for
 // every diagnosis: its code, its words, its remedies by operating system and
 // the fallbacks that fit; docs/reference/diagnoses.md is drawn from it. [Gather] measures

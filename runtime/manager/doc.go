@@ -6,6 +6,8 @@
 // machine and the running clusters (decide.go). Acting is separate from deciding: the
 // packages under internal/cluster start and end nodes.
 //
+// Only dist itself calls this package, so its API may change in any release.
+//
 // # The size of a cluster
 //
 // A test gets the nodes that it asks for, or does not run. It gets fewer only if it
@@ -23,7 +25,7 @@
 // # Room on the machine
 //
 // A cluster starts only when there is room for it. All test binaries of a user share the
-// room, see package allowance. [AtOnce] is the size of the room: 16 nodes for each core that
+// room, see package quota. [AtOnce] is the size of the room: 16 nodes for each core that
 // the process may use, or fewer if they would take more than half of the memory, or more
 // than half of the processes that are allowed (ulimit -u, pids.max). max_nodes_on_machine
 // replaces this number. The new nodes must also fit into the memory that is free at the

@@ -1,6 +1,6 @@
 // Package podsearch runs the shards of a search in pods, and copies their results to this machine.
 //
-// The pods are managed by package away, with a test binary as the agent. A pod exits when its stream closes, and
+// The pods are managed by package podnode, with a test binary as the agent. A pod exits when its stream closes, and
 // the engine deletes the pods when this process exits for any reason.
 package podsearch
 

@@ -1,8 +1,8 @@
-// Package disk has no code. The packages below it are the test process's side of a node's disk:
+// Package disk has no code. The packages below it give a node a disk that can lose power:
 //
-//	volume   starts a node's file system, and sends it commands such as a power failure
-//	record   the log of a node's file operations
-//	crash    the directories that a crash can leave, computed from such a log
-//
-// The file system itself is [github.com/distkit/dist/internal/cluster/disk/fusefs], which only the bootstraps that need it import.
+//	volume      starts a node's file system, and sends it commands such as a power failure
+//	fusefs      the file system, which only the test binaries that need it link
+//	diskproto   the commands and their answers
+//	durable     which data of a file survives a power failure, on real and on simulated disks
+//	fileop      the log of a node's file operations, for sweeps
 package disk

@@ -3,8 +3,6 @@ package network
 import (
 	"fmt"
 	"time"
-
-	"github.com/distkit/dist/internal/fault"
 )
 
 // A Pair is one direction of traffic between two nodes of a cluster, by index:
@@ -55,15 +53,4 @@ type Unsupported struct {
 
 func (e *Unsupported) Error() string {
 	return fmt.Sprintf("%s is unsupported here: network faults are made by %q, and %s", e.Fault, e.Backend, e.Why)
-}
-
-// Across returns the pairs between groups of n nodes, in both directions. Nodes
-// that are in no group form one more. Errors call nodes by name.
-func Across(n int, groups [][]int, name func(node int) string) ([]Pair, error) {
-	links, err := fault.Across(n, groups, name)
-	var pairs []Pair
-	for _, l := range links {
-		pairs = append(pairs, Pair(l))
-	}
-	return pairs, err
 }

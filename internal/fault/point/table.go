@@ -80,18 +80,6 @@ func Sum(tables ...Table) Table {
 	return sum
 }
 
-// Covered returns how many combinations of situation, kind and point have been tried.
-func (t Table) Covered() (n int) {
-	for _, hits := range t {
-		for _, points := range hits {
-			for _, count := range points {
-				n += min(count, 1)
-			}
-		}
-	}
-	return n
-}
-
 // Unhit returns, in order, the points that have been passed, and at which a kind of fault has never crashed a node.
 func (t Table) Unhit(kind string) []string {
 	hits := t[Anywhere][kind]

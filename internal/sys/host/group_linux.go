@@ -2,7 +2,6 @@ package host
 
 import (
 	"sync"
-	"time"
 
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/sys/simulated"
@@ -58,20 +57,6 @@ func OOMKills() *uint64 {
 		return &n
 	}
 	return nil
-}
-
-// Throttled returns how long CPU quotas have stopped the control groups of this process, summed over
-// all processors.
-func Throttled() (sum time.Duration) {
-	for _, g := range groups("cpu") {
-		key, unit := "throttled_usec", time.Microsecond
-		if g.v1 {
-			key, unit = "throttled_time", time.Nanosecond
-		}
-		n, _ := Field(g.dir+"/cpu.stat", key)
-		sum += time.Duration(n) * unit
-	}
-	return sum
 }
 
 // A group is the name and the directory of a control group.

@@ -1,7 +1,7 @@
 // Package private lets an exported type carry a value that only this module can reach.
 //
-// Every exported name is supported forever, and so is each internal type that it exposes. A struct
-// that embeds a [Field] under an unexported alias gains no exported name:
+// Packages such as nemesis need more of a dist.Cluster than its users should see. A struct that
+// embeds a [Field] under an unexported alias gains no exported name:
 //
 //	type injector = private.Field[*fault.Injector]
 //	type Cluster struct{ injector }

@@ -1,4 +1,4 @@
-// Package fileop is the log of a node's file operations, from which package crash builds the
+// Package fileop is the log of a node's file operations, from which package crashstate builds the
 // directories that a crash can leave. The disk's server writes it, and the test process reads it.
 //
 // The node controls the recording through its own file system, by asking for extended attributes

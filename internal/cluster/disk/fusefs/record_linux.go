@@ -33,7 +33,7 @@ type recorder struct {
 	logged tick     // the newest change in the log
 }
 
-// GetXAttr executes the commands of package record.
+// GetXAttr executes the commands of package fileop.
 func (r *recorder) GetXAttr(cancel <-chan struct{}, h *fuse.InHeader, attr string, dest []byte) (uint32, fuse.Status) {
 	var err error
 	switch fileop.Command(attr) {

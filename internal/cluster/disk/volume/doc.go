@@ -19,6 +19,6 @@
 // Where a user may not mount in a namespace, the test process has fusermount3 mount the disk instead
 // (fusermount_linux.go). The whole machine sees that mount, and it has to be removed.
 //
-// This package is linked into every test binary, but package disk only into binaries whose tests
-// use disks. Package disk registers itself by calling [Link].
+// This package is linked into every test binary, but package fusefs only into binaries whose tests
+// use disks. Package fusefs registers itself by calling [Link].
 package volume

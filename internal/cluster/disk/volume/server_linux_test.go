@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/sys/passfd"
 )
 
-// This file replaces the server of package disk, which has its own tests, with a process that logs each
+// This file replaces the server of package fusefs, which has its own tests, with a process that logs each
 // request and replies as a test has told it to. Both happen through files beside the disk's directory.
 
 func init() { Link(serveScript) }

@@ -13,9 +13,6 @@ import (
 
 var errNone error = &Unsupported{Op: "mount a file system", Err: errors.New("not on " + runtime.GOOS), Remedy: platform.Remedy}
 
-// Link does nothing: this system cannot serve disks.
-func Link(func(requests int)) {}
-
 // Try returns an error that says why nodes cannot have their own disks on this system.
 func Try() error { return errNone }
 

@@ -1,5 +1,5 @@
 // Package order forces an order on the exchanges of two concurrent requests. It treats the requests as two threads on one
-// processor: while one runs, the exchanges of the other are held. It knows nothing about tests: package sweep drives it.
+// processor: while one runs, the exchanges of the other are held. It knows nothing about tests: package exchange drives it.
 //
 //	Profile     is what the serial runs have shown: the usual commands, their pace, and the background traffic
 //	Order       says which request begins, and at which exchanges the running one is preempted

@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
-// This file runs two requests through a tap and a scheduler, in fake time. Package sweep tests whole sweeps.
+// This file runs two requests through a tap and a scheduler, in fake time. Package exchange tests whole sweeps.
 
 // The nodes after the two that serve the requests.
 const (

@@ -1,6 +1,6 @@
 // Package tap records the exchanges of a service with its dependencies, recognizes one of them in a later run,
 // and breaks it. It works with any protocol, and best with those that package protocol can split into messages.
-// It knows nothing about tests: package sweep drives it.
+// It knows nothing about tests: package exchange drives it.
 //
 //	Tap        sees the connections of a group, and makes a Recording of each run
 //	Script     has the Turns that some recordings have in common
