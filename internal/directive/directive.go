@@ -22,7 +22,7 @@ type Directive struct {
 
 // A Word is one word of a directive.
 type Word struct {
-	Name     string // requirement.WordNodes, ...
+	Name     string // needs.WordNodes, ...
 	Pos, End token.Pos
 }
 

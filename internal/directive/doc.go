@@ -9,7 +9,7 @@
 // whose tool is dist. After the colon come words, separated by white space, in
 // any order, each at most once:
 //
-//	nodes=N       N decimal, 1 to requirement.MaxNodes, no sign, no leading zero
+//	nodes=N       N decimal, 1 to needs.MaxNodes, no sign, no leading zero
 //	min=N         likewise, and not above nodes
 //	program=NAME  letters, digits, '-' and '_', beginning with a letter or a digit, at most 64
 //	ports=A,B     names as above, beginning with a letter, each once

@@ -41,6 +41,7 @@ type Options struct {
 	With []string
 }
 
+// Environ returns the environment of the go command. Appending to it leaves Env alone.
 func (o *Options) Environ() []string {
 	env := o.Env
 	if env == nil {
@@ -49,6 +50,7 @@ func (o *Options) Environ() []string {
 	return env[:len(env):len(env)]
 }
 
+// Getenv returns a variable of that environment.
 func (o *Options) Getenv(name string) string { return value(o.Environ(), name) }
 
 // An Executable is a program that can be started.
@@ -199,6 +201,7 @@ type Variant struct {
 	Prepare func(ctx context.Context, b *Builder, env *GoEnv, dir string) (inputs []string, err error)
 }
 
+// Fail returns the *engine.Error of a step of the build that the go command has no part in.
 func (b *Builder) Fail(op string, err error) error {
 	return &engine.Error{Failure: diagnostics.Failure{Phase: diagnostics.PhasePrepare, Op: op, Name: b.Program.Name, Err: err}}
 }
@@ -439,7 +442,7 @@ func (b *Builder) BuildError(said []string, err error) error {
 	}}
 }
 
-// CompileError is buildError for the build of the program itself. It blames the sources unless the output
+// CompileError is BuildError for the build of the program itself. It blames the sources unless the output
 // names something that this machine lacks, so an unfamiliar error never skips a test.
 func (b *Builder) CompileError(said []string, err error) error {
 	err = b.BuildError(said, err)

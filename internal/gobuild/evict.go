@@ -18,7 +18,7 @@ import (
 const (
 	maxCacheSize = 4 << 30 // bytes
 
-	// minIdle protects the executables that a process has found or built, and has not pinned yet.
+	// minIdle protects the executables that are in use without a pin, as when the process that has built one passes on only its path.
 	minIdle = time.Hour
 
 	// pinFile is beside an executable. Each process that may start the executable holds a shared lock on it.

@@ -72,7 +72,7 @@ func flagsOf(settings []debug.BuildSetting, coverMode string) Flags {
 	return f
 }
 
-// ResolveFlags moves all flags that change the executable into o.Flags.Args and overlay. GOFLAGS keeps only the other flags,
+// ResolveFlags moves all flags that change the executable into Options.Flags.Args and Overlay. GOFLAGS keeps only the other flags,
 // because the go command would resolve its paths relative to another directory.
 func (b *Builder) ResolveFlags(ctx context.Context) (err error) {
 	variable := value(append(b.Options.Environ(), b.Options.Flags.Env...), "GOFLAGS")

@@ -320,7 +320,7 @@ func (p *Package) copyModule(to string) error {
 	return os.WriteFile(filepath.Join(to, "go.mod"), []byte("module "+p.Module.Path+"\n"), 0o600)
 }
 
-// failpointsError is like buildError, for a problem that keeps a program from having failpoints.
+// failpointsError is like BuildError, for a problem that keeps a program from having failpoints.
 func (b *Builder) failpointsError(said []string, err error) error {
 	err = b.BuildError(said, err)
 	if e, ok := errors.AsType[*engine.Error](err); ok && e.Code == diagnostics.ProgramBuild {

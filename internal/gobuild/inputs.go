@@ -91,7 +91,7 @@ func (b *Builder) Environment(ctx context.Context, but ...string) (*GoEnv, error
 	}
 	modCache := vars["GOMODCACHE"]
 	delete(vars, "GOGCCFLAGS") // derived from the others, and names a temporary directory
-	delete(vars, "GOFLAGS")    // see resolveFlags
+	delete(vars, "GOFLAGS")    // see ResolveFlags
 	for _, name := range but {
 		delete(vars, name)
 	}
@@ -127,6 +127,7 @@ type Package struct {
 	ForTest string
 }
 
+// ListFields is the flag with which go list prints the fields of a [Package] that every build needs.
 const ListFields = "-json=Dir,ImportPath,Name,Standard,DepOnly,Error,Module,Imports,TestGoFiles,DefaultGODEBUG," +
 	"GoFiles,CgoFiles,CFiles,CXXFiles,MFiles,HFiles,FFiles,SFiles,SwigFiles,SwigCXXFiles,SysoFiles,EmbedFiles"
 
@@ -214,6 +215,7 @@ func ListArgs(args []string) []string {
 	return list
 }
 
+// Existing returns the path of a file in dir, or "" if there is no such file.
 func Existing(dir, name string) string {
 	if dir == "" {
 		return ""
@@ -239,6 +241,7 @@ func (p *Package) IsLocal() bool {
 	return p.Module.Main
 }
 
+// IsVendored reports whether the package is in a vendor directory.
 func (p *Package) IsVendored() bool { return strings.Contains(filepath.ToSlash(p.Dir), "/vendor/") }
 
 // SourceFiles returns the names of the files from which the package is built, as go list has them.

@@ -23,6 +23,7 @@ import (
 // InstrumentKey changes with the code that instruments programs.
 var InstrumentKey = sync.OnceValue(func() string { return ModuleKey(preempt.Module()) })
 
+// ModuleKey returns a hash of the files of a module that dist carries as source.
 func ModuleKey(files map[string][]byte) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%s", files)))
 }

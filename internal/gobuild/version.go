@@ -187,7 +187,7 @@ func (b *Builder) versions(ctx context.Context, like string) []string {
 	return []string{"versions of " + module + ": " + strings.Join(all[max(0, len(all)-10):], " ")}
 }
 
-// absent is like buildError, for a version that has nothing to build.
+// absent is like BuildError, for a version that has nothing to build.
 func (b *Builder) absent(said []string, err error) error {
 	err = b.BuildError(said, err)
 	if e, ok := errors.AsType[*engine.Error](err); ok && e.Code == diagnostics.ProgramBuild {

@@ -42,7 +42,7 @@ type Local struct {
 	Terms
 
 	Announce func(reason string) // called with the reason if the request waits for a second; may be nil
-	Stuck    func() bool         // see allowance.Request
+	Stuck    func() bool         // see quota.Request
 }
 
 // Terms are the ways in which a request differs from an ordinary test's request, which has the zero value.

@@ -94,7 +94,7 @@ func (u Unsupported) Error() string {
 // Ordinary describes one run of a test that has no explore.Run.
 type Ordinary struct {
 	Transcript     *transcript.Test
-	Summary        []byte // a summary.Report, as JSON
+	Summary        []byte // a leaselog.Report, as JSON
 	Hangs          bool
 	HasFaults      bool
 	SelectsNothing bool // -run or -skip has left out all its subtests

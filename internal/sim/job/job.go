@@ -114,7 +114,7 @@ type OrdinaryRun struct {
 	HasFaults bool
 
 	Output    []byte // see package transcript
-	Summary   []byte // a summary.Report, as JSON
+	Summary   []byte // a leaselog.Report, as JSON
 	Exit      string // "exit status 2"; "" for the status 0
 	Hang      *Hang  // where it is, if it has not exited
 	Artifacts string // the directory of Report.Files

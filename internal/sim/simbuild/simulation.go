@@ -89,7 +89,7 @@ func (s Simulation) key() []string {
 	return key
 }
 
-// prepare implements variant.prepare.
+// prepare implements gobuild.Variant.Prepare.
 func (s Simulation) prepare(ctx context.Context, b *gobuild.Builder, env *gobuild.GoEnv, dir string) (inputs []string, err error) {
 	b.Options.Flags.Args = goflags.Without(b.Options.Flags.Args, "buildmode")
 	l := &linking{

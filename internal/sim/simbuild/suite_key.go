@@ -48,7 +48,7 @@ func (s *suiteBuild) clearOutdatedKeys(packages []*SuitePackage) {
 // commonKey stands for what all packages depend on. It is "" if no key can be exact.
 func (s *suiteBuild) commonKey() string {
 	b := s.user
-	flags, _ := goflags.Partition(goflags.Without(b.Options.Flags.Args, "overlay")) // flagState has its contents
+	flags, _ := goflags.Partition(goflags.Without(b.Options.Flags.Args, "overlay")) // FlagState has its contents
 	if b.IsOpaque() || goflags.Value(flags, "coverpkg") != "" {                     // what that covers depends on the other packages of the build
 		return ""
 	}

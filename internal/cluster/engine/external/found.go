@@ -25,7 +25,7 @@ type found struct {
 	Inputs stamp.Set
 }
 
-// foundTime is how long a found is used. program.Build removes executables that it has not been
+// foundTime is how long a found is used. gobuild.Build removes executables that it has not been
 // asked for in a day.
 const foundTime = 12 * time.Hour
 
