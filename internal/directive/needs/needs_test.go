@@ -20,9 +20,9 @@ func TestString(t *testing.T) {
 		{requirement.Requirement{Timeout: 2 * time.Minute, Optional: true}, "optional timeout=2m"},
 		{requirement.Requirement{Timeout: 3 * time.Hour}, "timeout=3h"},
 		{requirement.Requirement{Timeout: 3*time.Hour + 5*time.Second}, "timeout=3h0m5s"},
-		{requirement.Requirement{3, 2, "etcd", []string{"a", "b"}, false, true, true, true, 1500 * time.Millisecond, true, false, nil, nil, nil},
+		{requirement.Requirement{Nodes: 3, Min: 2, Program: "etcd", Ports: []string{"a", "b"}, Reuse: true, Shared: true, Optional: true, Timeout: 1500 * time.Millisecond, Simulate: true},
 			"nodes=3 min=2 program=etcd ports=a,b reuse shared optional timeout=1.5s simulate"},
-		{requirement.Requirement{Optional: true, Groups: []requirement.Group{{"broker", 3, 2, "nats", []string{"client"}, false, nil, nil}, {Name: "worker", Nodes: 4, Late: true}}},
+		{requirement.Requirement{Optional: true, Groups: []requirement.Group{{Name: "broker", Nodes: 3, Min: 2, Program: "nats", Ports: []string{"client"}}, {Name: "worker", Nodes: 4, Late: true}}},
 			"nodes=3 min=2 program=nats ports=client group=broker optional; nodes=4 late group=worker"},
 	} {
 		if got := Format(test.r); got != test.want {
