@@ -16,8 +16,6 @@ import (
 type Goal struct {
 	// Tries is the number of trials of a saved plan; 0 for a search.
 	Tries int
-	// Enough, unless it is 0, is the time after which a replay starts no more tries, provided that those so far make a pass.
-	Enough time.Duration
 	// For is how long a search starts new trials, not counting the setup of the first trial, which builds the programs. At least
 	// one trial always runs.
 	For time.Duration
@@ -80,8 +78,7 @@ func (r *series) wantsMore(ctx context.Context) bool {
 	case r.started < max(t.goal.Least, 1):
 		return true
 	case t.goal.Tries > 0:
-		t.EndedEarly = r.started < t.goal.Tries && r.hasEnough()
-		return r.started < t.goal.Tries && !t.EndedEarly
+		return r.started < t.goal.Tries
 	case time.Since(r.began) >= t.goal.For+t.Earliest.Setup:
 		return false
 	case t.Trials() >= giveUpAfter && t.With(judge.Passed)+t.With(judge.Known) == 0:
@@ -91,19 +88,6 @@ func (r *series) wantsMore(ctx context.Context) bool {
 	deadline, ok := ctx.Deadline()
 	t.Hurried = ok && time.Until(deadline) < t.longest()+time.Second
 	return !t.Hurried
-}
-
-// hasEnough reports whether a replay may leave out its remaining tries.
-func (r *series) hasEnough() bool {
-	t := r.tally
-	isLate := t.goal.Enough > 0 && time.Since(r.began) >= t.goal.Enough+t.Earliest.Setup
-	if !isLate || t.Earliest.NewChoices > 1 { // nothing says that the plan has passed with those
-		return false
-	}
-	ended := *t
-	ended.EndedEarly = true
-	verdict, _ := ended.Verdict()
-	return verdict == judge.Passed
 }
 
 // untilSuspect runs trials until one ends the series, or times out under an unknown load. After such a timeout it lets the

@@ -9,13 +9,12 @@ import (
 
 // A Tally sums up the outcomes of a series of trials. Its size does not depend on their number.
 type Tally struct {
-	Earliest   Outcome       // the first trial to end
-	End        *Outcome      // the trial that ended the series, or nil
-	First      *Outcome      // if End is a timeout that recurred when rerun alone: the original trial
-	Hurried    bool          // the series stopped starting trials because its deadline was near
-	EndedEarly bool          // a replay has left out tries; see Goal.Enough
-	Elapsed    time.Duration // in the calls of Stage.Run that have returned
-	Untried    int           // combinations of new choices that a replay has no tries for
+	Earliest Outcome       // the first trial to end
+	End      *Outcome      // the trial that ended the series, or nil
+	First    *Outcome      // if End is a timeout that recurred when rerun alone: the original trial
+	Hurried  bool          // the series stopped starting trials because its deadline was near
+	Elapsed  time.Duration // in the calls of Stage.Run that have returned
+	Untried  int           // combinations of new choices that a replay has no tries for
 
 	goal        Goal
 	unresolved  *Outcome      // a timeout whose rerun was cut off, or nil

@@ -30,7 +30,7 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 		return judge.Unusable, "a trial could not run"
 	case t.unresolved != nil:
 		return judge.Unknown, fmt.Sprintf("incomplete: the trial with DIST_SEED=%d timed out, and its rerun was cut off: raise -timeout\n%s", t.unresolved.Plan.Seed, excerpt.FirstLine(t.unresolved.Failure.Text))
-	case t.Trials() < t.goal.Tries && !t.EndedEarly:
+	case t.Trials() < t.goal.Tries:
 		return judge.Unknown, fmt.Sprintf("incomplete: -timeout left time for only %d of %s: raise it", t.Trials(), plural.Either(t.goal.Tries, "try", "tries"))
 	case t.MayHang():
 		others := "and no trial has passed"

@@ -34,11 +34,6 @@ type Test struct {
 	Verbose bool          // write the events of a simulated failure to a file
 	Keep    bool          // keep the artifacts of new trials that pass
 
-	// FixedDir is where to remember the plans that have passed all their tries. Later replays of those are short, unless Thorough
-	// is set. With "", none is.
-	FixedDir string
-	Thorough bool
-
 	// WantsSimulation says that the test asks for a simulation, whether or not its backend is one.
 	WantsSimulation bool
 	// SkipBy names the setting that skips a plan that the machine cannot execute; "" if such a plan fails.

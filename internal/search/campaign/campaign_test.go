@@ -108,6 +108,21 @@ func TestFailureOfASavedPlanIsNotSavedAgain(t *testing.T) {
 	})
 }
 
+// That a plan has passed before says nothing about today's code, however long its tries take.
+func TestSavedPlanAlwaysGetsAllItsTries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		test := searchIn(t)
+		file := faultplan.File{Plan: planOf(fault.Kill), Tries: 20}
+		if err := file.Write(filepath.Join(test.Corpus.Base, test.Corpus.Dir, "slow.json")); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			_, replays := begin(t, test, realBackend(systemWith(noBug)))
+			want(t, "the replay", []any{replays[0].Verdict, replays[0].Tally.Trials()}, "[passed 20]")
+		}
+	})
+}
+
 func TestZeroBudgetSavesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		test := searchIn(t)

@@ -90,7 +90,7 @@ func (c *Campaign) judgeReplay(ctx context.Context, p *corpus.Entry) Result {
 // gapsOfReplay returns what a replay without a failure had to exercise.
 func gapsOfReplay(r Result) owed.List {
 	p, gaps := r.Plan, r.Tally.Due()
-	if !p.Unshrunk && !r.Tally.EndedEarly { // otherwise some steps may never have fired
+	if !p.Unshrunk { // otherwise some steps may never have fired
 		gaps = gaps.With(r.Tally.MissedSteps(p.Name(), p.Steps)...)
 	}
 	if isFragile := p.IsSimulated() && p.IsRare(); isFragile && r.Verdict == judge.Passed {
@@ -104,7 +104,6 @@ func (c *Campaign) runPlan(ctx context.Context, p *corpus.Entry, known finding.S
 	if r, ok := c.replays.byPath[p.Path]; ok {
 		return r
 	}
-	began := time.Now()
 	r := c.tryPlan(ctx, p, known, c.searcher, c.backend)
 	wasFoundOnReal := p.Failure != "" && !p.IsSimulated()
 	if r.Verdict == judge.Passed && wasFoundOnReal && c.backend.Real != nil { // a simulation cannot show a data race, for example
@@ -112,7 +111,6 @@ func (c *Campaign) runPlan(ctx context.Context, p *corpus.Entry, known finding.S
 		r = c.tryPlan(ctx, p, known, c.real, *c.backend.Real)
 		r.Fingerprints = simulated.Fingerprints
 	}
-	c.noteFixed(r, time.Since(began))
 	if c.replays.byPath == nil {
 		c.replays.byPath = make(map[string]Result)
 	}
@@ -123,7 +121,7 @@ func (c *Campaign) runPlan(ctx context.Context, p *corpus.Entry, known finding.S
 // tryPlan runs the tries of a plan with the searcher of a backend.
 func (c *Campaign) tryPlan(ctx context.Context, p *corpus.Entry, known finding.Set, s *search.Searcher, b Backend) Result {
 	began := time.Now()
-	goal := search.Goal{Tries: p.Tries, MayMiss: len(p.Steps) == 0, Expected: p.Known != "", Enough: c.replayTime(p)}
+	goal := search.Goal{Tries: p.Tries, MayMiss: len(p.Steps) == 0, Expected: p.Known != ""}
 	if p.Known == "" { // one anomaly can have two causes, so another plan's mark must not excuse this plan's failure
 		goal.Own = p.Identity
 		known = slices.DeleteFunc(slices.Clone(known), func(id finding.Identity) bool { return p.Identity.Signature == "" || id.Covers(p.Identity) })

@@ -45,7 +45,6 @@ func (s subject) newRun(b campaign.Backend, plans corpus.Corpus) *run {
 	r.campaign = campaign.New(campaign.Test{
 		Ordinary: s.ordinary, Corpus: plans,
 		Seed: r.seed, For: s.settings.search, Shrink: s.settings.shrink, Keep: s.settings.keep, Verbose: testing.Verbose(),
-		FixedDir: fixedDir(), Thorough: s.wantsAllTries(),
 		WantsSimulation: s.wantsSimulation(), SkipBy: s.settings.skipBy,
 		Observe: r.observe, Interruptible: untilInterrupt,
 	}, b)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -40,20 +39,6 @@ func (s subject) useVariables() {
 	if !s.ordinary || s.settings.search > 0 {
 		unused.Parallel.Use()
 	}
-}
-
-// fixedDir returns campaign.Test.FixedDir.
-func fixedDir() string {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return ""
-	}
-	return filepath.Join(cache, "dist", "fixed")
-}
-
-// wantsAllTries reports whether the user asks for more than a plain go test: a search, no gaps, or certain plans.
-func (s subject) wantsAllTries() bool {
-	return s.settings.search > 0 || s.settings.strict || s.namesSubtests()
 }
 
 // namesSubtests reports whether -run selects among the subtests of the test.

@@ -55,12 +55,7 @@ func (p *Printer) Record(r campaign.Result) {
 func (p *Printer) pass(r campaign.Result) result.Text {
 	t := r.Tally
 	if r.Plan != nil {
-		text := result.Pass("the saved plan has passed "+plural.Either(t.With(judge.Passed), "try", "tries"), "")
-		if t.EndedEarly {
-			work := fmt.Sprintf("the saved plan has passed %d of its %d tries, and all of them in an earlier run", t.With(judge.Passed), t.Tries())
-			text = result.Pass(work, p.Command(r.Plan.Name()).String())
-		}
-		return text
+		return result.Pass("the saved plan has passed "+plural.Either(t.With(judge.Passed), "try", "tries"), "")
 	}
 	work := fmt.Sprintf("%s in %v", p.counts(t), t.Elapsed.Round(100*time.Millisecond)) + circumstances(r)
 	if r.Earlier > 0 {
