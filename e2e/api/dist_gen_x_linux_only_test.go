@@ -23,7 +23,6 @@ func init() {
 			{Name: "TestClientAndPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestClientCommands", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestClientReplay", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},
-			{Name: "TestFaultsOfManager", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestHitsOfProcesses", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestHitsOfConnections", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true},
 			{Name: "TestSeedOfLoss", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"gossip"}}, Faults: true},

@@ -30,7 +30,7 @@ func init() {
 			{Name: "TestEndsForItsDisk", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPartitionWithoutPower", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"any"}}, Faults: true, Disks: true},
 		},
-		Digest: "7bbc2b509a56563e",
+		Digest: "45d4433f23e2b4f1",
 	})
 	runtime.Func("github.com/distkit/dist/e2e/stores.exit", exit)           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/stores.peek", peek)           // undefined? run: go generate

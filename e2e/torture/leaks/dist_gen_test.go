@@ -20,7 +20,7 @@ func init() {
 			{Name: "TestFaults", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"a"}}, Faults: true},
 			{Name: "TestPrograms", Requirement: requirement.Requirement{Nodes: 2, Program: "kv"}},
 		},
-		Digest: "6c127738cdee780a",
+		Digest: "3e6e903becf6e978",
 	})
 	runtime.Func("github.com/distkit/dist/e2e/torture/leaks.double", double) // undefined? run: go generate
 }

@@ -14,12 +14,12 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/clustertest"
 	"github.com/distkit/dist/internal/cluster/control"
 	"github.com/distkit/dist/internal/cluster/dump"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/lifecycle"
+	"github.com/distkit/dist/internal/cluster/node"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/supervisor"
@@ -32,7 +32,7 @@ import (
 
 func init() {
 	distruntime.Func("meet", meet)
-	distruntime.Func("names", func(ctx context.Context, _ string) ([]string, error) { return dist.Self(ctx).Names(), nil })
+	distruntime.Func("names", func(ctx context.Context, _ string) ([]string, error) { return node.Self(ctx).Identity().Names(), nil })
 	distruntime.Func("block", block)
 }
 
@@ -41,12 +41,12 @@ func meet(ctx context.Context, name string) (bool, error) {
 	if name == "" {
 		return false, errors.New("no barrier")
 	}
-	return true, dist.Self(ctx).Barrier(ctx, name)
+	return true, node.Self(ctx).Barrier(ctx, name)
 }
 
 // block emits its argument, and waits until the call is canceled.
 func block(ctx context.Context, v string) (bool, error) {
-	err := dist.Emit(ctx, v)
+	err := node.Emit(ctx, v)
 	if err == nil {
 		<-ctx.Done()
 	}

@@ -65,7 +65,7 @@ func init() {
 			{Name: "TestDoubtfulFailureIsReported", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 			{Name: "TestPairIsTriedWithEachLeader", Requirement: requirement.Requirement{Nodes: 2, Reuse: true}},
 		},
-		Digest: "c15fd6e4cada2e85",
+		Digest: "7e94fafa870ccf4b",
 	})
 }
 

@@ -36,7 +36,7 @@ func init() {
 			{Name: "TestShared2", Requirement: requirement.Requirement{Nodes: 2, Program: "kv", Shared: true}},
 			{Name: "TestDisks", Requirement: requirement.Requirement{Nodes: 2}, Disks: true},
 		},
-		Digest: "f13c2d6a1e8d69b1",
+		Digest: "62813a33c7362705",
 	})
 }
 

@@ -19,6 +19,6 @@ func init() {
 			{Name: "TestOwn2", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}, Faults: true},
 			{Name: "TestOwn3", Requirement: requirement.Requirement{Nodes: 2}, Faults: true},
 		},
-		Digest: "4e904559c088cc1d",
+		Digest: "d81548eceae4b067",
 	})
 }

@@ -14,6 +14,6 @@ func init() {
 		Package: "github.com/distkit/dist/internal/cluster/session/capture_test",
 		Config:  "../../../../distributed.toml",
 		OwnMain: true,
-		Digest:  "d294d1b5a04a558c",
+		Digest:  "ce560e9f103209b5",
 	})
 }
