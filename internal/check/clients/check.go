@@ -146,6 +146,11 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 		d.Within(d.Timeout/4, func() bool {
 			return !slices.ContainsFunc(d.silent(intact), func(node string) bool { return !d.served[node].refused })
 		})
+		timeout = d.rec.Demand(d.t, d.Liveness, func() bool {
+			missing = d.unanswering(intact)
+			return missing == ""
+		})
+		live = timeout == nil
 	}
 	d.stop()
 	d.mu.Lock()
@@ -155,6 +160,9 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 		return nil
 	}
 	details := d.lastErrors() + d.unproven()
+	if d.unserved(intact) == "" {
+		details += "\n  other nodes serve; if a follower holds requests instead of refusing them, pass workload.AnyNode"
+	}
 	if _, ok := d.firstWrite(); !ok {
 		timeout.Unserved, details = true, details+d.lastWords()
 	}
@@ -168,7 +176,23 @@ func (d *Driver) silent(nodes []*dist.Node) []string {
 	return slices.DeleteFunc(idle, func(node string) bool { return !d.reached[node] })
 }
 
-// excuseSilent logs the silent nodes, and records an excuse for each. They may be former leaders, or deadlocked. d.mu is held.
+// unanswering says which of the given nodes have served before, but have neither served nor refused a request in this phase; "" if
+// there are none. A node that has exited is judged for that instead. d.mu is held.
+func (d *Driver) unanswering(nodes []*dist.Node) string {
+	if d.AnyNode {
+		return ""
+	}
+	hung := slices.DeleteFunc(d.silent(nodes), func(node string) bool {
+		s := d.served[node]
+		return s.wrote || s.failure == errDown.Error() || allAnswers([]string{s.failure})
+	})
+	if len(hung) == 0 {
+		return ""
+	}
+	return "no request was served or refused by " + strings.Join(hung, ", ")
+}
+
+// excuseSilent logs the silent nodes, and records an excuse for each. They may be former leaders. d.mu is held.
 func (d *Driver) excuseSilent(nodes []*dist.Node) {
 	d.t.Helper()
 	for _, node := range d.silent(nodes) {

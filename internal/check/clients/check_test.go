@@ -2,7 +2,9 @@ package clients_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -151,6 +153,33 @@ func TestLiveness(t *testing.T) {
 			t.Error("a hang counts as a refusal")
 		}
 	})
+	for name, test := range map[string]struct {
+		after   func(context.Context) error // how node-2 answers after healing
+		anyNode bool
+		kind    finding.Kind
+	}{
+		"a node hangs for good":        {after: await, kind: finding.Timeout},
+		"a node drops its connections": {after: func(context.Context) error { return io.EOF }, kind: finding.Timeout},
+		"a node returns errors":        {after: func(context.Context) error { return errors.New("not the leader") }, kind: passes},
+		"a follower may hold requests": {after: await, anyNode: true, kind: passes},
+	} {
+		simulate(t, c, name, func(t *testing.T, s *system) {
+			s.options.AnyNode = test.anyNode
+			s.answer = func(ctx context.Context, r request) error {
+				if silentNode(r) {
+					return test.after(ctx)
+				}
+				return nil
+			}
+			s.run()
+			if test.kind == passes {
+				s.tb.want(passes, "")
+				s.wantExcuses(excuse.SilentNode.Name + " node-2")
+			} else {
+				s.tb.want(test.kind, "no request was served or refused by node-2 within 10s")
+			}
+		})
+	}
 	for recovery, kind := range map[time.Duration]finding.Kind{liveness - time.Second: passes, liveness + time.Second: finding.Timeout} {
 		simulate(t, c, fmt.Sprint("recovery takes ", recovery), func(t *testing.T, s *system) {
 			back := time.Now().Add(3*time.Second + recovery)

@@ -133,6 +133,7 @@ type Options struct {
 	Timeout   time.Duration
 	Liveness  time.Duration
 	EveryNode bool
+	AnyNode   bool
 	NoRestart bool
 	Seed      uint64
 	ValueSize int // the limit of workload.ValueSizes, in bytes; 0 without it
