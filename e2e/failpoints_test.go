@@ -34,5 +34,5 @@ func TestFailpointsOfAnother(t *testing.T) {
 	}
 	world(e2e.Programs, "-test.run=^TestFailpoint(Left|Gone|Schedule)$", "-test.v").Check(t, 0,
 		`(?s)FailpointLeft.*: reused node-1 .*FailpointGone.*: reused node-1 `)
-	world(e2e.Programs, "-test.run=^TestFailpointCrash$").Check(t, 1, `it panicked between calls: a crash of its own`)
+	world(e2e.Programs, "-test.run=^TestFailpointCrash$").Check(t, 1, `it panicked: a crash of its own`)
 }

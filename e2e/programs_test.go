@@ -73,7 +73,7 @@ func TestPrograms(t *testing.T) {
 			`before the first round: set failpoint beforeSett of node-1: there is no such failpoint`}},
 		{name: "failpoints, ports", args: []string{"-test.run=^TestFailpoint(Left|Gone|Errors)$"}, env: "DIST_NETWORK_ADDRESSES=ports"},
 		{name: "crash in spite of a failpoint", args: []string{"-test.run=^TestFailpointCrash$"}, status: 1,
-			want: []string{`DIST-NODE-EXIT-UNNOTICED`, `it panicked between calls: a crash of its own`}},
+			want: []string{`DIST-NODE-EXIT-UNNOTICED`, `it panicked: a crash of its own`}},
 		{name: "upgrades", args: []string{"-test.run=Upgrade[12]|UpgradeKept|UpgradeTakenBack", "-test.v"},
 			want: []string{`node-2 restarted as kv2 in`, `(?s)Upgrade1.*(kv-\S+): started.*Upgrade2.*kv-\S+: reused`, `(?s)UpgradeKept1.*kept-\S+: started.*UpgradeKept2.*kept-\S+: reused`}},
 		{name: "what cannot be upgraded", args: []string{"-test.run=UpgradeErrors"}, status: 1,

@@ -49,9 +49,6 @@ func TestExits(t *testing.T) {
 			}
 		}
 	}
-	for _, way := range ways[1:] { // Require retries a program that has not panicked
-		cells[cell{Moment: "start", Way: way, Program: asProgram}] = excuse.RetriedStart.Line(1)
-	}
 	maps.Copy(cells, map[cell]string{
 		{Moment: "action", Way: "return"}: clean, // the process lives on
 

@@ -222,7 +222,7 @@ func TestExcuses(t *testing.T) {
 		excuse.ExpectedExit:      {ends("ExpectExit", "status 0"), ends("ExpectExit", "panic")},
 		excuse.Finished:          {cell{Moment: "job", Way: "0", Program: "job"}, cell{Moment: "job", Way: "1", Program: "job"}},
 		excuse.UncleanStop:       {ends("stop", "fatal"), ends("stop", "panic")},
-		excuse.RetriedStart:      {ends("start", "fatal"), ends("start", "panic")},
+		excuse.RetriedStart:      {ends("start", "port in use"), ends("start", "fatal")},
 		excuse.Deprived:          {cell{Moment: "outage", Way: "fatal", Plan: killDatabase}, cell{Moment: "outage", Way: "runtime error", Plan: killDatabase}},
 		excuse.StartInAction:     {ends("upgrade", "fatal"), ends("upgrade", "panic")},
 		excuse.DamagedMajority:   {damaged, intact},

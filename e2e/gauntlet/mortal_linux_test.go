@@ -115,6 +115,8 @@ func (c cell) end() error {
 		_ = os.Args[len(os.Args)]
 	case "fatal":
 		log.Fatal("fatal: corrupt index")
+	case "port in use":
+		log.Fatal("listen tcp 127.0.0.1:9: bind: address already in use")
 	case "recovered":
 		fmt.Printf("panic: bad request\n\n%s", debug.Stack())
 		log.Fatal("removed from the cluster")

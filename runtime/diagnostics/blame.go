@@ -7,7 +7,31 @@ import (
 
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/text/lazy"
 )
+
+// assess says what the system under test has to do with a failure.
+func assess(f *Failure, code Code, log *logTail) blame.Assessment {
+	b := assignBlame(f, code, log)
+	unexplained := f.Exit != nil && slices.Contains(plainExits, code) && !lacksSupport(f.Exit, log)
+	return blame.Assessment{Blame: b, Origin: findOrigin(f, code, log), Broken: b == blame.Crash || b == blame.Build || unexplained}
+}
+
+// plainExits are the codes of an exit whose log names no error of the operating system.
+var plainExits = []Code{NodeExitEarly, NodeExit, NodeSignal, NodeServe, NodeTestMain}
+
+// lacksSupport reports whether an exit shows that the machine lacks a command, a library, a CPU feature or a system call.
+func lacksSupport(exit *Exit, log *logTail) bool {
+	const cannotExecute, notFound = 126, 127 // from a shell, or from the dynamic loader
+	p, _ := stack.ParsePanic(log.cause.Message)
+	return exit.Code == cannotExecute || exit.Code == notFound ||
+		exit.Signal == "illegal instruction" || exit.Signal == "bad system call" || p.Signal == "SIGILL" || p.Signal == "SIGSYS" ||
+		slices.ContainsFunc(log.lines, missingLibrary().MatchString)
+}
+
+// missingLibrary matches the errors of the dynamic loader, Python, Java, Node.js and Ruby.
+var missingLibrary = lazy.Regexp(`GLIBC\w*_[\d.]+' not found|ModuleNotFoundError|ImportError|ClassNotFoundException|NoClassDefFoundError` +
+	`|UnsupportedClassVersionError|MODULE_NOT_FOUND|\(LoadError\)`)
 
 // assignBlame decides whether a failure with this code counts against the system under test.
 func assignBlame(f *Failure, code Code, log *logTail) blame.Blame {

@@ -60,7 +60,7 @@ func TestExit(t *testing.T) {
 		{"runs tests", "", []string{"-test.run=^TestNone$"}, Failure{Phase: PhaseHandshake, Node: "node-1"}, BootstrapTestMain, "node-1 ran the tests instead of becoming a node (exit status 0)"},
 		{"in use", "exit", nil, Failure{Phase: PhaseCall}, NodeExit, "without a panic: os.Exit, log.Fatal, or main returned; its last message: no license found"},
 		{"panic in use", "panic", nil, Failure{Phase: PhaseCall}, NodePanic, "boom"},
-		{"unnoticed", "exit", nil, Failure{Phase: PhaseStop}, NodeExitUnnoticed, "between calls"},
+		{"unnoticed", "exit", nil, Failure{Phase: PhaseStop}, NodeExitUnnoticed, "on its own"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -75,7 +75,7 @@ func Diagnose(f Failure) *Diagnosis {
 		Skip:       r.skip,
 		Phase:      f.Phase,
 		Err:        f.Err,
-		assessment: private.Wrap(blame.Assessment{Blame: assignBlame(&f, r.code, log), Origin: findOrigin(&f, r.code, log)}),
+		assessment: private.Wrap(assess(&f, r.code, log)),
 	}
 	if f.Exit != nil {
 		d.Signature = log.signature(f.Exit)

@@ -320,7 +320,6 @@ var table = sync.OnceValue(func() []*row {
 				"look for os.Exit, log.Fatal and system calls in init functions and package variable initializers, in the tests and in the packages they import{if-not-program}",
 				"run just the initialization code, without dist: go test -run '^$' .{if-not-program}",
 			),
-			retry: 100 * time.Millisecond,
 		}, {
 			code:     NodeInitPanic,
 			title:    "package initialization panicked on a node",
@@ -430,7 +429,6 @@ var table = sync.OnceValue(func() []*row {
 				{"darwin", "check Console.app under Crash Reports, and: log show --last 5m --predicate 'eventMessage contains \"kill\"'"},
 				{"", "for a crash in cgo code, get a traceback: GOTRACEBACK=crash go test ./..."},
 			},
-			retry: time.Second,
 		}, {
 			code:     NodePodGone,
 			title:    "a node's pod is gone",
@@ -483,7 +481,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "an HTTP handler panicked",
 			problem:  "an HTTP handler of {node} panicked",
 			causes:   []string{"{err}", "the handler hit a runtime error"},
-			explain:  "net/http recovered a runtime error of a handler, such as a nil dereference, and logged it. The node kept running. Such a panic fails a search or explore.Exchanges, even if the client's retry succeeded. Deliberate panics and http.ErrAbortHandler do not fail them.",
+			explain:  "net/http recovered a runtime error of a handler, such as a nil dereference, and logged it. The node kept running. Such a panic fails the test, even if the client's retry succeeded. Deliberate panics and http.ErrAbortHandler do not.",
 			evidence: "the panic and its stack, in the node's log",
 			remedies: always("read the first function in the evidence: it may use the result of a call without checking the error"),
 		}, {
@@ -541,10 +539,10 @@ var table = sync.OnceValue(func() []*row {
 			),
 		}, {
 			code:     NodeExitUnnoticed,
-			title:    "a node exited without the test noticing",
+			title:    "a node exited, and the test had not asked for that",
 			problem:  "{node} had exited ({exit}) before the test ended",
-			causes:   []string{"it panicked between calls: {panic}", "its served function returned an error: {served}", "it crashed between calls: {crash}", "it exited between calls; its last message: {lastlog}", "it exited between calls, and the test did not notice"},
-			explain:  "A node exited on its own during the test, and the test did not use it again. dist reports this because the test proved less than it appears to: it ran with fewer nodes than it asked for. If the test called Node.Restart, the node is running again, but the earlier exit is still reported.",
+			causes:   []string{"it panicked: {panic}", "its served function returned an error: {served}", "it crashed: {crash}", "it exited on its own; its last message: {lastlog}", "it exited on its own"},
+			explain:  "A node exited on its own during the test, and the test did not wait for that. It makes no difference whether a call returned the exit as an error: a test that expects an error would otherwise pass whatever the node died of. If the test called Node.Restart, the node is running again, but the earlier exit is still reported.",
 			evidence: "exit status or signal, the last lines of the node's log, whether the node was restarted",
 			remedies: always(
 				"if the node is supposed to exit, stop it from the test (Node.Stop, Node.Kill), or wait for it to exit (Node.Wait)",
@@ -1123,7 +1121,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "the program did not stop when it was asked to",
 			problem:  "{node} did not stop and was killed",
 			causes:   []string{"program {name} did not exit within {limit} of its stop signal", "the program did not exit in time after its stop signal"},
-			explain:  "dist stops a program with the signal set by `stop.signal` in [program.NAME]. If the program is still running after the `stop.grace` period, dist kills it.",
+			explain:  "dist stops a program with the signal set by `stop.signal` in [program.NAME]. If the program is still running after the `stop.grace` period, dist kills it. That fails a test that has called Node.Stop.",
 			evidence: "the last lines of the program's log",
 			remedies: always("check the log for what the program is waiting on", "allow more time: stop = { grace = \"{longer}\" } in [program.{name}]", "use a signal that the program handles: stop = { signal = \"SIGINT\" }"),
 		},

@@ -62,8 +62,11 @@ func TestOptionalDoesNotHideCrashes(t *testing.T) {
 		{"segfault below a shell", exited(139, "", ""), false},
 		{"compile error", diagnostics.Failure{Code: diagnostics.ProgramBuild, Err: blame.BuildError{Err: errors.New("undefined: x")}}, false},
 		{"no go command", diagnostics.Failure{Code: diagnostics.ProgramBuild, Err: exec.ErrNotFound}, true},
-		{"orderly exit", exited(1, "", "fatal error: no GPU"), true},
-		{"killed", exited(-1, "killed", ""), true},
+		{"orderly exit", exited(1, "", "the schema was read before it was written"), false},
+		{"killed", exited(-1, "killed", ""), false},
+		{"port in use", exited(1, "", "listen tcp :80: bind: address already in use"), true},
+		{"no such command", exited(127, "", "sh: 1: redis-server: not found"), true},
+		{"no such library", exited(1, "", "ModuleNotFoundError: No module named 'flask'"), true},
 		{"old processor", exited(-1, "illegal instruction", ""), true},
 		{"panic for a stranger", stranger, true},
 	} {

@@ -75,10 +75,10 @@ func whatIs(err error) *diagnostics.Diagnosis {
 	return diagnostics.Diagnose(clustererr.Of(err, diagnostics.Failure{}))
 }
 
-// isBroken reports whether a start has failed because the system under test crashes or does not compile.
+// isBroken reports whether a start has failed because the system under test exits, crashes or does not compile.
 // It measures the machine, which may be the cause of a crash.
 func isBroken(err error) bool {
-	return blame.Of(whatIs(err)).Broken() && blame.Of(clustererr.Diagnose(clustererr.Of(err, diagnostics.Failure{}))).Broken()
+	return blame.IsBroken(whatIs(err)) && blame.IsBroken(clustererr.Diagnose(clustererr.Of(err, diagnostics.Failure{})))
 }
 
 func joinPauses(tried []Try) string {

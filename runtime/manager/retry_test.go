@@ -19,7 +19,8 @@ import (
 // nodes really fail so is in the other tests.
 func TestBuild(t *testing.T) {
 	failure := func(f diagnostics.Failure) error { return &engine.Error{Failure: f} }
-	passes := failure(diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: 7}})
+	exits := failure(diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: 7}})
+	passes := failure(diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: 7}, Log: []string{"listen tcp :80: bind: address already in use"}})
 	stays := failure(diagnostics.Failure{Phase: diagnostics.PhasePrepare, Path: "/d", Err: syscall.ENOSPC})
 	crash := failure(diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: -1, Signal: "segmentation fault"}})
 	type outcome struct {
@@ -39,8 +40,9 @@ func TestBuild(t *testing.T) {
 		{name: "a cause that can pass", tries: []outcome{{passes, 1}, {passes, 4}}, sizes: []int{4, 4, 4}, tried: 2},
 		{name: "a cause that cannot", tries: []outcome{{stays, 4}}, sizes: []int{4}, code: diagnostics.DirFull},
 		{name: "a crash has no fallback", min: 2, tries: []outcome{{crash, 1}}, sizes: []int{4}, code: diagnostics.NodeSignal},
-		{name: "too often", tries: slices.Repeat([]outcome{{passes, 1}}, 9), sizes: []int{4, 4, 4}, code: diagnostics.NodeExitEarly, tried: 2},
-		{name: "never", set: func(c *config.Config) { c.Fallback.Retries = 0 }, tries: []outcome{{passes, 1}}, sizes: []int{4}, code: diagnostics.NodeExitEarly},
+		{name: "nor has an exit that does not point to the machine", min: 2, tries: []outcome{{exits, 1}}, sizes: []int{4}, code: diagnostics.NodeExitEarly},
+		{name: "too often", tries: slices.Repeat([]outcome{{passes, 1}}, 9), sizes: []int{4, 4, 4}, code: diagnostics.AddrInUse, tried: 2},
+		{name: "never", set: func(c *config.Config) { c.Fallback.Retries = 0 }, tries: []outcome{{passes, 1}}, sizes: []int{4}, code: diagnostics.AddrInUse},
 		{name: "first one cause, then another", tries: []outcome{{passes, 1}, {stays, 1}}, sizes: []int{4, 4}, code: diagnostics.DirFull, tried: 1},
 		{name: "reduced, when nothing else helps", min: 2, tries: []outcome{{passes, 1}, {passes, 1}, {passes, 1}}, sizes: []int{4, 4, 4, 3}, tried: 2},
 		{name: "reduced at once, if a retry cannot help", min: 2, tries: []outcome{{stays, 2}}, sizes: []int{4, 2}},
@@ -77,7 +79,7 @@ func TestBuild(t *testing.T) {
 				t.Errorf("reason %q", reason)
 			}
 			for _, try := range tried {
-				if !strings.Contains(try.String(), "[DIST-NODE-EXIT-EARLY], retried after ") || try.Pause < whatIs(passes).RetryAfter {
+				if !strings.Contains(try.String(), "[DIST-ADDR-IN-USE], retried after ") || try.Pause < whatIs(passes).RetryAfter {
 					t.Errorf("told: %v", try)
 				}
 			}

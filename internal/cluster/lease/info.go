@@ -78,6 +78,7 @@ type Problem struct {
 	Node      string
 	Diagnosis *diagnostics.Diagnosis `cbor:"-"`
 	Fails     bool                   // it fails the test; otherwise it is only logged
+	Noticed   bool                   // the test has already got an error about it
 	Stacks    string                 // of the goroutines that did not stop
 }
 

@@ -57,8 +57,6 @@ type Terms struct {
 	Preemptible bool
 	// AllRaces asks for every data race of a node to be reported, because the first may be a known one.
 	AllRaces bool
-	// Recovered asks for the logs to be searched for panics that net/http has recovered. It needs a disposable cluster.
-	Recovered bool
 	// FinishBuilds lets the build for a RestartAs outlast its context. The timeout of an action must neither
 	// hide a build error nor prevent every build.
 	FinishBuilds bool

@@ -36,8 +36,8 @@ type Witness interface {
 	// Unexpected reports whether a node is down after a crash that the test has not accepted so far.
 	Unexpected(Ending) bool
 	// Report returns the problems to report to the test for an exit, except those that Review will return. It is called for
-	// each exit of a lease when the lease ends, and for each process that the cluster itself stops. If the terms ask for them,
-	// it also gets the panics that net/http has recovered.
+	// each exit of a lease when the lease ends, and for each process that the cluster itself stops. It also gets the
+	// panics that net/http has recovered.
 	Report(Ending) []Problem
 	// Review returns the remaining problems to report to the test. It is called at the end of the lease, and again when the
 	// cluster has stopped.

@@ -148,7 +148,7 @@ func explain(_ context.Context, o *operation, c *supervisor.Control) error {
 }
 
 func stop(ctx context.Context, o *operation, c *supervisor.Control) error {
-	return o.stop(ctx, c, "stopped by the test")
+	return o.stop(ctx, c, supervisor.StoppedByTest)
 }
 
 func (o *operation) stop(ctx context.Context, c *supervisor.Control, why string) error {

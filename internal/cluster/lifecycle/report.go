@@ -83,8 +83,10 @@ func (c *Cluster) retire(ctx context.Context, told map[*supervisor.Process]bool)
 	wg.Wait()
 }
 
-// review adds to a report the exits and races of a node since a mark. t.mu is held.
+// review adds to a report the exits, recovered panics and races of a node since a mark, and marks its whole log as reviewed.
+// t.mu is held.
 func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
+	n.reviewed.Store(engine.LogSize(n.supervisor.LogFile()))
 	races := n.newRaces(since.log) // they are charged to this lease even if the process serves another
 	processes := since.cursor.Processes()
 	for i, p := range processes {
@@ -100,10 +102,8 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 		end.Raced, end.Restarted = races != nil && e.Status.Code == nodeproto.ExitRace, i < len(processes)-1
 		r.Problems = append(r.Problems, t.witness.Report(end)...)
 	}
-	if n.Request.Recovered {
-		for _, end := range n.recoveredPanics(processes, t.holder) {
-			r.Problems = append(r.Problems, t.witness.Report(end)...)
-		}
+	for _, end := range n.recoveredPanics(processes, since.log, t.holder) {
+		r.Problems = append(r.Problems, t.witness.Report(end)...)
 	}
 	for _, race := range races {
 		for i, line := range race {
@@ -126,13 +126,11 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 // maxRaces limits how many race reports of one node are read. Each of the node's processes may repeat the same races.
 const maxRaces = 200
 
-// newRaces returns the race detector's reports after an offset in the node's log, and marks the whole log
-// as reviewed.
+// newRaces returns the race detector's reports after an offset in the node's log.
 func (n *node) newRaces(from int64) [][]string {
 	if !n.Request.Flags.Has("-race") {
 		return nil
 	}
-	n.reviewed.Store(engine.LogSize(n.supervisor.LogFile()))
 	if n.Request.AllRaces {
 		return n.raceReports(from, maxRaces)
 	}

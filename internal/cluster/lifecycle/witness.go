@@ -37,15 +37,20 @@ func (n *node) ending(e *supervisor.Exit, h supervisor.Holder) lease.Ending {
 	return end
 }
 
-// recoveredPanics describes the panics that net/http has recovered in some consecutive processes of a node.
-func (n *node) recoveredPanics(processes []*supervisor.Process, h supervisor.Holder) (all []lease.Ending) {
+// recoveredPanics describes the panics that net/http has recovered in some consecutive processes of a node. Earlier
+// leases have answered for the bytes of its log before the offset reviewed.
+func (n *node) recoveredPanics(processes []*supervisor.Process, reviewed int64, h supervisor.Holder) (all []lease.Ending) {
 	for i, p := range processes {
 		file := p.Node.LogFile()
 		to := engine.LogSize(file)
 		if i+1 < len(processes) && processes[i+1].Node.LogFile() == file {
 			to = processes[i+1].Node.LogFrom()
 		}
-		for _, found := range recovered.Find(file, p.Node.LogFrom(), to) {
+		from := p.Node.LogFrom()
+		if i == 0 { // the only one that can have served another lease
+			from = max(from, reviewed)
+		}
+		for _, found := range recovered.Find(file, from, to) {
 			end := lease.Ending{Facts: found.Facts, Cluster: n.cluster, Node: n.Name}
 			if e := p.Exit(); e == nil && n.supervisor.DiskFailed(p) || e != nil && e.DiskFault != "" {
 				end.Cause = exit.DiskFault

@@ -43,7 +43,7 @@ func (s *Session) outletOf(sc *scope.Scope) *outlet {
 	o := &outlet{
 		leases: &s.stalls.trials, ask: s.stalls.askAsTrial,
 		terms: lease.Terms{
-			Disposable: true, Preemptible: true, AllRaces: true, Recovered: true, FinishBuilds: true, MayMiss: sc.MayMiss, Search: path.Dir(sc.Name),
+			Disposable: true, Preemptible: true, AllRaces: true, FinishBuilds: true, MayMiss: sc.MayMiss, Search: path.Dir(sc.Name),
 			Witness: Witness.Get(sc), Sinks: new(lease.Sinks), Sometimes: sc.Tally.Sometimes,
 		},
 	}

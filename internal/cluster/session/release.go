@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/standby"
+	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // Dir returns the directory of the package under test.
@@ -70,6 +71,11 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	}
 	reported := failing
 	for _, p := range foldProblems(r.Problems) {
+		sweepHasReported := h.FailedInSweep.Load() && p.Diagnosis.Code == diagnostics.NodeHandlerPanic
+		if failing && p.Noticed || sweepHasReported { // so the test has most likely printed all of it
+			logf("dist: %s", p.Diagnosis.Line(p.Node))
+			continue
+		}
 		if p.Fails && !reported {
 			reported = true
 			report.Fails(h.Test(), []events.Event{{Text: p.Diagnosis.Line(p.Node), Outcome: events.Failed}})

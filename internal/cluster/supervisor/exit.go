@@ -33,6 +33,9 @@ func (e *Exit) Cause() string {
 	return crashlog.Find(e.Log).Message
 }
 
+// StoppedByTest is the Evidence.Why of a process on which the test has called Node.Stop.
+const StoppedByTest = "stopped by the test"
+
 // Facts returns the facts that the judge can get from the exit alone. The cluster and the test's witness supply the rest.
 func (e *Exit) Facts() exit.Facts {
 	f := exit.Facts{Cause: exit.Requested}
@@ -47,6 +50,7 @@ func (e *Exit) Facts() exit.Facts {
 		f.Cause = exit.CrashedStopping
 	case e.Verdict == Overdue && !e.Shutdown.Discarded: // discarding leaves a node hardly any time
 		f.Cause = exit.UncleanStop
+		f.IgnoredStop = e.Why == StoppedByTest && e.Program != "" && !e.Shutdown.Interrupted
 	case e.Request == StopRequest && e.Status.Code > 0 && !isSignal(e.Status.Code):
 		f.Cause = exit.UncleanStop
 	}
@@ -74,7 +78,7 @@ type Holder struct {
 	Test string // "TestFailover"
 }
 
-// Failure describes the exit to a holder that has not seen it. finished says that the program may be
+// Failure describes the exit to a holder that has not asked for it. finished says that the program may be
 // done with its work. The result is nil if there is nothing to tell.
 func (e *Exit) Failure(h Holder, finished bool) *diagnostics.Failure {
 	f := &diagnostics.Failure{Node: e.Node, PID: e.PID, Exit: new(e.Status), Log: e.Log, Details: slices.Clone(e.History)}

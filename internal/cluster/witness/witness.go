@@ -31,8 +31,9 @@ type Basic struct {
 
 // knowledge is what a test has learned of an exit, and done about it.
 type knowledge struct {
-	awaited, noticed bool   // see exit.Facts
-	stopped          string // why the test stopped the node after the exit; "" if it has not
+	awaited bool   // see exit.Facts
+	noticed bool   // the error of a call, a fault or a health check has told the test of it
+	stopped string // why the test stopped the node after the exit; "" if it has not
 }
 
 // learn updates the knowledge of the exit of p. It does nothing if p is nil or running.
@@ -108,7 +109,7 @@ func (w *Basic) StoppedAfterExit(p *supervisor.Process) bool {
 // facts adds what the test knows to the cluster's facts.
 func (w *Basic) facts(e lease.Ending) exit.Facts {
 	f, k := e.Facts, w.knowledgeOf(e.Exit)
-	f.Awaited, f.Noticed, f.Shared = k.awaited, k.noticed, w.Shared
+	f.Awaited, f.Shared = k.awaited, w.Shared
 	return f
 }
 
@@ -124,17 +125,25 @@ func (w *Basic) Report(e lease.Ending) []lease.Problem {
 	if e.Raced || w.Rules.Expected(f) {
 		return nil
 	}
-	var afterwards []string
-	if why := w.knowledgeOf(e.Exit).stopped; why != "" {
-		afterwards = []string{"afterwards it was " + why}
-	} else if e.Restarted && e.Exit.Request == supervisor.NoRequest {
-		afterwards = []string{"it was started again afterwards"}
+	fails := w.Rules.Judge(f).Fails
+	if e.Recovered && !fails {
+		return nil
 	}
-	d := e.Diagnose(w.Rules.Finished(f), afterwards...)
+	var details []string
+	k := w.knowledgeOf(e.Exit)
+	if k.noticed {
+		details = append(details, "the test got this exit as an error, and may have taken it for another")
+	}
+	if k.stopped != "" {
+		details = append(details, "afterwards it was "+k.stopped)
+	} else if e.Restarted && e.Exit.Request == supervisor.NoRequest {
+		details = append(details, "it was started again afterwards")
+	}
+	d := e.Diagnose(w.Rules.Finished(f), details...)
 	if d == nil {
 		return nil
 	}
-	return []lease.Problem{{Node: e.Node, Diagnosis: d, Fails: w.Rules.Judge(f).Fails}}
+	return []lease.Problem{{Node: e.Node, Diagnosis: d, Fails: fails, Noticed: k.noticed}}
 }
 
 // Spawned implements [lease.Witness].

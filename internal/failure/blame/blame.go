@@ -24,10 +24,6 @@ const (
 	Build Blame = "build"
 )
 
-// Broken reports whether the system would fail on any machine, in which case no fallback may hide the failure. A plain Exit
-// does not count, because a correct server also exits if the machine lacks something.
-func (b Blame) Broken() bool { return b == Crash || b == Build }
-
 // A BuildError is an error of the go command whose diagnosis gets the blame Build.
 type BuildError struct{ Err error }
 
@@ -39,10 +35,15 @@ func (e BuildError) Unwrap() error { return e.Err }
 type Assessment struct {
 	Blame  Blame  `json:"blame,omitempty"`
 	Origin Origin `json:"origin,omitzero"`
+	// Broken says that nothing points to the machine, so that no fallback may hide the failure.
+	Broken bool `json:"broken,omitempty"`
 }
 
 // Of returns the blame of a *diagnostics.Diagnosis.
 func Of(diagnosis private.Holder[Assessment]) Blame { return private.Get(diagnosis).Blame }
+
+// IsBroken returns Assessment.Broken of a *diagnostics.Diagnosis.
+func IsBroken(diagnosis private.Holder[Assessment]) bool { return private.Get(diagnosis).Broken }
 
 // OverLimit is the line that dist appends to the log of a container that has a memory limit, when the
 // OOM killer has killed it.

@@ -15,8 +15,9 @@ type Facts struct {
 	HasPorts  bool // its group declares ports
 	Panicked  bool // it died of a panic, a fatal error of its runtime, or a signal such as SIGSEGV
 
+	IgnoredStop bool // the test called Node.Stop, and the program had to be killed after its grace period
+
 	Awaited  bool // the test called Node.Wait or explore.ExpectExit in time
-	Noticed  bool // the error of a call, a fault or a health check told the test of the exit
 	Shared   bool // other tests may be using the node
 	Reported bool // the test has already failed for it
 

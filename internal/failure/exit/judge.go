@@ -4,23 +4,20 @@ import "github.com/distkit/dist/internal/failure/excuse"
 
 // Rules are what differs between the kinds of test.
 type Rules struct {
-	JobsMayFinish    bool // a program without ports may exit with status 0
-	ServersMayFinish bool // so may a program with ports
-	WaitExcuses      bool // the test accepts an exit by waiting for it
-	NoticeExcuses    bool // or merely by getting an error that tells of it
-	PanicsFail       bool // a panic fails the test even if it was expected, or came during setup or teardown
-	RecoveredFail    bool // a runtime error fails the test even if net/http has recovered it
-	OutagesExcuse    bool // a node may give up when it loses a dependency
+	JobsMayFinish bool // a program without ports may exit with status 0
+	WaitExcuses   bool // the test accepts an exit by waiting for it
+	PanicsFail    bool // a panic fails the test even if it was expected, or came during setup or teardown
+	OutagesExcuse bool // a node may give up when it loses a dependency
 }
 
 // The rules of each kind of test. docs/reference/tests.md#exits describes them to users.
 var (
-	// Ordinary tests have a script, so their own code judges the errors that it gets.
-	Ordinary = Rules{JobsMayFinish: true, ServersMayFinish: true, WaitExcuses: true, NoticeExcuses: true}
-	// Trial is for explore.Run, where faults make errors normal, and so an error must not hide a crash.
-	Trial = Rules{JobsMayFinish: true, WaitExcuses: true, PanicsFail: true, RecoveredFail: true, OutagesExcuse: true}
+	// Ordinary tests have a script, so they can ask for any exit.
+	Ordinary = Rules{JobsMayFinish: true, WaitExcuses: true}
+	// Trial is for explore.Run, whose faults are random, so that a test cannot know why an awaited node has panicked.
+	Trial = Rules{JobsMayFinish: true, WaitExcuses: true, PanicsFail: true, OutagesExcuse: true}
 	// Sweep is for explore.Exchanges, which needs every node of its group to keep running.
-	Sweep = Rules{PanicsFail: true, RecoveredFail: true, OutagesExcuse: true}
+	Sweep = Rules{PanicsFail: true, OutagesExcuse: true}
 )
 
 // A Verdict is the judgment on an exit. It is zero for an exit that dist has caused, which needs no excuse.
@@ -36,7 +33,7 @@ func (r Rules) Judge(f Facts) Verdict {
 		return Verdict{Fails: true}
 	case f.Cause == Requested, f.Cause == Injected:
 		return Verdict{}
-	case f.Recovered && !(f.Defect && r.RecoveredFail): // a handler may panic to abort its response
+	case f.Recovered && !f.Defect: // a handler may panic to abort its response
 		return Verdict{}
 	case f.Cause == DiskFault:
 		return Verdict{Excuse: excuse.DiskExit}
@@ -48,6 +45,8 @@ func (r Rules) Judge(f Facts) Verdict {
 		return Verdict{Excuse: excuse.Deprived}
 	case r.Finished(f):
 		return Verdict{Excuse: excuse.Finished}
+	case f.IgnoredStop && f.Moment == InTest: // during faults, a shutdown may wait for a peer
+		return Verdict{Fails: true}
 	case f.Cause == UncleanStop:
 		return Verdict{Excuse: excuse.UncleanStop}
 
@@ -72,17 +71,13 @@ func (r Rules) Judge(f Facts) Verdict {
 
 // Finished reports whether a program has exited because its work is done.
 func (r Rules) Finished(f Facts) bool {
-	if f.HasPorts {
-		return f.Completed && r.ServersMayFinish
-	}
-	return f.Completed && r.JobsMayFinish
+	return f.Completed && !f.HasPorts && r.JobsMayFinish
 }
 
-// Expected reports whether the test has accepted the exit. It cannot have meant to crash a node that others use.
+// Expected reports whether the test has asked for the exit. It cannot have meant to crash a node that others use. Getting an error
+// is not enough, since a test that expects one would pass whatever the node had died of.
 func (r Rules) Expected(f Facts) bool {
-	excusedByWait := f.Awaited && r.WaitExcuses
-	excusedByNotice := f.Noticed && r.NoticeExcuses
-	return !f.Shared && (excusedByWait || excusedByNotice)
+	return f.Awaited && r.WaitExcuses && !f.Shared
 }
 
 // Deprived reports whether the loss of a dependency explains the exit. If the node gives up after the outage, or

@@ -21,7 +21,7 @@ func describe(v Verdict) string {
 }
 
 func TestRules(t *testing.T) {
-	const expected, finished, deprived = "expected exit", "finished", "missing dependency"
+	const expected, finished, deprived, unclean = "expected exit", "finished", "missing dependency", "unclean stop"
 	for _, test := range []struct {
 		name                   string
 		facts                  Facts
@@ -32,18 +32,22 @@ func TestRules(t *testing.T) {
 		{"crash on the stop signal", Facts{Cause: CrashedStopping, Awaited: true}, fails, fails, fails},
 
 		{"job finishes", Facts{Completed: true}, finished, finished, fails},
-		{"server finishes", Facts{Completed: true, HasPorts: true}, finished, fails, fails},
+		{"server finishes", Facts{Completed: true, HasPorts: true}, fails, fails, fails},
+		{"awaited server finishes", Facts{Completed: true, HasPorts: true, Awaited: true}, expected, expected, fails},
 
 		{"awaited", Facts{Awaited: true}, expected, expected, fails},
 		{"awaited panic", Facts{Awaited: true, Panicked: true}, expected, fails, fails},
-		{"noticed", Facts{Noticed: true}, expected, fails, fails},
-		{"awaited on a shared cluster", Facts{Awaited: true, Noticed: true, Shared: true}, fails, fails, fails},
+		{"awaited on a shared cluster", Facts{Awaited: true, Shared: true}, fails, fails, fails},
 		{"awaited, but reported", Facts{Awaited: true, Reported: true}, fails, fails, fails},
-		{"panic as a peer is stopped", Facts{Moment: InTeardown, Panicked: true}, "unclean stop", fails, fails},
+		{"panic as a peer is stopped", Facts{Moment: InTeardown, Panicked: true}, unclean, fails, fails},
 
-		{"recovered defect", Facts{Recovered: true, Defect: true, Outage: CurrentOutage}, caused, fails, fails},
+		{"error status on the stop signal", Facts{Cause: UncleanStop}, unclean, unclean, unclean},
+		{"ignores the test's Stop", Facts{Cause: UncleanStop, IgnoredStop: true}, fails, fails, fails},
+		{"ignores a stop during faults", Facts{Cause: UncleanStop, IgnoredStop: true, Moment: InFaults}, unclean, unclean, unclean},
+
+		{"recovered defect", Facts{Recovered: true, Defect: true, Outage: CurrentOutage}, fails, fails, fails},
 		{"recovered panic(err)", Facts{Recovered: true}, caused, caused, caused},
-		{"recovered defect on a failed disk", Facts{Cause: DiskFault, Recovered: true, Defect: true}, caused, "disk exit", "disk exit"},
+		{"recovered defect on a failed disk", Facts{Cause: DiskFault, Recovered: true, Defect: true}, "disk exit", "disk exit", "disk exit"},
 
 		{"during an outage", Facts{Outage: CurrentOutage}, fails, deprived, deprived},
 		{"panic(err) during an outage", Facts{Outage: CurrentOutage, Panicked: true}, fails, deprived, deprived},
