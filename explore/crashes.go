@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/distkit/dist"
@@ -75,6 +76,9 @@ func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 // errors, panic or exit. So fill should go on after a write that has failed, and merely not [Ack] it. verify then runs on what a
 // kill or a power failure would leave: soon after the error, and at the end. A write that has failed may or may not be present.
 //
+// After a failed sync, verify also runs on what is left in the page cache, and the power fails after its own Acks. If your
+// machines are rebooted after a disk error, leave that out with Without("restart").
+//
 // Last, verify gets the same errors while it recovers from some crash states. It may fail then, but the next verify has to pass.
 //
 // If a crash alone makes verify fail in the same way, the report says so, and shows that crash instead of an error.
@@ -83,15 +87,21 @@ func DiskErrors(t testing.TB, n *dist.Node, fill func(context.Context, struct{})
 	runSweep(t, "DiskErrors", func(ctx context.Context) error {
 		t.Helper()
 		o := collect(forDiskErrors, opts)
+		noRestart := slices.Contains(o.without, restartAfterError)
+		o.without = slices.DeleteFunc(o.without, func(name string) bool { return name == restartAfterError })
 		ways, err := selectWays(fileop.Ways, o, "disk error")
 		if err := cmp.Or(err, o.err); err != nil {
 			return err
 		}
-		return crash.DiskErrors(ctx, t, crash.Store{Node: n, Fill: fill, Verify: verify}, ways, func(applies func(fileop.Way) bool) owed.List {
+		errs := crash.Errors{Ways: ways, NoRestart: noRestart, Owed: func(applies func(fileop.Way) bool) owed.List {
 			return owedWays(o, applies, "no file operation can fail in that way")
-		})
+		}}
+		return crash.DiskErrors(ctx, t, crash.Store{Node: n, Fill: fill, Verify: verify}, errs)
 	})
 }
+
+// restartAfterError is the name by which Without leaves out the restarts of DiskErrors.
+const restartAfterError = "restart"
 
 // runSweep fails the test for the error of a sweep of crash states.
 func runSweep(t testing.TB, name string, run func(context.Context) error) {

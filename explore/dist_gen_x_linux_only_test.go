@@ -58,6 +58,7 @@ func init() {
 			{Name: "TestSubjectWithPoints", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"unused"}}, Faults: true, Disks: true},
 			{Name: "TestFlawsUnderCrashes", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestFlawsUnderDiskErrors", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestDiskErrorsWithoutRestart", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestErrorIsBlamedOnlyIfNeeded", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPowerFailsAfterKill", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestMissedDiskErrorsAreAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},

@@ -189,7 +189,7 @@ func TestFlawsUnderDiskErrors(t *testing.T) {
 		{"none", "eio full short-write", outcome{"", "missed the error in 0"}},
 		{"exits", "eio", outcome{"", "went on to an Ack in 0"}},
 		{"rewrites its log, and exits", "eio", outcome{"", "went on to an Ack in 0"}},
-		{"exits, and trusts the page cache", "eio", outcome{"", "(next is lost); write the end of the log again"}},
+		{"exits, and trusts the page cache", "eio", outcome{`next is lost.*write the end of the log again.*Without\("restart"\)`, "errors: "}},
 		{"rewrites its log, and ignores a failed rename", "eio", outcome{`\(recovery \d+\): next is lost.*torn at offset.*second crash.*rename .* fails`, "errors: "}},
 		{"repairs in place, with long values", "eio", outcome{`k1 is lost\nIt fails in this way without any disk error.*second crash`, "errors: "}},
 		{"is given up", "eio", outcome{"", "[error:stop]"}},
@@ -207,6 +207,15 @@ func TestFlawsUnderDiskErrors(t *testing.T) {
 			r.wantOutcome(test.want)
 		})
 	}
+}
+
+//dist:nodes=1
+func TestDiskErrorsWithoutRestart(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Parallel()
+	r := &result{TB: t}
+	explore.DiskErrors(r, nodeWith(t, "exits, and trusts the page cache"), fillJournal, verifyJournal, explore.Only("eio"), explore.Without("restart"))
+	r.wantOutcome(outcome{"", "errors: "})
 }
 
 // fillIndexed writes each key to a file of its own, and then to an index. The file "store" names its flaw.

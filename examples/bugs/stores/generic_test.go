@@ -107,7 +107,10 @@ func TestErrorsOfSQLiteJournal(t *testing.T) {
 	explore.DiskErrors(t, dist.Require(t).Node(0), addVaried[sqliteJournal], reread[sqliteJournal])
 }
 
+// After a failed sync, the next process appends behind the page that was dropped.
+//
 //dist:nodes=1
 func TestErrorsOfEtcd(t *testing.T) {
-	explore.DiskErrors(t, dist.Require(t).Node(0), addVaried[etcdLog], reread[etcdLog])
+	finds := expect(t, finding{"recovery", "", both}, finding{"power", "", neither}, finding{"kill", "", neither})
+	explore.DiskErrors(finds, dist.Require(t).Node(0), addVaried[etcdLog], reread[etcdLog])
 }

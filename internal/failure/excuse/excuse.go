@@ -85,12 +85,12 @@ var (
 	}
 	UncleanStop = &Excuse{
 		Name: "unclean stop", Forgives: "A node that exits with an error, or has to be killed",
-		Evidence: "It or its whole cluster was being stopped, and it has not panicked.",
+		Evidence: "It or its whole cluster was being stopped, and it has not panicked. Outside `Faults`, it has not outlasted the grace period of `Node.Stop`.",
 		Noun:     "node", Outcome: "did not stop cleanly",
 	}
 	RetriedStart = &Excuse{
 		Name: "retried start", Forgives: "A node that fails while `Require` starts its cluster",
-		Evidence: "It has not panicked, and the trial got another cluster, or was skipped as configured.",
+		Evidence: "It has not panicked, and its failure points to the machine, as a port in use does. The trial got another cluster, or was skipped as configured.",
 		Noun:     "node", Outcome: "failed in a cluster that was given up",
 	}
 	Deprived = &Excuse{
@@ -110,7 +110,7 @@ var (
 	}
 	SilentNode = &Excuse{
 		Name: "silent node", Forgives: "A node that has served a workload, and serves none of its reads after healing",
-		Evidence: "Another node serves, as after a failover, and the workload lacks `EveryNode`.",
+		Evidence: "Another node serves, as after a failover, and this one refuses requests, or the workload has `AnyNode`. The workload lacks `EveryNode`.",
 		Noun:     "node", Outcome: "no longer served after healing",
 	}
 	UnprovenRecovery = &Excuse{
@@ -179,11 +179,7 @@ var (
 		Name: "error at creation", Forgives: "A state of `DiskErrors` that fails",
 		Evidence: "The directory was empty at first, and the crash precedes the first `Ack`.",
 	}
-	DroppedPages = &Excuse{
-		Name: "dropped pages", Forgives: "A state of `DiskErrors` that fails after a restart; it is a gap",
-		Evidence: "The process that saw the sync fail has lost nothing. The restarted process got no error, and relied on data that the failed sync left in the page cache but never wrote to disk.",
-	}
 )
 
 // CrashStates has the excuses of explore.Crashes.
-var CrashStates = []*Excuse{TornAtCreation, UnrelatedSync, UnsyncedName, SubsectorTear, ErrorAtCreation, DroppedPages}
+var CrashStates = []*Excuse{TornAtCreation, UnrelatedSync, UnsyncedName, SubsectorTear, ErrorAtCreation}

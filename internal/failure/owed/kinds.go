@@ -182,11 +182,6 @@ var (
 		Missed: "`Exchanges` cannot read a request's command, and so cannot inject an error reply.",
 		Remedy: "restart the service before the sweep, and turn compression off",
 	}
-	Refusal = &Kind{
-		Name:   "refusal",
-		Missed: "In `Exchanges`, the service gives up after an injected error reply, but your check assumes that every request succeeds.",
-		Remedy: "have the service retry after an error reply, or pass explore.AllowErrors and judge by calls",
-	}
 	Worker = &Kind{
 		Name:   "worker",
 		Missed: "`Exchanges` cannot tell whether a [worker](exchanges.md#workers) has recovered.",
@@ -241,11 +236,6 @@ var (
 		Name: "retries", Advisory: true,
 		Missed: "A service is still retrying when the way `repeated-error` stops injecting errors, so giving up is not tested.",
 		Remedy: "pass explore.Lease with the time that its retries take, or accept this gap if they never end",
-	}
-	Way = &Kind{
-		Name: "way", Advisory: true,
-		Missed: "After the way `repeated-error` or `deadlock`, the service gives up on the request, but your check assumes that every request succeeds.",
-		Remedy: Refusal.Remedy,
 	}
 	Order = &Kind{
 		Name:   "order",
@@ -322,11 +312,6 @@ var (
 		Missed: "In `DiskErrors`, over a quarter of the operations chosen to fail do not recur when `fill` is rerun; or after an injected error `fill` hangs, or usually gives up.",
 		Remedy: "make fill do the same in each run, and go on after an error without returning any, not even that of Close",
 	}
-	Restart = &Kind{
-		Name:   "restart",
-		Missed: "In `DiskErrors`, the store loses data only if it is [restarted after a failed sync](crashes.md#disk-errors), without a reboot.",
-		Remedy: "write the end of the log again when the store opens, or accept this gap if the machine is rebooted after a disk error",
-	}
 )
 
 // Table has all kinds, in the order of docs/reference/gaps.md, whose table is generated from it.
@@ -334,9 +319,9 @@ var Table = []*Kind{
 	Begun, Action, Method,
 	Option, Search, Plan, Step, Schedule, Simulation, Faked, Outage, Fault, Hit, Faultless, Undrawn, Disk, Link, Assertion, Cause,
 	Request, Node, Dial, Lease, Release, Loss, Size,
-	Idle, KeepAlive, Server, Exchange, Unnamed, Refusal, Worker, Takeover, Redelivery, Encrypted, Opaque, Commit, Rows, Conflict, ID,
-	Limit, Retries, Way, Order, Together, Overlap, Sender, Shared, Stray, Late, Transport, Unswept,
-	Tear, Subsector, Recovery, Verify, Ack, DiskError, Restart,
+	Idle, KeepAlive, Server, Exchange, Unnamed, Worker, Takeover, Redelivery, Encrypted, Opaque, Commit, Rows, Conflict, ID,
+	Limit, Retries, Order, Together, Overlap, Sender, Shared, Stray, Late, Transport, Unswept,
+	Tear, Subsector, Recovery, Verify, Ack, DiskError,
 }
 
 // unknown stands for the kinds in the result of a later release. They may be required, so they do not pass.

@@ -18,14 +18,23 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
+// Errors are the failures that DiskErrors injects.
+type Errors struct {
+	Ways []fileop.Way
+	// NoRestart says that the store is never restarted on what a failed sync has left in the page cache.
+	NoRestart bool
+	// Owed returns the items for the ways that the test has named, given which ways apply to some operation.
+	Owed func(applies func(fileop.Way) bool) owed.List
+}
+
 // DiskErrors does what explore.DiskErrors describes, until ctx ends. It fails t for the failures of verify, and returns any other
-// error. owedWays returns the items for the ways that the test has named, given which ways apply to some operation.
-func DiskErrors(ctx context.Context, t testing.TB, store Store, ways []fileop.Way, owedWays func(applies func(fileop.Way) bool) owed.List) error {
+// error.
+func DiskErrors(ctx context.Context, t testing.TB, store Store, errs Errors) error {
 	t.Helper()
 	return run(ctx, t, store, func(s *sweep, ctx context.Context) error {
-		s.owedWays = owedWays
+		s.owedWays = errs.Owed
 		s.oweWays(s.filled)
-		return s.diskErrors(ctx, ways)
+		return s.diskErrors(ctx, errs)
 	})
 }
 
@@ -54,7 +63,7 @@ const (
 	reactions
 )
 
-func (s *sweep) diskErrors(ctx context.Context, ways []fileop.Way) error {
+func (s *sweep) diskErrors(ctx context.Context, errs Errors) error {
 	intact := s.filled.probes([]crashstate.State{s.filled.Final()})
 	s.plan(intact)
 	s.points = 1
@@ -64,7 +73,7 @@ func (s *sweep) diskErrors(ctx context.Context, ways []fileop.Way) error {
 	if err := s.fillAgain(ctx); err != nil {
 		return err
 	}
-	targets := s.filled.Targets(ways)
+	targets := s.filled.Targets(errs.Ways)
 	// The first and the last operations of a kind have little to lose before or after them.
 	rand.New(rand.NewPCG(s.seed, 0)).Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
 	targets, kinds := diverse(targets, func(t crashstate.Target) string { return t.Kind })
@@ -86,8 +95,11 @@ func (s *sweep) diskErrors(ctx context.Context, ways []fileop.Way) error {
 		return errors.New("not checked: no file operation could be made to fail in the ways that were asked for")
 	}
 	s.noteReactions(len(targets), kinds, counts)
-	if err = s.restart(ctx, slices.DeleteFunc(left, func(p *probe) bool { return p == nil })); err == nil {
-		err = s.failRecoveries(ctx, ways)
+	if !errs.NoRestart {
+		err = s.restart(ctx, slices.DeleteFunc(left, func(p *probe) bool { return p == nil }))
+	}
+	if err == nil {
+		err = s.failRecoveries(ctx, errs.Ways)
 	}
 	s.noteModels(func(m crashstate.Model) bool { return m <= crashstate.Names || m == crashstate.Recovery })
 	if !s.all {

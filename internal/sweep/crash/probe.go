@@ -158,11 +158,17 @@ func (s *sweep) count(p *probe, r verifier.Result) {
 	}
 }
 
+// followsRestart reports whether a probe crashes a process that was started after a failed sync of fill.
+func (s *sweep) followsRestart(p *probe) bool {
+	return p.take.after != nil && p.first().take != s.filled
+}
+
 // excuseFor returns why a failure of a probe would not fail the test, or nil if it would.
 func (s *sweep) excuseFor(p *probe) *excuse.Excuse {
-	switch recovers, p := p.take.after != nil, p.first(); {
-	case recovers && p.take != s.filled:
-		return excuse.DroppedPages
+	if s.followsRestart(p) {
+		return nil
+	}
+	switch p := p.first(); {
 	case p.state.Model == crashstate.Unrelated:
 		return excuse.UnrelatedSync
 	case p.state.Model == crashstate.POSIX:

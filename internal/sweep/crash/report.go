@@ -183,7 +183,6 @@ func (s *sweep) reportExcused() {
 		}
 	}
 	s.reportAsGap(excuse.SubsectorTear, owed.Subsector, "an append is torn where no sector ends with these values")
-	s.reportAsGap(excuse.DroppedPages, owed.Restart, "the store is restarted after a failed sync, and the power fails later")
 }
 
 // onlyExcused returns the groups of an excuse whose symptoms do not also fail the test.
@@ -323,6 +322,10 @@ func (s *sweep) explain(g *group) result.Text {
 	story := s.describe(g)
 	if err := nettrace.Available(); err != nil && f.state.Model != crashstate.Kill {
 		story += fmt.Sprintf("if the store relies on sync(2) or syncfs(2), it may be correct: dist cannot see those calls here: %v\n", err)
+	}
+	if s.followsRestart(f.probe) {
+		story += "the restarted process trusts pages that the failed sync never wrote: write the end of the log again when the store opens, " +
+			`or pass explore.Without("restart") if the machine is rebooted after a disk error` + "\n"
 	}
 	text := result.Text{Headline: s.headline(g), Causes: []string{strings.TrimSuffix(story, "\n")}}
 	command := scope.Identify(s.t).Command()

@@ -52,13 +52,6 @@ func (s *sweep) owed() owed.List {
 	if t := s.unsettled; t != nil {
 		list = append(list, owed.Redelivery.Unmet("", fmt.Sprintf("exchange %d (%s) was lost, and its message was not delivered again before the check", s.numberOf(t), t.Label())))
 	}
-	for _, t := range s.unjudged {
-		kind := owed.Refusal
-		if t.way != tap.ErrorReply {
-			kind = owed.Way
-		}
-		list = append(list, kind.Unmet("", fmt.Sprintf("the request never succeeds once the server has refused exchange %d (%s), and check assumes that it does", s.numberOf(t.turn), t.turn.Label())))
-	}
 	if t := s.outlasted; t != nil {
 		list = append(list, owed.Retries.Unmet("", fmt.Sprintf("exchange %d (%s) was still being retried after %v", s.numberOf(t), t.Label(), s.limits.outage.Round(time.Millisecond))))
 	}

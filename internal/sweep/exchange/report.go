@@ -29,7 +29,6 @@ type results struct {
 	hit, missed []target
 	hung        []target  // targets whose first or last call timed out
 	vanished    *tap.Turn // the first turn that was missed although it should have occurred; nil if there is none
-	unjudged    []target  // refusals that the check cannot judge
 	unsettled   *tap.Turn // an acknowledgment whose loss had no consequence in time; nil if there is none
 	outlasted   *tap.Turn // one whose retries have gone on for longer than they were refused; nil if there is none
 	takeovers   takeovers
@@ -237,8 +236,8 @@ func (r *run) hints() []string {
 		return []string{"if the replay passes, the damage has built up over several faults, as when each leaks a connection"}
 	case stuck:
 		return []string{"if the service needs longer, pass explore.Lease; if it may refuse the retry, explore.AllowErrors"}
-	case r.failure == errAssertion && r.mayBeFinal() && !r.succeeded():
-		return []string{"no call has succeeded, which a service may accept after a refusal: have check look at calls"}
+	case r.mayBeFinal() && !r.succeeded() && !r.crashed && !s.AllowErrors:
+		return []string{"no call has succeeded: if the service may give up after an error reply, pass explore.AllowErrors, and have check look at calls"}
 	case r.turn.Trails > 0:
 		return []string{"request had returned by then: if the service finishes its work later, wait for that"}
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/sys/sleep"
-	"github.com/distkit/dist/internal/text/lazy"
 )
 
 // A run covers one request ID: its calls, at most one fault, and the check. Its methods return the errors that end the sweep;
@@ -293,42 +292,8 @@ func (r *run) perform(ctx context.Context, member int, trap *tap.Trap, calls fun
 	r.revive(ctx)
 	if err == nil && r.failure == nil && ctx.Err() == nil {
 		err = r.check(ctx)
-		checkFailed := err == nil && r.failure != nil && !r.crashed
-		rejected := r.mayBeFinal() && !r.succeeded()
-		if checkFailed && rejected && !s.AllowErrors {
-			err = r.doubtCheck(ctx)
-		}
 	}
 	return cmp.Or(context.Cause(ctx), s.misuse, err)
-}
-
-// doubtCheck withdraws the failure of a check that takes success for granted, as it may without AllowErrors. Such a check fails
-// in the same way for an id that was never requested, and whose calls have not timed out: a check may also object to that.
-func (r *run) doubtCheck(ctx context.Context) error {
-	blank := r.s.newRun()
-	for _, c := range r.calls {
-		if errors.Is(c.err, context.DeadlineExceeded) {
-			c = &call{err: errors.New(c.err.Error())}
-		}
-		blank.calls = append(blank.calls, c)
-	}
-	err := blank.prepare(ctx, r.s.first())
-	if err == nil && blank.failure == nil {
-		err = blank.check(ctx)
-	}
-	if blank.failure != nil && blank.complaint() == r.complaint() {
-		r.failure = nil
-		r.starved = false
-		r.s.unjudged = append(r.s.unjudged, r.target)
-	}
-	return err
-}
-
-var duration = lazy.Regexp(`[\d.]+[nµm]?s\b`)
-
-// complaint returns the failure of a check, without what has to differ between two runs.
-func (r *run) complaint() string {
-	return duration().ReplaceAllString(strings.ReplaceAll(r.ownWords(r.failure), r.id, ""), "")
 }
 
 // check calls the invariant. It retries if the check could not reach the service, because the check's client may still be
