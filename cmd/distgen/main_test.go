@@ -188,7 +188,7 @@ func TestUnified(t *testing.T) {
 // package dist, unless the script brings a go.mod of its own.
 func stubModule(dir, root string) error {
 	stub := filepath.Join(dir, ".dist")
-	if err := os.CopyFS(stub, os.DirFS(filepath.Join(root, "generator", "testdata", "dist"))); err != nil {
+	if err := os.CopyFS(stub, os.DirFS(filepath.Join(root, "internal", "generator", "testdata", "dist"))); err != nil {
 		return err
 	}
 	types, err := os.ReadFile(filepath.Join(root, "requirement", "requirement.go"))

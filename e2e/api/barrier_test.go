@@ -327,6 +327,9 @@ func TestBarrierWithoutNode(t *testing.T) {
 				t.Fatalf("%s: somebody still waits", test.name)
 			}
 		}
+		if test.end == nil {
+			gone.Wait(t.Context())
+		}
 		if !gone.Running() {
 			// Too late is the same.
 			if m, err := dist.Call(within(t), c.Node(0), miss, missArgs{Name: test.name}); err != nil || !m.Typed || m.Ended || fmt.Sprint(m.Arrived) != "[node-1]" || fmt.Sprint(m.Missing) != "[node-2 node-3]" {

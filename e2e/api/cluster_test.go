@@ -390,6 +390,7 @@ func TestOutcomes(t *testing.T) {
 	if err := call("none"); !errors.As(err, &lost) {
 		t.Errorf("call on a node that is gone: %v", err)
 	}
+	n.Wait(t.Context())
 	if err := n.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -397,6 +398,7 @@ func TestOutcomes(t *testing.T) {
 		!strings.Contains(err.Error(), "in the depth") || strings.Contains(err.Error(), "my last words") {
 		t.Errorf("panic that is farther from the end of the log than is shown of it: %v", err)
 	}
+	n.Wait(t.Context())
 }
 
 //dist:nodes=1

@@ -219,6 +219,7 @@ func TestWaitLog(t *testing.T) {
 	if _, err := n.WaitLog(ctx, `ready`); !errors.As(err, new(*dist.LostError)) {
 		t.Errorf("the process has ended: %v", err)
 	}
+	n.Wait(ctx)
 	if line, err := n.WaitLog(ctx, `last`); err != nil || line != "last words" {
 		t.Errorf("got %q, %v", line, err)
 	}

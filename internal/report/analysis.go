@@ -731,7 +731,7 @@ func suffix(s string) string {
 func firstLine(s string) string {
 	line, _, _ := strings.Cut(strings.TrimLeft(s, "\n"), "\n")
 	const most = 300
-	return clip.Width(line, most)
+	return clip.Width(line, most+1) // with its ellipsis
 }
 
 // short is a duration with three digits or so.

@@ -145,7 +145,7 @@ func TestPendingCall(t *testing.T) {
 	l.Calls.RecordPending()
 	recorded(events.Call, "")
 	d := l.Dump(t.Context(), 0, 0)
-	if stuck := d.Stuck(); len(d.Pending) != 1 || d.Pending[0].Op != "call block" || len(stuck) != 1 || stuck[0].Function != "cluster_test.block" {
+	if stuck := d.Stuck(); len(d.Pending) != 1 || d.Pending[0].Op != "call block" || len(stuck) != 1 || stuck[0].Function != "lifecycle_test.block" {
 		t.Errorf("Dump() = %q", d.Lines())
 	}
 	clustertest.Act(t, l, 0, lease.Pause)

@@ -102,8 +102,8 @@ func TestLost(t *testing.T) {
 					!strings.Contains(d.Cause, how.cause) || !strings.Contains(strings.Join(d.Evidence, "\n"), "| listening on ") {
 					t.Errorf("%s after %s: %v", ask.what, how.exit, err)
 				}
-				if r := clustertest.Release(t, l); len(r.Problems) > 0 {
-					t.Errorf("%s after %s: told twice: %+v", ask.what, how.exit, r.Problems)
+				if r := clustertest.Release(t, l); len(r.Problems) != 1 || !r.Problems[0].Fails || !r.Problems[0].Noticed {
+					t.Errorf("%s after %s: want a failure that the test has noticed: %+v", ask.what, how.exit, r.Problems)
 				}
 			}
 		}

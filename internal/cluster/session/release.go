@@ -72,8 +72,7 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	reported := failing
 	for _, p := range foldProblems(r.Problems) {
 		sweepHasReported := h.FailedInSweep.Load() && p.Diagnosis.Code == diagnostics.NodeHandlerPanic
-		if failing && p.Noticed || sweepHasReported { // so the test has most likely printed all of it
-			logf("dist: %s", p.Diagnosis.Line(p.Node))
+		if failing && p.Noticed || sweepHasReported { // the test has failed, and has got this problem as an error
 			continue
 		}
 		if p.Fails && !reported {

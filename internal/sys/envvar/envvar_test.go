@@ -60,7 +60,7 @@ func TestTableIsComplete(t *testing.T) {
 // namesInSource returns the variables that the product's string literals name, each with one of its files.
 func namesInSource(t *testing.T) map[string]string {
 	literal := regexp.MustCompile(`"(DIST_[A-Z_]*[A-Z])["=]`)
-	notProduct := []string{".git", "bench", "coretest", "e2e", "envvar", "examples", "testdata", "testenv", "torture"}
+	notProduct := []string{".git", "bench", "clustertest", "e2e", "envvar", "examples", "testdata", "testenv"}
 	names := make(map[string]string)
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		switch {
