@@ -105,8 +105,8 @@ func (b *binary) compile(ctx context.Context, root, name string, others []string
 	if err := os.WriteFile(file, replace, 0o600); err != nil {
 		return err
 	}
-	// Built as go test builds what it runs: without the symbol table.
-	args := []string{"test", "-c", "-ldflags=-s -w", "-overlay", file, "-o", b.path}
+	// Built as go test builds what it runs: without the symbol table. Vet would need the bridge's directory to exist.
+	args := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", file, "-o", b.path}
 	if b.race {
 		args = append(args, "-race")
 	}

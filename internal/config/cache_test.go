@@ -88,7 +88,7 @@ func TestGoTestCache(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	gomod, gosum, err := testenv.Module("example.com/m", repo)
+	gomod, gosum, err := testenv.Module("github.com/distkit/dist/cachetest", repo) // below dist, so that it may import this package
 	if err != nil {
 		t.Fatal(err)
 	}

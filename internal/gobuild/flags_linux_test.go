@@ -117,7 +117,7 @@ func TestOverlay(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 { // the second time, go test runs the file of -o
-		cmd := exec.Command("go", "-C", "..", "test", "-o", dir+"/test", "-count=1", "-v", "-vet=off", "./program", "-run", "^TestOverlay$", "-overlay", overlay)
+		cmd := exec.Command("go", "-C", "..", "test", "-o", dir+"/test", "-count=1", "-v", "-vet=off", "./gobuild", "-run", "^TestOverlay$", "-overlay", overlay)
 		cmd.Env = append(cmd.Environ(), variable+"="+dir)
 		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "hello again") {
 			t.Errorf("go test -overlay: %v\n%s", err, out)

@@ -157,7 +157,7 @@ func TestUnnoticedBefore(t *testing.T) {
 			clustertest.Act(t, l, 0, lease.Restart)
 			check(t, "killed", clustertest.Release(t, l).Problems, "signal: killed", "listening on")
 		}
-		// Whoever knows is told no more.
+		// An error that tells of the exit does not excuse it.
 		l := clustertest.Acquire(t, o, clustertest.Request(t, 1))
 		kill9(t, l.Info.Nodes[0].PID)
 		ended()
@@ -165,9 +165,7 @@ func TestUnnoticedBefore(t *testing.T) {
 			t.Error("a node that was killed is paused")
 		}
 		clustertest.Act(t, l, 0, lease.Restart)
-		if r := clustertest.Release(t, l); len(r.Problems) > 0 {
-			t.Errorf("told twice: %+v", r.Problems)
-		}
+		check(t, "noticed", clustertest.Release(t, l).Problems, "signal: killed", "the test got this exit as an error")
 		// Who comes to share the cluster has it mended, which is not to keep it from
 		// who has it, and is nothing to the next.
 		a := clustertest.Request(t, 1)

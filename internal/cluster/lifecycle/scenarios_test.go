@@ -65,11 +65,13 @@ var scenarios = []struct {
 	{name: "exit seen by Health", play: func(s *scene) { s.exit(4); s.health() }, want: `
 		state: down, exit status 4
 		health: DIST-NODE-EXIT, lost (exit status 4)
+		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 4`},
 	{name: "exit seen by an action", play: func(s *scene) { s.exit(4); s.act(lease.Pause, lease.Restart) }, want: `
 		state: down, exit status 4
 		pause: DIST-NODE-EXIT, lost (exit status 4)
 		restart: up, new process
+		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 4`},
 	{name: "exit unseen", play: func(s *scene) { s.exit(4) }, want: `
 		state: down, exit status 4
@@ -89,7 +91,7 @@ var scenarios = []struct {
 		ended: node-1, exit status 4`},
 	{name: "exit 0", play: func(s *scene) { s.exit(0) }, want: `
 		state: down, exit status 0
-		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: false
+		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 0`},
 	{name: "crash at stop", play: func(s *scene) { s.talk("panic-at-stop"); s.act(lease.Stop) }, want: `
 		stop: down, stopped by the test
@@ -100,7 +102,7 @@ var scenarios = []struct {
 		s.act(lease.Stop)
 	}, want: `
 		stop: down, stopped by the test
-		problem: node-1, DIST-PROGRAM-STOP, fails: false
+		problem: node-1, DIST-PROGRAM-STOP, fails: true
 		ended: node-1, signal: killed`},
 	{name: "stray process", play: func(s *scene) { clustertest.MustTalk(s.t, s.node(), "stray"); s.act(lease.Stop) }, want: `
 		stop: down, stopped by the test
