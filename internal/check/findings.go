@@ -64,12 +64,14 @@ func byKey(l *oplog.Log) (keys [][]access) {
 
 // An origin summarizes the attempts to add or enqueue one value.
 type origin struct {
+	earliest access // the first attempt
 	first    access // the first attempt that was not refused, or else the first attempt
 	acked    access // the first attempt to be acknowledged; zero if none was
 	possible int    // the number of attempts that were not refused
 }
 
 func (o *origin) attempt(a access) {
+	o.earliest = cmp.Or(o.earliest, a)
 	if o.first.Op == nil || o.possible == 0 && a.Outcome != oplog.Failed {
 		o.first = a
 	}
@@ -82,30 +84,38 @@ func (o *origin) attempt(a access) {
 }
 
 // unfounded returns a proof that the operation seen cannot have returned v, whose origin is o, or nil if it can
-// have. verb names the operation that stores values, such as "add". refused is true if there were attempts to store
-// v, but all were reported as failed.
+// have. verb names the operation that stores values, such as "add". refused is true if attempts to store v had begun when
+// seen returned, but all were reported as failed. An attempt that began later cannot be where v came from.
 func (o *origin) unfounded(l *oplog.Log, seen access, v oplog.Value, verb string) (prove func() oplog.Anomaly, refused bool) {
 	switch {
 	case o.first.Op == nil:
 		return func() oplog.Anomaly {
 			return oplog.Anomaly{Summary: fmt.Sprintf("%s was observed, but no operation tried to %s it", l.Show(v), verb), Ops: []int{seen.index}}
 		}, false
-	case o.possible == 0:
+	case o.possible > 0 && o.first.Call <= seen.Return:
+		return nil, false
+	case o.earliest.Call <= seen.Return:
 		return func() oplog.Anomaly {
+			attempts := "every attempt"
+			if o.possible > 0 {
+				attempts = "until then every attempt"
+			}
 			return oplog.Anomaly{
-				Summary: fmt.Sprintf("%s was observed, but every attempt to %s it was reported as failed", l.Show(v), verb),
-				Ops:     []int{o.first.index, seen.index}, Why: []string{"it failed, yet the next one observed " + l.Show(v)},
+				Summary: fmt.Sprintf("%s was observed, but %s to %s it was reported as failed", l.Show(v), attempts, verb),
+				Ops:     []int{o.earliest.index, seen.index}, Why: []string{"it failed, yet the next one observed " + l.Show(v)},
 			}
 		}, true
-	case seen.Return < o.first.Call:
+	case o.possible == 0:
 		return func() oplog.Anomaly {
-			return oplog.Anomaly{
-				Summary: fmt.Sprintf("%s was observed before any operation that could have succeeded tried to %s it", l.Show(v), verb),
-				Ops:     []int{seen.index, o.first.index}, Why: []string{returnedBefore},
-			}
+			return oplog.Anomaly{Summary: fmt.Sprintf("%s was observed before any operation tried to %s it", l.Show(v), verb), Ops: []int{seen.index}}
 		}, false
 	}
-	return nil, false
+	return func() oplog.Anomaly {
+		return oplog.Anomaly{
+			Summary: fmt.Sprintf("%s was observed before any operation that could have succeeded tried to %s it", l.Show(v), verb),
+			Ops:     []int{seen.index, o.first.index}, Why: []string{returnedBefore},
+		}
+	}, false
 }
 
 const returnedBefore = "it returned before the next one began"

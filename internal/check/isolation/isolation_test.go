@@ -65,6 +65,9 @@ const (
 // anomalies has histories with the weakest model that forbids them, and all that it finds.
 var anomalies = []struct{ history, model, names string }{
 	{"x+1; x=1,9", ru, "unwritten element"},
+	{"@0 x=1; @2 failed x+1", ru, "unwritten element"},
+	{"@0 x=1,2; x+2; @2 failed x+1", ru, "unwritten element"},
+	{"@0 x=1; @2 x+1 x+2", ru, "unwritten element"},
 	{"x+1; x=1,1", ru, "duplicate elements"},
 	{"x=1 x+1", ru, "future read"},
 	{"@0 x+1; @2 x+2; @4 final x=1", ru, "lost append"},

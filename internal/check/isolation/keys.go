@@ -227,6 +227,8 @@ func (k *key) resolve(r *read, report bool) []int32 {
 			if a := k.note(duplicate, w.op, r.op); a != nil {
 				a.Summary = k.sprintf("%s was appended to key %s once, but a read contains it more than once", e, k.name)
 			}
+		case w.outcome == oplog.Failed && k.follows(w, r):
+			k.noteEarly(w, r)
 		case w.outcome == oplog.Failed:
 			aborted = w
 			if a := k.note(g1a, w.op, r.op); a != nil {
@@ -242,6 +244,16 @@ func (k *key) resolve(r *read, report bool) []int32 {
 		}
 	}
 	return k.resolved
+}
+
+// follows reports whether the transaction of w began after that of r had returned. Then r cannot have seen w itself.
+func (k *key) follows(w *write, r *read) bool { return k.log.Ops[r.op].Return < k.log.Ops[w.op].Call }
+
+// noteEarly records that r contains the element of a write that follows it.
+func (k *key) noteEarly(w *write, r *read) {
+	if a := k.note(unwritten, r.op); a != nil {
+		a.Summary = k.sprintf("a read of key %s contains %s before any transaction tried to append it", k.name, w.element)
+	}
 }
 
 // findOrder sets the order of versions and how much of it each read saw. It reports whether such an
@@ -328,7 +340,9 @@ func (k *key) linkReads() {
 			last := k.order[r.length-1]
 			w := &k.writes[last]
 			if w.op != r.op && !w.last {
-				if a := k.note(g1b, w.op, r.op); a != nil {
+				if k.follows(w, &r) {
+					k.noteEarly(w, &r)
+				} else if a := k.note(g1b, w.op, r.op); a != nil {
 					a.Summary = "intermediate read: a transaction saw only some of another's appends to a key"
 					a.Why = []string{k.sprintf("it appended %s and %s to key %s, and the next one read only the first", w.element, k.writes[last+1].element, k.name)}
 				}
