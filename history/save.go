@@ -39,7 +39,7 @@ func (h *History[In, Out]) offer() {
 	if h.saved.Load() {
 		return
 	}
-	if l := recording.LeaseOf(scope.Identify(h.t).Path); l != nil {
+	if l := recording.LeaseOf(scope.Identify(h.t).Scope); l != nil {
 		h.saved.Store(true)
 		l.Add("history", h.began, func() recording.History { return h.encode(historyfile.Faults(l.Faults().Spans(), h.began)) })
 	}

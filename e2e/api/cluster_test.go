@@ -793,3 +793,29 @@ func TestLargestClusterInTime(t *testing.T) {
 		t.Errorf("%d nodes in %v; want 16 in less than 30s", c.Size(), took)
 	}
 }
+
+// A slash in a subtest's name does not make it the child of its sibling.
+//
+//dist:nodes=1
+func TestSiblingsHaveTheirOwnClusters(t *testing.T) {
+	t.Parallel()
+	sharesWithChild := func(t *testing.T, c *dist.Cluster) {
+		t.Run("a/child", func(t *testing.T) {
+			if got := dist.Require(struct{ testing.TB }{t}).ID(); got != c.ID() {
+				t.Errorf("it has cluster %s, and its parent has %s", got, c.ID())
+			}
+		})
+	}
+	parent := t
+	t.Run("orders", func(t *testing.T) {
+		orders := dist.Require(t)
+		sharesWithChild(t, orders)
+		parent.Run("orders/crash", func(t *testing.T) { // while its sibling still runs, whatever -parallel says
+			c := dist.Require(t)
+			if c.ID() == orders.ID() {
+				t.Error("it has the cluster of its sibling")
+			}
+			sharesWithChild(t, c)
+		})
+	})
+}

@@ -43,6 +43,7 @@ func init() {
 			{Name: "TestNodesRunCommands", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "BenchmarkCall", Requirement: requirement.Requirement{Nodes: 2}},
 			{Name: "TestLargestClusterInTime", Requirement: requirement.Requirement{Nodes: 16, Ports: []string{"tcp"}, Timeout: 30 * time.Second}},
+			{Name: "TestSiblingsHaveTheirOwnClusters", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestDatagrams", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"gossip"}}, Faults: true},
 			{Name: "TestPortOfAnother", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"udp"}}, Faults: true},
 			{Name: "TestGroups", Requirement: requirement.Requirement{Reuse: true, Groups: []requirement.Group{{Name: "server", Nodes: 2, Ports: []string{"tcp"}}, {Name: "client", Nodes: 3}}}},
@@ -66,7 +67,7 @@ func init() {
 			{Name: "TestEvents", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestWaitLog", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "e076c4f08ba259d8",
+		Digest: "3500456efa5275a1",
 	})
 	runtime.Func("github.com/distkit/dist/e2e/api_test.answered", answered)                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/api_test.asTest", asTest)                               // undefined? run: go generate

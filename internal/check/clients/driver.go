@@ -93,7 +93,7 @@ func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver 
 	d.nodes, d.faults, d.pending = c.Nodes(), private.Get(c), make(map[*client]*oplog.Op)
 	d.targets = targetsOf(d.faults.Test(), d.nodes)
 	d.faults.KeepSpeedUp(nodeset.Names(d.nodes))
-	if l := recording.LeaseOf(d.faults.Test()); l != nil {
+	if l := recording.LeaseOf(scope.Named(d.faults.Test())); l != nil {
 		d.save = l.Add(d.Name, d.began, d.encode)
 	}
 	t.Cleanup(d.cleanup)

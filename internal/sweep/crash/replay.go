@@ -41,7 +41,7 @@ func aboutIn(kept string) string { return filepath.Join(kept, "state.cbor") }
 
 // keep saves a state among the test's artifacts.
 func (s *sweep) keep(f failure, explanation string) (kept string, err error) {
-	lease := recording.LeaseOf(s.t.Name())
+	lease := recording.LeaseOf(scope.Of(s.t))
 	if lease == nil {
 		return "", errors.New(`keep is "never" in [artifacts]`)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/recording"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/sys/rerun"
@@ -19,7 +20,7 @@ const maxDrawn = 60
 
 // prepareDiagrams gives the sweep a recording of its own, if the test has no cluster. finish keeps that after a failure.
 func (s *sweep) prepareDiagrams() (finish func()) {
-	if recording.LeaseOf(s.t.Name()) == nil {
+	if recording.LeaseOf(scope.Of(s.t)) == nil {
 		s.solo = recording.NewSolo(s.t.Name())
 	}
 	return func() {
@@ -39,7 +40,7 @@ func (s *sweep) prepareDiagrams() (finish func()) {
 // describes them.
 func (r *run) beginDiagram(what string) (add func(time.Time, events.Event)) {
 	record := func(time.Time, events.Event) {}
-	if lease := recording.LeaseOf(r.s.t.Name()); lease != nil {
+	if lease := recording.LeaseOf(scope.Of(r.s.t)); lease != nil {
 		record = lease.Record
 	} else if r.s.solo != nil {
 		record = r.s.solo.Record

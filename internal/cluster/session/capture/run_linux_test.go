@@ -45,7 +45,7 @@ func TestFails(t *testing.T) {
 		*capture.GoVersion = version
 	}
 	dist.Require(t)
-	recording.LeaseOf(t.Name()).Add("set", time.Now(), func() recording.History {
+	recording.LeaseOf(scope.Of(t)).Add("set", time.Now(), func() recording.History {
 		log := &oplog.Log{Ops: []oplog.Op{{Call: 5, Return: 6}, {Call: 2, Return: 3}, {Call: 1, Return: 9}}}
 		return historyfile.Encode(log, []oplog.Anomaly{{Name: "lost write", Ops: []int{0, 1}}}, "invalid")
 	})

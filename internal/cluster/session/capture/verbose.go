@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/distkit/dist/internal/cluster/session/scope"
 )
 
 // With -v or -json, package testing prints a test's log at once and keeps nothing. So dist replaces
@@ -211,7 +213,7 @@ func (l *listener) heard(test string) []byte {
 	all := bytes.Clone(l.said[test])
 	delete(l.said, test)
 	for _, name := range slices.Sorted(maps.Keys(l.said)) {
-		if !strings.HasPrefix(name, test+"/") {
+		if !strings.HasPrefix(name, test+"/") || !scope.Named(name).IsWithin(test) { // a sibling's name may have that prefix too
 			continue
 		}
 		all = append(all, "    --- FAIL: "+name+" ()\n"...)

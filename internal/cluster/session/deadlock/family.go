@@ -2,7 +2,6 @@ package deadlock
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/distkit/dist/internal/failure/stack"
 )
@@ -15,9 +14,9 @@ func isTest(g stack.Goroutine) bool {
 }
 
 // OfTest returns the goroutines that may work for a test, with the test's own first. It leaves out only those of tests and trials
-// that run beside it, and the tests that enclose it, which wait for it. caller is the ID of the goroutine that has called Require.
-// The result is nil if that does not lead to the test, as in a benchmark.
-func OfTest(all []stack.Goroutine, test, caller string) []stack.Goroutine {
+// that run beside it, and the tests that enclose it, which wait for it. depth is 1 for a top-level test, 2 for its subtests, and so
+// on. caller is the ID of the goroutine that has called Require. The result is nil if that does not lead to the test, as in a benchmark.
+func OfTest(all []stack.Goroutine, depth int, caller string) []stack.Goroutine {
 	byID := make(map[string]stack.Goroutine, len(all))
 	for _, g := range all {
 		byID[g.ID] = g
@@ -32,7 +31,7 @@ func OfTest(all []stack.Goroutine, test, caller string) []stack.Goroutine {
 		return tests
 	}
 	line := testsAbove(caller)
-	if depth := strings.Count(test, "/") + 1; len(line) > depth { // a subtest has passed its parent's T to Require
+	if len(line) > depth { // a subtest has passed its parent's T to Require
 		line = line[len(line)-depth:]
 	}
 	if len(line) == 0 {

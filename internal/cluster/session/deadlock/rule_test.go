@@ -189,7 +189,7 @@ func TestOfTest(t *testing.T) {
 		{"X", "orphan", ""},
 	} {
 		var got []string
-		for _, g := range OfTest(all, c.test, c.caller) {
+		for _, g := range OfTest(all, strings.Count(c.test, "/")+1, c.caller) {
 			got = append(got, g.ID)
 		}
 		if strings.Join(got, " ") != c.want {

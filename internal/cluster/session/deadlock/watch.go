@@ -103,7 +103,7 @@ func (w *Watch) collect(waits lease.Waits) (Facts, bool) {
 		return Facts{}, false
 	}
 	f := Facts{
-		Waits: waits, Test: OfTest(stack.Goroutines(), t.Test(), w.caller), Nodes: make([][]stack.Goroutine, t.Size()), Code: w.code(),
+		Waits: waits, Test: OfTest(stack.Goroutines(), t.Scope.Depth(), w.caller), Nodes: make([][]stack.Goroutine, t.Size()), Code: w.code(),
 		Failed:  !t.Scope.Isolated && t.Failed(), // a search may yet excuse the failure of a trial
 		Traffic: len(t.Programs()) > 0 || fault.HasTouched(t.Faults(), fault.Network),
 	}

@@ -33,7 +33,7 @@ func (r *Recording) Began(h *tenant.Tenant) {
 }
 
 // LeaseOf returns the lease of a test or of a parent; nil if there is none, or if it is not being recorded.
-func LeaseOf(test string) *Lease { return leases.Inherited(scope.Named(test)) }
+func LeaseOf(s *scope.Scope) *Lease { return leases.Inherited(s) }
 
 // Faults returns the injector of the lease's cluster.
 func (l *Lease) Faults() *fault.Injector { return l.tenant.Faults() }

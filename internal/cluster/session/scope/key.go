@@ -3,7 +3,6 @@ package scope
 import (
 	"maps"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 )
@@ -27,14 +26,13 @@ func (k *Key[T]) lookup(s *Scope) (T, bool) {
 // Inherited returns the value in s, or else in its nearest parent that has one. An isolated scope
 // inherits nothing.
 func (k *Key[T]) Inherited(s *Scope) T {
-	for {
-		v, ok := k.lookup(s)
-		i := strings.LastIndexByte(s.Name, '/')
-		if ok || i < 0 || s.Isolated {
+	for at := range s.lineage() {
+		if v, ok := k.lookup(at); ok || at.Isolated {
 			return v
 		}
-		s = Named(s.Name[:i])
 	}
+	var zero T
+	return zero
 }
 
 // All returns the values in all scopes, sorted by the names of the scopes.

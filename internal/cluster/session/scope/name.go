@@ -24,7 +24,7 @@ type ID struct {
 func Identify(t testing.TB) ID {
 	path, top := nameOf(t)
 	_, isT := t.(*testing.T)
-	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz"), Scope: Named(path)}
+	return ID{Name: t.Name(), Path: path, Top: top, FuzzInput: isT && path != top && strings.HasPrefix(top, "Fuzz"), Scope: Named(path).locate(t)}
 }
 
 // Selector returns the name for -run, and any other flags of the test binary, that run the test or spec again.

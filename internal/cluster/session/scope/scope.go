@@ -29,6 +29,7 @@ type Scope struct {
 	Tally Tally // what it has covered
 
 	trial    *Trial // nil for an ordinary test
+	tree     tree   // nil until it is needed; guarded by the registry
 	clock    clock
 	waits    [ForAnswers + 1]atomic.Int32 // the number of waits in progress, by Wait
 	futility futility
@@ -59,9 +60,23 @@ var registry = struct {
 }{byName: make(map[string]*Scope)}
 
 // Of returns the scope of t.
-func Of(t testing.TB) *Scope { return Named(t.Name()) }
+func Of(t testing.TB) *Scope { return Named(t.Name()).locate(t) }
 
-// Named returns the scope of the test or running trial with this name.
+// locate tells s where t is in the tree of tests, and returns s.
+func (s *Scope) locate(t testing.TB) *Scope {
+	if s.trial != nil || strings.Count(s.Name, "/") < 2 { // the name leaves no doubt
+		return s
+	}
+	registry.Lock()
+	defer registry.Unlock()
+	if s.tree == nil {
+		s.tree = treeOf(t)
+	}
+	return s
+}
+
+// Named returns the scope of the test or running trial with this name. To inherit a value, use [Of] or [Identify]: unless the test
+// holds a value itself, the result of Named has to guess its parents from the name.
 func Named(name string) *Scope {
 	registry.Lock()
 	defer registry.Unlock()
