@@ -32,13 +32,14 @@ type Service[C any] struct {
 //	shop.Before(addShow).Interleavings(t, book, book, soldOnce)
 //
 // Each sweep calls open once for each copy that it needs, as if those were replicas: two serve the requests, a third serves the
-// checks and is never held or broken, and a new one replaces each that is killed. So open must not reset any data. It has
+// checks and is never held or broken, and a new one replaces each that is killed. If open then destroys data, as by
+// emptying tables, the sweep fails with "not checked"; it opens a few more copies to find that out. open has
 // to return within a minute. When a copy ends, so does its ctx. Then its method Close is called, if it has one that takes nothing
 // or a context.
 //
 // open may also return the same client each time, or store it in a package variable. dist notices that from the traffic, which
 // takes more calls of open, and then sweeps one process, which also serves the checks. A client that open makes only once stays
-// open for all sweeps of the service, until t ends. Sweeps that share a client must not run in parallel.
+// open for all sweeps of the service, until t ends. Parallel sweeps that share a client fail, and say so.
 //
 // via returns its argument with the address of a proxy in it, through which dist sees, holds and breaks the copy's exchanges. It
 // takes a URL, a DSN of libpq or MySQL, host:port, or the path of a Unix socket. Call it for each server. An address that it cannot
@@ -129,7 +130,7 @@ func (s Service[C]) bind(t testing.TB, check func(context.Context, C, string, []
 			return exchange.Scenario{}, fmt.Errorf(needsNode, "Started", "do that work in the function given to InProcess")
 		}
 		set := s.source.Set(abort, nodes.HasLinks(t))
-		scenario := exchange.Scenario{Subject: set, Check: set.BindCheck(check), Before: set.BindBefore(s.before), ComparesWithOne: true}
+		scenario := exchange.Scenario{Subject: set, Opener: set, Check: set.BindCheck(check), Before: set.BindBefore(s.before), ComparesWithOne: true}
 		for _, request := range requests {
 			scenario.Requests = append(scenario.Requests, set.Bind(request))
 		}

@@ -81,6 +81,7 @@ func Interleave(ctx context.Context, t testing.TB, scenario Scenario) error {
 
 // recordSerial warms the nodes up, and makes the profile.
 func (v *interleaver) recordSerial(ctx context.Context) error {
+	v.opens.plain = func(r *run) error { return v.force(ctx, r, order.Config{Patience: v.profile.Patience()}) }
 	ledBy := func(leader int) rehearsal {
 		return func(r *run) error {
 			v.profile = &order.Profile{Linger: max(v.limits.linger, minLinger)}

@@ -114,6 +114,7 @@ func (s *sweep) lateWork(runs []*run) *tap.Exchange {
 
 // record warms the nodes up, and makes the script.
 func (s *sweep) record(ctx context.Context) error {
+	s.opens.plain = func(r *run) error { return r.once(ctx, s.first()) }
 	count := 0
 	on := func(member func() int) rehearsal { // the members may change during the warm-up
 		return func(r *run) error {

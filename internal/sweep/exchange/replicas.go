@@ -37,7 +37,7 @@ func (v *interleaver) compareWithOne(ctx context.Context, failed []*run, chosen 
 	one := &interleaver{profile: v.profile, sweep: &sweep{
 		Scenario: v.Scenario, t: v.t, began: time.Now(), tap: v.tap, assertions: v.assertions, limits: v.limits,
 	}}
-	one.Subject = single{v.Subject}
+	one.Subject, one.Opener = single{v.Subject}, nil
 	var open []*run
 	for _, r := range failed {
 		notes[r] = maybeInOne

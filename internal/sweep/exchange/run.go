@@ -24,7 +24,8 @@ type run struct {
 	s  *sweep
 	id string
 	attempt
-	after *run // the broken run that this run follows; nil for any other run
+	after   *run         // the broken run that this run follows; nil for any other run
+	between func() error // see interlude; nil unless the run is one of compareOpens
 
 	calls     []*call
 	caught    *tap.Exchange // nil if nothing was broken
@@ -276,9 +277,24 @@ func (e *stuckError) Error() string {
 
 // perform records the traffic of some calls, of which the first goes to member, and then checks the invariant.
 func (r *run) perform(ctx context.Context, member int, trap *tap.Trap, calls func() error) error {
+	if err := r.vetOpensAhead(ctx); err != nil {
+		return err
+	}
+	vetOpens := r.watchOpens(ctx)
+	if err := r.callAndCheck(ctx, member, trap, calls); err != nil {
+		return err
+	}
+	return vetOpens()
+}
+
+// callAndCheck is perform, without regard to the copies that are opened meanwhile.
+func (r *run) callAndCheck(ctx context.Context, member int, trap *tap.Trap, calls func() error) error {
 	s := r.s
 	if err := r.prepare(ctx, member); err != nil || r.failure != nil {
 		return cmp.Or(context.Cause(ctx), s.misuse, err)
+	}
+	if err := r.interlude(); err != nil {
+		return err
 	}
 	s.tap.Begin(r.id, trap)
 	err := calls()
@@ -290,6 +306,7 @@ func (r *run) perform(ctx context.Context, member int, trap *tap.Trap, calls fun
 	r.recording = s.tap.End()
 	r.recording.Returned = r.last().ended
 	r.revive(ctx)
+	err = cmp.Or(err, r.interlude())
 	if err == nil && r.failure == nil && ctx.Err() == nil {
 		err = r.check(ctx)
 	}

@@ -34,6 +34,7 @@ type Scenario struct {
 	Requests []Request // one for Run, and two for Interleave
 	Check    Check
 
+	Opener      Opener                                      // nil if the members are nodes
 	Started     func(ctx context.Context, member int) error // may be nil
 	Before      Request                                     // may be nil
 	Ways        []tap.Way
@@ -67,6 +68,8 @@ type sweep struct {
 
 	retried      map[retry]bool
 	neverRetried []*tap.Turn // the service has taken their first refusal for final
+
+	opens openVetting
 
 	substituted bool // see noteSubstitute
 

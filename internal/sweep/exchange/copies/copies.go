@@ -30,12 +30,13 @@ const (
 	firstServer = 4
 )
 
-// A Set implements [exchange.Subject], for one sweep at a time.
+// A Set implements [exchange.Subject] and [exchange.Opener], for one sweep at a time.
 type Set[C any] struct {
 	source *Source[C]
 	aside  *tap.Tap // follows the protocols of the connections that are not swept, in case they will be
 	watch  watch
 	usage  usage
+	peer   peer
 
 	mu       sync.Mutex
 	abort    func(error) // see Source.Set
@@ -50,14 +51,17 @@ type Set[C any] struct {
 	dialed   bool   // some client has reached a proxy
 	sharing  sharing
 	settled  bool // sharing is that of this sweep
+
+	keepsChecker bool // even if it meddles; see WithSpares
 }
 
 // Attach implements [exchange.Subject]. It opens the copies in turn, so that each may migrate the database.
 func (s *Set[C]) Attach(ctx context.Context, tap *tap.Tap) (detach func(), err error) {
 	s.mu.Lock()
 	s.tap, s.settled, s.sharing.oneProcess, s.panics = tap, false, false, nil
-	isOpen, hasLinks := s.sharing.kept, s.hasLinks
+	isOpen, hasLinks, abort := s.sharing.kept, s.hasLinks, s.abort
 	s.mu.Unlock()
+	s.peer.join(abort)
 	if !hasLinks {
 		s.watch.start()
 	}
@@ -76,6 +80,7 @@ func (s *Set[C]) Attach(ctx context.Context, tap *tap.Tap) (detach func(), err e
 }
 
 func (s *Set[C]) detach() {
+	s.peer.leave()
 	s.watch.stop()
 	s.usage.stop()
 	if s.sharingNow().kept {
@@ -160,7 +165,19 @@ func (s *Set[C]) Restart(ctx context.Context, member int) error {
 	return s.openCopy(ctx, s.sharingNow().slotOf(member))
 }
 
+// openCopy puts a new copy into a slot.
 func (s *Set[C]) openCopy(ctx context.Context, slot int) error {
+	c, err := s.newCopy(ctx, slot)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.current[slot] = c
+	return err
+}
+
+// newCopy opens a copy whose traffic counts as that of a slot. The copy is nil if that fails.
+func (s *Set[C]) newCopy(ctx context.Context, slot int) (*instance[C], error) {
+	opens.begun.Add(1)
+	defer opens.ended.Add(1)
 	c := newInstance[C](ctx, slot)
 	c.relay = relay.New(relay.Hooks{
 		Open: func(server address.Server, conn fault.Conn) fault.Filter { return s.filter(c, s.endOf(server), conn) },
@@ -171,16 +188,14 @@ func (s *Set[C]) openCopy(ctx context.Context, slot int) error {
 	s.mu.Unlock()
 	proxy := func(server address.Server) (string, error) {
 		s.endOf(server)
+		s.peer.noteProxy()
 		return c.relay.Proxy(server)
 	}
 	if err := c.open(ctx, s.source.open, proxy, s.fail); err != nil || ctx.Err() != nil {
 		c.close(errClosed)
-		return cmp.Or(context.Cause(ctx), err) // a server that cannot be reached explains the function's error
+		return nil, cmp.Or(context.Cause(ctx), err) // a server that cannot be reached explains the function's error
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.current[slot] = c
-	return nil
+	return c, nil
 }
 
 // filter implements the Open function of relay.Hooks, for a connection through the proxy of a copy.
@@ -200,6 +215,7 @@ func (s *Set[C]) filter(c *instance[C], server int, conn fault.Conn) fault.Filte
 	}
 	filter := tap.Open(link, conn, nil)
 	return func(d fault.Direction, b []byte) bool {
+		s.peer.noteTraffic(d, b)
 		if s.usage.note(lineNow(), d, b); !isSwept {
 			s.noteMeddling(b)
 		}
@@ -244,6 +260,7 @@ func (s *Set[C]) BindBefore(f func(ctx context.Context, c C, id string) error) e
 func (s *Set[C]) onMember(f func(ctx context.Context, c C, id string) error) exchange.Request {
 	return func(ctx context.Context, member int, id string) error {
 		s.watch.endIdle()
+		s.peer.noteID(id)
 		c := s.use(member)
 		if c == nil {
 			return errKilled
@@ -270,7 +287,8 @@ func (s *Set[C]) BindCheck(f func(ctx context.Context, c C, id string, calls []e
 	return func(ctx context.Context, id string, calls []error) error {
 		s.watch.endIdle()
 		s.usage.endVisit()
-		if meddles := s.setID(""); meddles {
+		s.peer.noteID(id)
+		if s.setID(""); s.OpensForChecks() {
 			defer s.closeChecker()
 		}
 		c := s.use(checker)
@@ -279,16 +297,18 @@ func (s *Set[C]) BindCheck(f func(ctx context.Context, c C, id string, calls []e
 				return err
 			}
 		}
-		return c.call(ctx, func(ctx context.Context, value C) error { return f(ctx, value, id, calls) })
+		err := c.call(ctx, func(ctx context.Context, value C) error { return f(ctx, value, id, calls) })
+		if err == nil && len(calls) > 0 && errors.Join(calls...) == nil {
+			s.peer.notePass()
+		}
+		return err
 	}
 }
 
-// setID also reports whether the copy for checks has to be kept from the work of requests. That looks like sharing a client.
-func (s *Set[C]) setID(id string) (meddles bool) {
+func (s *Set[C]) setID(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.id = id
-	return s.meddles && s.settled && s.sharing.lines == nil
 }
 
 func (s *Set[C]) closeChecker() {
@@ -344,6 +364,7 @@ func (s *Set[C]) Unseen() (exchange.Unseen, error) {
 		unseen.Cause = "no client has dialed an address from via: if the function given to InProcess keeps one from an earlier test, which has closed it, have it make a new one"
 	}
 	s.mu.Unlock()
+	unseen.Cause = cmp.Or(s.peer.cause(), unseen.Cause)
 	for _, addr := range s.watch.bypassed() {
 		unseen.Others = append(unseen.Others, fmt.Sprintf("during each request, the test's process also talks to %v without via", addr))
 	}
