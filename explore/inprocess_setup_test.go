@@ -68,7 +68,7 @@ func TestInProcessNoticesThatOpenDestroysData(t *testing.T) {
 		}
 		return setToOne(ctx, c, id)
 	}
-	// A kill after the last exchange is the only one that this request survives.
+	// The sweep leaves out the POST, since a kill right after it would charge twice for real.
 	addOnce := func(ctx context.Context, c *tallyClient, id string) error {
 		if n, err := c.send(ctx, "GET", id+"/key"); n > 0 || err != nil {
 			return err

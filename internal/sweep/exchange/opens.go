@@ -3,6 +3,7 @@ package exchange
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -26,6 +27,9 @@ type Opener interface {
 	WithSpares(ctx context.Context, f func(open func() error) error) error
 }
 
+// ErrSetUp begins each error which says that the test's set-up has spoiled the current run.
+var ErrSetUp = errors.New("not checked")
+
 // An openVetting is what a sweep knows about its Opener.
 type openVetting struct {
 	plain  rehearsal // performs the requests without a fault, and leaves a failure in the run
@@ -35,6 +39,7 @@ type openVetting struct {
 	plainIsSafe, repeatIsSafe bool
 }
 
+// canVetOpens reports whether a comparison may begin.
 func (s *sweep) canVetOpens() bool {
 	return s.Opener != nil && !s.opens.active && s.Opener.CanOpenSpares()
 }
@@ -70,15 +75,20 @@ func (r *run) watchOpens(ctx context.Context) (vet func() error) {
 			return nil
 		}
 		var failed *run
-		if !s.opens.plainIsSafe {
+		if s.opens.plainIsSafe { // one more run shows whether the new copy has replaced a client of this sweep
+			failed, err = s.control(ctx, s.opens.plain, nil)
+		} else {
 			failed, err = s.compareOpens(ctx, s.opens.plain)
-			s.opens.plainIsSafe = failed == nil
+			s.opens.plainIsSafe = failed == nil && err == nil
 		}
 		// Only a retry may need the data, as with the keys that make it idempotent. But one process may keep those in memory, and
 		// to lose them in a restart is a bug.
 		if err == nil && failed == nil && !s.opens.repeatIsSafe && r.caught != nil && len(r.calls) > 1 && len(s.Members()) > 1 {
 			failed, err = s.compareOpens(ctx, func(r *run) error { return r.twice(ctx) })
-			s.opens.repeatIsSafe = failed == nil
+			s.opens.repeatIsSafe = failed == nil && err == nil
+		}
+		if !errors.Is(err, ErrSetUp) { // a comparison that was cut short excuses nothing
+			return nil
 		}
 		return err
 	}
@@ -118,9 +128,10 @@ func (s *sweep) compareOpens(ctx context.Context, f rehearsal) (failed *run, err
 	return suspect, err
 }
 
+// destroysData returns the error that ends the sweep, given a run that has failed because copies were opened.
 func destroysData(r *run) error {
-	return fmt.Errorf("not checked: the function given to InProcess destroys data: a run without a fault passes, but not if that function is called during it: %w\n"+
-		"dist calls it for each new copy, such as the one that replaces a killed copy: let it only connect, empty the tables once before InProcess, and create each run's data in Before", r.failure)
+	return fmt.Errorf("%w: the function given to InProcess destroys data: a run without a fault passes, but not if that function is called during it: %w\n"+
+		"dist calls it for each new copy, such as the one that replaces a killed copy: let it only connect, empty the tables once before InProcess, and create each run's data in Before", ErrSetUp, r.failure)
 }
 
 // maxDisturbed is how often a run of a comparison is repeated because a parallel sweep has opened a copy during it.

@@ -2,10 +2,11 @@ package copies
 
 import (
 	"bytes"
-	"errors"
+	"fmt"
 	"sync"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sweep/exchange"
 )
 
 // This file notices that parallel sweeps use one client. That leads through the proxy of only one of them, which then holds and
@@ -14,10 +15,10 @@ import (
 const parallelRemedy = "have the function given to InProcess make a new client each time, and the request use only that one; or remove t.Parallel from those tests"
 
 var (
-	errParallel = errors.New("not checked: two parallel sweeps share one client, such as a handle in a package variable: " +
-		"a request of one has gone through the proxy of the other\n" + parallelRemedy)
-	errLikelyParallel = errors.New("not checked: two parallel sweeps seem to share one client, such as a handle in a package variable: " +
-		"a run has passed without any traffic through this sweep's proxies, while those of another sweep had some\n" + parallelRemedy)
+	errParallel = fmt.Errorf("%w: two parallel sweeps share one client, such as a handle in a package variable: "+
+		"a request of one has gone through the proxy of the other\n%s", exchange.ErrSetUp, parallelRemedy)
+	errLikelyParallel = fmt.Errorf("%w: two parallel sweeps seem to share one client, such as a handle in a package variable: "+
+		"a run has passed without any traffic through this sweep's proxies, while those of another sweep had some\n%s", exchange.ErrSetUp, parallelRemedy)
 )
 
 // running has the sweeps of this process that are under way. Its mutex also guards their fields.
