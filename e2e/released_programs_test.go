@@ -26,6 +26,11 @@ import (
 // userModule is the module path that the bootstraps in programs.txtar name.
 const userModule = "example.com/user"
 
+// failsOnPurpose has the tests of programs.txtar that need an upgrade step of CHANGELOG.md, with what they have to print.
+var failsOnPurpose = map[string]string{
+	"TestLost": `the test got this exit as an error`, // it ends a node by a call, and does not wait for the exit
+}
+
 // The programs of the latest release's manual work in a user's module, with the bootstraps of that release.
 func TestReleasedPrograms(t *testing.T) {
 	testenv.NeedExtended(t)
@@ -51,12 +56,14 @@ func TestReleasedPrograms(t *testing.T) {
 	}
 	for _, pkg := range slices.Sorted(maps.Keys(tests)) {
 		t.Run(pkg, func(t *testing.T) {
-			want := []string{`!--- SKIP`}
+			want, status := []string{`!--- SKIP`}, 0
 			var skipped []string
 			for _, test := range tests[pkg] {
 				if lack := lackOf(test); lack != "" {
 					t.Run(test, func(t *testing.T) { t.Skip(lack) })
 					skipped = append(skipped, test)
+				} else if why, ok := failsOnPurpose[test]; ok {
+					want, status = append(want, `(?m)^--- FAIL: `+test+` `, why), 1
 				} else {
 					want = append(want, `(?m)^--- PASS: `+test+` `)
 				}
@@ -67,7 +74,7 @@ func TestReleasedPrograms(t *testing.T) {
 			if err := errors.Join(os.Chmod(filepath.Dir(r.Tmp), 0o711), os.Chmod(r.Tmp, 0o711)); err != nil {
 				t.Fatal(err)
 			}
-			r.Check(t, 0, want...)
+			r.Check(t, status, want...)
 		})
 	}
 	t.Run("bootstraps are current", func(t *testing.T) {

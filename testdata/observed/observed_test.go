@@ -90,10 +90,12 @@ func TestKilledPaused(t *testing.T) {
 
 //dist:nodes=1
 func TestCrashed(t *testing.T) {
-	_, err := dist.Call(t.Context(), dist.Require(t).Node(0), crashed, 1)
+	n := dist.Require(t).Node(0)
+	_, err := dist.Call(t.Context(), n, crashed, 1)
 	if lost := (*dist.LostError)(nil); !errors.As(err, &lost) {
 		t.Error(err)
 	}
+	n.Wait(t.Context())
 }
 
 //dist:nodes=1 reuse

@@ -478,6 +478,7 @@ func TestWaits(t *testing.T) {
 			t.Errorf("WaitHealthy: %v", err)
 		}
 	}
+	wait("exit status 3")
 	err := n.Try().RestartAs(ctx, "broken")
 	if !errors.As(err, &lost) || lost.Exit.Code != 1 || !strings.Contains(strings.Join(lost.Log, "\n"), "no-such-host") {
 		t.Errorf("a start that fails: %v; %+v", err, lost)
