@@ -115,14 +115,17 @@ func TestKeepsLittle(t *testing.T) {
 		t.Fatal(err)
 	}
 	large := filepath.Join(old, "TestOld.node-1.log")
-	if err := os.WriteFile(large, nil, 0o600); err != nil {
-		t.Fatal(err)
+	marker := filepath.Join(old, "."+filepath.Base(old))
+	for _, name := range []string{large, marker} {
+		if err := os.WriteFile(name, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if err := os.Truncate(large, artifacts.MaxBytes); err != nil { // no disk has to have that much
 		t.Fatal(err)
 	}
 	ago := time.Now().Add(-2 * time.Hour)
-	for _, name := range []string{large, old} {
+	for _, name := range []string{large, marker, old} {
 		if err := os.Chtimes(name, ago, ago); err != nil {
 			t.Fatal(err)
 		}

@@ -23,6 +23,15 @@ const (
 	MaxBytes = 100 << 20 // over all runs
 )
 
+// marker returns the path of the file that marks a directory as dist's own. The file is named after the directory, so a run that
+// the user has renamed, or copied into a directory of their own, is not marked.
+func marker(dir string) string { return filepath.Join(dir, "."+filepath.Base(dir)) }
+
+func isMarked(dir string) bool {
+	info, err := os.Lstat(marker(dir))
+	return err == nil && info.Mode().IsRegular()
+}
+
 // recent is how old a run must be to be removed: its files have just been told
 // of, and may be one of many packages' that have failed together.
 const recent = time.Hour
@@ -158,6 +167,11 @@ func (s *Store) open() error {
 	if err != nil {
 		return err
 	}
+	// The marker is empty, so it is never half written. A kill before this line leaves an empty directory, which stays.
+	if err := os.WriteFile(marker(dir), nil, 0o600); err != nil {
+		os.Remove(dir)
+		return err
+	}
 	s.dir, s.taken = dir, &names{}
 	s.stayRecent(dir)
 	return nil
@@ -201,18 +215,21 @@ type Run struct {
 }
 
 // Runs are those below a directory, the newest first. A directory that is not
-// there has none.
-func Runs(base string) ([]Run, error) {
+// there has none. It goes by names, since downloaded runs and those of earlier releases have no marker.
+func Runs(base string) ([]Run, error) { return list(base, func(string) bool { return true }) }
+
+// list is Runs for the directories that a function selects.
+func list(base string, selects func(dir string) bool) ([]Run, error) {
 	entries, err := os.ReadDir(base)
 	if err != nil && !os.IsNotExist(err) {
 		return nil, fmt.Errorf("look for artifacts: %w", err)
 	}
 	var runs []Run
 	for _, e := range entries {
-		if !e.IsDir() || !runName().MatchString(e.Name()) {
+		r := Run{Dir: filepath.Join(base, e.Name())}
+		if !e.IsDir() || !runName().MatchString(e.Name()) || !selects(r.Dir) {
 			continue
 		}
-		r := Run{Dir: filepath.Join(base, e.Name())}
 		if info, err := e.Info(); err == nil {
 			r.At = info.ModTime()
 		}
@@ -240,9 +257,9 @@ func Runs(base string) ([]Run, error) {
 }
 
 // Prune removes the oldest runs in a directory that are too many or too large.
-// What is not named as a run's is left alone, and so is what is recent.
+// What dist has not marked is neither counted nor removed. What is recent stays too.
 func Prune(base string) {
-	runs, _ := Runs(base)
+	runs, _ := list(base, isMarked)
 	// The results of a night's searches, and the runs that they name, are merged only when the last has ended.
 	const day = 24 * time.Hour
 	spared := recent
@@ -255,7 +272,21 @@ func Prune(base string) {
 	for i, r := range runs {
 		size += r.Size
 		if (i >= MaxRuns-1 || size > MaxBytes) && time.Since(r.At) > spared {
-			os.RemoveAll(r.Dir)
+			remove(r.Dir)
 		}
+	}
+}
+
+// remove removes the directory of a run. The marker goes last, so that a later Prune finishes a removal that has been cut short.
+func remove(dir string) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if path := filepath.Join(dir, e.Name()); path != marker(dir) {
+			err = cmp.Or(err, os.RemoveAll(path))
+		}
+	}
+	if err == nil {
+		os.Remove(marker(dir))
+		os.Remove(dir)
 	}
 }

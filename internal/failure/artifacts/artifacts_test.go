@@ -1,6 +1,7 @@
 package artifacts_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -55,6 +56,40 @@ func TestStore(t *testing.T) {
 	}
 }
 
+// TestPruneNeedsMarker has old and large directories with the names of runs, of which dist has made one.
+func TestPruneNeedsMarker(t *testing.T) {
+	base := t.TempDir()
+	newRun := func() string {
+		var s artifacts.Store
+		s.Of(base, "p")
+		dir, err := s.Dir()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return dir
+	}
+	own, renamed := newRun(), filepath.Join(base, "dist-20200101-000000-p-keep")
+	release, empty := filepath.Join(base, "dist-20200101-000000-linux-amd64"), filepath.Join(base, "dist-20200101-000000-p-1")
+	if err := errors.Join(os.Rename(newRun(), renamed), os.Mkdir(release, 0o700), os.Mkdir(empty, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	for _, dir := range []string{own, renamed, release} {
+		if err := os.Truncate(create(t, filepath.Join(dir, "events.jsonl")), artifacts.MaxBytes+1); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ago := time.Now().Add(-48 * time.Hour)
+	if err := filepath.WalkDir(base, func(name string, _ os.DirEntry, _ error) error { return os.Chtimes(name, ago, ago) }); err != nil {
+		t.Fatal(err)
+	}
+	artifacts.Prune(base)
+	for dir, want := range map[string]bool{own: false, renamed: true, release: true, empty: true} {
+		if _, err := os.Stat(dir); (err == nil) != want {
+			t.Errorf("%s: exists: %t, want %t", dir, err == nil, want)
+		}
+	}
+}
+
 func TestPrune(t *testing.T) {
 	base := t.TempDir()
 	add := func(name string, size int64, age time.Duration) string {
@@ -66,7 +101,7 @@ func TestPrune(t *testing.T) {
 			t.Fatal(err)
 		}
 		at := time.Now().Add(-age)
-		for _, name := range []string{filepath.Join(dir, "stacks.txt"), dir} {
+		for _, name := range []string{filepath.Join(dir, "stacks.txt"), create(t, filepath.Join(dir, "."+name)), dir} {
 			if err := os.Chtimes(name, at, at); err != nil {
 				t.Fatal(err)
 			}

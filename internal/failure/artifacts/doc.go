@@ -33,4 +33,7 @@
 //
 // A new run removes the oldest ones, so that there are at most 20 runs and 100 MiB. A run
 // of the last hour stays, and so does one that still goes on.
+//
+// Only a directory that dist has marked is removed. The marker is an empty file with the directory's
+// own name after a dot, so a run that has been renamed stays.
 package artifacts
