@@ -13,7 +13,7 @@ import (
 //go:embed sim/machine sim/kernel sim/job sim/patience sim/record sim/testcode
 //go:embed search/facts search/vary failure/datarace failure/stack/*.go
 //go:embed cluster/disk/diskproto cluster/disk/durable/*.go fault/clock/mark fault/point fault/preempt/sitename
-//go:embed text/inert/*.go text/lazy text/plural
+//go:embed text/lazy text/plural
 var source embed.FS
 
 // Machine is the import path of the simulated machine.

@@ -18,7 +18,7 @@ func TestSecretsStayOutOfFiles(t *testing.T) {
 				return "DIST_EXPLORE_SHRINK=5m DIST_SIMULATE=" + mode + " WAY=" + secret + " API_KEY=OfTest" + secret
 			}
 			const secret = "QxLmRtVb"
-			p.run("TestSecrets", env(secret)+" DIST_EXPLORE=5m", 1, `found a failure`)
+			p.run("TestSecrets", env(secret)+" DIST_EXPLORE=5m", 1, `found a failure`, `!`+secret)
 			var masked []string
 			filepath.WalkDir(p.dir, func(name string, _ fs.DirEntry, _ error) error {
 				text, _ := os.ReadFile(name)

@@ -137,6 +137,14 @@ func TestCacheFollowsTheWholeEnvironment(t *testing.T) {
 	m.check("with any other variable", false, "UNRELATED=1", "-run=Environ", 0)
 }
 
+func TestCacheHasNoSecrets(t *testing.T) {
+	m := newCachedModule(t)
+	for _, isHit := range []bool{false, true} {
+		m.check("with -v", isHit, "", "-v -run=LogsSecret", 0, `"token":"\*\*\*"`, `!made-up`)
+	}
+	m.run(`grep -r `+m.unique+` "${XDG_CACHE_HOME:-$HOME/.cache}"/dist/results`, 1)
+}
+
 func TestCacheHidesNoFailure(t *testing.T) {
 	m := newCachedModule(t)
 	m.check("at first", false, "", "-run='Plain|Program'", 0)

@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/lazy"
 )
 
@@ -131,7 +132,7 @@ func (b *binary) execute(ctx context.Context, j job.Job) (r job.Report, err erro
 
 // withDenials adds to the text of a problem what the model has denied, which may be its cause.
 func withDenials(problem string, f facts.Simulation) string {
-	return strings.Join(append([]string{problem}, f.Denials()...), "\n")
+	return strings.Join(append([]string{problem}, f.Denials(inert.Line)...), "\n")
 }
 
 // runtimeEnv returns the real environment of a trial's process, which only Go's runtime reads.

@@ -10,6 +10,7 @@ func TestPrintable(t *testing.T) {
 		"\x1b]0;title\x07a\x1b]8;;http://x\x1b\\link": "alink",
 		"\x1bcreset\x1b(B\x0e":                        "reset",
 		"bell\a, null\x00, back\b, delete\x7f":        "bell, null, back, delete",
+		"\x1b[36mpassword\x1b[0m=hunter2":             "password=***",
 		"cut\x1b[3":                                   "cut3",
 		"no text: \xff\x9b2J":                         "no text: \ufffd\ufffd2J",
 		"\x1b":                                        "",

@@ -9,7 +9,6 @@ import (
 
 	"github.com/distkit/dist/internal/generator"
 	"github.com/distkit/dist/internal/text/inert"
-	"github.com/distkit/dist/internal/text/secret"
 )
 
 // github is the only service that reads more than the lines of its log.
@@ -49,7 +48,7 @@ func (s *summary) annotate(w io.Writer) {
 
 // message and property are how a workflow command is escaped.
 func message(text string) string {
-	return strings.ReplaceAll(inert.Line(secret.Mask(text)), "%", "%25")
+	return strings.ReplaceAll(inert.Line(text), "%", "%25")
 }
 
 func property(text string) string {
@@ -133,7 +132,7 @@ func table(b *strings.Builder, rows [][]string, heads ...string) {
 // plainText returns one line of Markdown that shows the first characters of a text as they are, apart from secrets.
 func plainText(text string, limit int) string {
 	var b strings.Builder
-	for _, r := range inert.Line(secret.Mask(text)) {
+	for _, r := range inert.Line(text) {
 		if limit--; limit < 0 {
 			return b.String() + "…"
 		}

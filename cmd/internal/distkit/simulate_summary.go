@@ -21,7 +21,7 @@ import (
 func (r *simulateRun) tell(s *suite.Summary) (err error) {
 	if r.printer.JSON {
 		text, _ := json.Marshal(map[string]any{"summary": s}) // plain data
-		_, err = fmt.Fprintf(r.err, "%s\n", inert.JSON(text))
+		_, err = fmt.Fprintf(r.err, "%s\n", inert.JSON(suite.MaskJSON(text)))
 	} else {
 		_, err = fmt.Fprintf(r.out, "\n%s\n", s.Text(r.moreCommand()))
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/diagnostics"
+	"github.com/distkit/dist/internal/text/inert"
 )
 
 // Dir returns the directory of the package under test.
@@ -43,7 +44,9 @@ type Message struct {
 // Release ends a lease, and returns what the test has to log. failing says that Failing was
 // called. failed reports whether the test has failed since: a cleanup on a node may fail it.
 func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, failed func() bool) (log []Message) {
-	logf := func(format string, args ...any) { log = append(log, Message{Body: fmt.Sprintf(format, args...)}) }
+	logf := func(format string, args ...any) {
+		log = append(log, Message{Body: inert.Text(fmt.Sprintf(format, args...))})
+	}
 	defer standby.Release()
 	s.inspector.Remove(h)
 	scope.Nodes.Delete(h.Scope)

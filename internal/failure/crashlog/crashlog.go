@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/text/clip"
 	"github.com/distkit/dist/internal/text/lazy"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // A Cause is why a process has exited, according to its log.
@@ -66,7 +67,7 @@ func (c Cause) Signature() string {
 	if c.Message == "" {
 		return ""
 	}
-	words := cmp.Or(Gist(c.Message), "?")
+	words := cmp.Or(Gist(secret.Mask(c.Message)), "?")
 	if c.Site == "" || outOfMemory().MatchString(c.Message) { // running out of memory hits whichever code allocates next
 		return words
 	}
@@ -305,11 +306,22 @@ var (
 	word        = lazy.Regexp(`[^\s,:;=(){}\[\]'"]+`)
 )
 
+// SecretWord replaces a word of a secret in a gist. Unlike secret.Placeholder it has letters, so it survives another Gist.
+const SecretWord = "<secret>"
+
 // Gist returns the words of a message that are the same each time. Keys and names of threads are
 // usually quoted or in brackets; times, ids, addresses and paths have a digit or a slash.
+// A masked word becomes SecretWord, so that it can match the word that an earlier release has saved.
 func Gist(message string) string {
+	isBanner := strings.HasPrefix(message, secret.Placeholder+" ") // as in "*** stack smashing detected ***"
 	stable := func(text string) []string {
-		return slices.DeleteFunc(word().FindAllString(text, -1), func(w string) bool {
+		words := word().FindAllString(text, -1)
+		for i, w := range words {
+			if !isBanner && strings.Count(w, "*") == len(secret.Placeholder) && strings.Contains(w, secret.Placeholder) {
+				words[i] = SecretWord
+			}
+		}
+		return slices.DeleteFunc(words, func(w string) bool {
 			return !strings.ContainsFunc(w, unicode.IsLetter) || strings.ContainsAny(w, `/\0123456789`)
 		})
 	}

@@ -4,13 +4,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/text/secret"
 )
 
 // This file lets identities match although their secrets are masked, or have other values.
 
-// secretWord replaces a word of a secret in a gist. Unlike secret.Placeholder it has letters, so it survives another Gist.
-const secretWord = "<secret>"
+const secretWord = crashlog.SecretWord
 
 // Masked returns the identity as it is saved.
 func (id Identity) Masked() Identity {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/text/secret"
 )
 
@@ -37,6 +38,20 @@ func TestIdentityHidesSecrets(t *testing.T) {
 		old := Identity{Signature: "a check failed: " + released, Detail: "about: " + letters}
 		if failure := identify(format, letters); !old.Covers(failure) {
 			t.Errorf("%v does not cover %v", old, failure)
+		}
+	}
+}
+
+// TestCrashWithSecret compares the signature of a crash with what releases that did not mask logs have saved for it.
+func TestCrashWithSecret(t *testing.T) {
+	for message, saved := range map[string]string{
+		"panic: bad login {User:ci Password:sesame}":  "panic bad login User ci Password sesame",
+		"panic: bad login {User:ci Password:hunter2}": "panic bad login User ci Password",
+		"*** stack smashing detected ***: terminated": "stack smashing detected terminated",
+	} {
+		got := crashlog.Cause{Message: message}.Signature()
+		if strings.Contains(got, "sesame") || !(Identity{Signature: saved}).Covers(Identity{Signature: got}) {
+			t.Errorf("%q has the signature %q, which has a secret or does not match %q", message, got, saved)
 		}
 	}
 }

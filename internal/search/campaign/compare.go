@@ -10,6 +10,7 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/inert"
 )
 
 // This file compares a simulated failure with real processes, so that the system is not blamed for a limit of the model.
@@ -63,7 +64,7 @@ func (c *Campaign) suspectModel(ctx context.Context, f *Failure) (calm search.Ou
 	if always {
 		c.test.Observe(NeedsNoFault{f})
 		f.OnReal = c.tryOnReal(ctx, f, calm.Plan, calm, suspectTries)
-		unconfirmed := f.OnReal.Tries() == 0 && calm.Simulation.Denials() != nil && calm.Simulation.Stuck == nil
+		unconfirmed := f.OnReal.Tries() == 0 && calm.Simulation.Denials(inert.Line) != nil && calm.Simulation.Stuck == nil
 		f.Suspect = f.OnReal.AllPassed() || unconfirmed
 	}
 	return calm, always

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/search/vary"
-	"github.com/distkit/dist/internal/text/inert"
 )
 
 // A Simulation describes one simulated trial. It is zero for a trial on real processes.
@@ -41,10 +40,11 @@ func CutRequest(request string) (thing, asker string) {
 	return thing, asker
 }
 
-// Denials returns a line for each entry of Faked and Denied.
-func (s Simulation) Denials() (lines []string) {
+// Denials returns a line for each entry of Faked and Denied. Pass inert.Line, which this package cannot import: it is linked into
+// every simulated binary.
+func (s Simulation) Denials(printable func(string) string) (lines []string) {
 	for _, denial := range slices.Concat(s.Faked, s.Denied) {
-		lines = append(lines, "not simulated: "+inert.Line(denial))
+		lines = append(lines, "not simulated: "+printable(denial))
 	}
 	return lines
 }

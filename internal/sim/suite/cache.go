@@ -105,7 +105,7 @@ func writeContents(w io.Writer, name string, isDir bool) {
 type cacheEntry struct {
 	Inputs     *inputs
 	Digest     string
-	Simulation Simulation
+	Simulation json.RawMessage // with its secrets masked, since CI services save the cache
 }
 
 // cacheFile returns the name of the entry of a package; "" if its result cannot be cached.
@@ -127,14 +127,15 @@ func (r *run) load(p *simbuild.SuitePackage) *Simulation {
 	text, err := os.ReadFile(name)
 	sum, text, _ := bytes.Cut(text, []byte("\n"))
 	var entry cacheEntry
-	if err != nil || string(sum) != checksum(text) || json.Unmarshal(text, &entry) != nil {
+	var simulation Simulation
+	if err != nil || string(sum) != checksum(text) || json.Unmarshal(text, &entry) != nil || json.Unmarshal(entry.Simulation, &simulation) != nil {
 		return nil
 	}
 	if now, _ := entry.Inputs.digest(r.testEnv(p.Dir), time.Time{}); now != entry.Digest {
 		return nil
 	}
 	os.Chtimes(name, time.Now(), time.Now())
-	return &entry.Simulation
+	return &simulation
 }
 
 func checksum(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
@@ -148,8 +149,11 @@ func (r *run) store(p *Package) {
 	}
 	// The times of files may be a tick of the kernel behind the clock.
 	sum, isOld := p.inputs.digest(r.testEnv(p.Dir), r.builtAt.Add(-10*time.Millisecond))
-	text, err := json.Marshal(cacheEntry{&p.inputs, sum, p.Simulation})
-	if err == nil && isOld {
+	simulation, err := json.Marshal(p.Simulation)
+	if err != nil || !isOld {
+		return
+	}
+	if text, err := json.Marshal(cacheEntry{&p.inputs, sum, MaskJSON(simulation)}); err == nil {
 		r.trimOnce.Do(r.trimCache)
 		nodefiles.Write(name, append([]byte(checksum(text)+"\n"), text...), 0o600, -1, -1)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -43,6 +44,7 @@ func (pr Printer) Print(p *Package) error {
 	events = append(events, pr.conclusion(p)...)
 	w := bufio.NewWriter(pr.To)
 	for _, e := range events {
+		e.Output = secret.Mask(e.Output)
 		if !pr.JSON {
 			w.WriteString(e.Output)
 			continue

@@ -9,10 +9,16 @@ import (
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/text/result"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // This file has what a run finds out. The cache stores it as JSON, as it is before anything has run on real Go.
+
+// MaskJSON masks the secrets in the JSON of results, or of a summary. The names of packages and tests stay, since they select tests.
+func MaskJSON(data []byte) []byte {
+	return secret.MaskOtherFields(data, "Package", "package", "Test", "test", "Name", "Run", "Skip")
+}
 
 // A Package is the result of the tests of one package.
 type Package struct {

@@ -1,6 +1,6 @@
-// Package inert escapes text that dist repeats, such as a node's log or a test's name, so that
-// programs that read dist's output do not interpret it. CI services execute commands that they find
-// in a job's log.
+// Package inert makes text that dist repeats, such as a node's log or a test's name, safe to print.
+// CI services keep a job's log, so secrets are masked. They also execute commands that they find
+// there, so those are escaped.
 package inert
 
 import (
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"unicode"
+
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 var (
@@ -17,9 +19,10 @@ var (
 	anywhere = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?i)##(vso|teamcity)?\[`) })
 )
 
-// Text returns s with a backslash in each command of a CI service, and with ␍ for each carriage
-// return that would begin a line. All other text is unchanged, and so is a result of Text.
+// Text returns s with its secrets masked, with a backslash in each command of a CI service, and with ␍
+// for each carriage return that would begin a line. All other text is unchanged, and so is a result of Text.
 func Text(s string) string {
+	s = secret.Mask(s)
 	if strings.Contains(s, "\r") {
 		s = strings.NewReplacer("\r\n", "\r\n", "\r", "␍").Replace(s)
 	}
@@ -34,6 +37,7 @@ func Text(s string) string {
 
 // Line is like [Text], for a part of one line: line breaks and other control characters become spaces.
 func Line(s string) string {
+	s = secret.Mask(s) // while its lines are apart
 	return Text(strings.Map(func(r rune) rune {
 		if unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control) {
 			return ' '

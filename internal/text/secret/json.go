@@ -9,6 +9,15 @@ import (
 // MaskFields applies [Mask] to the strings that have some keys, at any depth of valid JSON or JSON lines. That includes the strings
 // of a list. Other strings may be names or data that readers depend on.
 func MaskFields(data []byte, keys ...string) []byte {
+	return maskJSON(data, func(key string) bool { return slices.Contains(keys, key) })
+}
+
+// MaskOtherFields is like [MaskFields] for all strings but those that have some keys.
+func MaskOtherFields(data []byte, keys ...string) []byte {
+	return maskJSON(data, func(key string) bool { return !slices.Contains(keys, key) })
+}
+
+func maskJSON(data []byte, selects func(key string) bool) []byte {
 	var out []byte
 	done := 0
 	isSelected := false
@@ -21,7 +30,7 @@ func MaskFields(data []byte, keys ...string) []byte {
 		at = endOfString(data, from)
 		literal := data[from:at]
 		if bytes.HasPrefix(data[at:], []byte(":")) {
-			isSelected = slices.Contains(keys, string(bytes.Trim(literal, `"`)))
+			isSelected = selects(string(bytes.Trim(literal, `"`)))
 			continue
 		}
 		var text string

@@ -86,6 +86,19 @@ func find(text string, allQueries bool) (spans []span) {
 			done = s.to
 		}
 	}
+	for _, separator := range []string{":", " = "} {
+		done = 0
+		for at := range indexes(text, separator) {
+			if at >= done {
+				s := fieldValue(text, at, separator)
+				add(s)
+				done = s.to
+			}
+		}
+	}
+	for at := range indexes(text, "earer ") {
+		add(bearerToken(text, at))
+	}
 	return spans
 }
 
@@ -150,10 +163,7 @@ func mysqlPassword(text string, at int) span {
 
 // namedValue returns the value of NAME=VALUE if it is to be masked, given the position of the equals sign.
 func namedValue(text string, at int, allQueries bool) span {
-	begin := at
-	for begin > 0 && at-begin < maxWord && (inName(text[begin-1]) || strings.IndexByte("ABCDEFGHIJKLMNOPQRSTUVWXYZ%[]", text[begin-1]) >= 0) {
-		begin--
-	}
+	begin := beginningOfName(text, at, "%[]")
 	name, before, from := text[begin:at], text[:begin], at+1
 	if name == "" || strings.HasSuffix(before, "/") || strings.HasPrefix(text[from:], "=") { // a subtest, or a comparison
 		return span{}
@@ -171,18 +181,30 @@ func namedValue(text string, at int, allQueries bool) span {
 	if !IsName(name) {
 		return span{}
 	}
+	if s, ok := afterScheme(text, from, name); ok {
+		return s
+	}
 	value := trimmed(until(text[from:], delimiters+"&;"))
-	for _, quote := range []string{`'`, `"`, `\"`} {
-		if rest, ok := strings.CutPrefix(text[from:], quote); ok && !strings.HasSuffix(before, quote) {
-			if inner, _, isClosed := strings.Cut(until(head(rest), "\n"), quote); isClosed {
-				from, value = from+len(quote), inner
-			}
+	if quote := leadingQuote(text[from:]); quote != "" && !strings.HasSuffix(before, quote) {
+		if inner, ok := quoted(text[from+len(quote):], quote); ok {
+			from, value = from+len(quote), inner
 		}
 	}
-	if hasPart(name, passwordNames) || isDistinctive(value) {
+	if hasPart(name, passwordNames) || isDistinctive(value) || hasSuffix(name, certainNames) && !isKeyword(value) {
 		return span{from, from + len(value)}
 	}
 	return span{}
+}
+
+// beginningOfName returns where the name that ends at a position begins. It may also have the characters of more.
+func beginningOfName(text string, end int, more string) int {
+	begin := end
+	for ; begin > 0 && end-begin < maxWord; begin-- {
+		if c := text[begin-1]; !inName(c) && !isCapital(c) && strings.IndexByte(more, c) < 0 {
+			break
+		}
+	}
+	return begin
 }
 
 // trimmed removes the punctuation of the sentence around a value.

@@ -16,6 +16,23 @@ var Names = append([]string{
 	"apikey", "api-key", "api_key", "accesskey", "access-key", "access_key", "privatekey", "private-key", "private_key",
 }, passwordNames...)
 
+// certainNames end the names whose values are secret however short they are.
+var certainNames = append([]string{
+	"secret", "secretkey", "secret-key", "secret_key",
+	"apikey", "api-key", "api_key", "accesskey", "access-key", "access_key", "privatekey", "private-key", "private_key",
+}, passwordNames...)
+
+// fieldNames end the names of fields that may hold a secret.
+var fieldNames = slices.Concat(certainNames, []string{"pwd", "token", "credential", "credentials", "authorization", "cookie"})
+
+// hasSuffix reports whether a name ends in one of some suffixes, in any case.
+func hasSuffix(name string, suffixes []string) bool {
+	return slices.ContainsFunc(suffixes, func(s string) bool {
+		const caseBit = 'a' - 'A'
+		return len(name) >= len(s) && name[len(name)-1]|caseBit == s[len(s)-1] && strings.EqualFold(name[len(name)-len(s):], s)
+	})
+}
+
 // hints suggest a secret only as whole words of a name.
 var hints = []string{"auth", "key", "pass", "pat"}
 

@@ -34,6 +34,36 @@ var samples = []struct{ text, want string }{ // want is "" if the text stays
 	{`GET /kv?key=user-12 key=a token=42 PWD=/home/me/src`, ""},
 	{`TestLogin/password=empty: if password==want {`, ""},
 
+	{`{"msg":"calling","token":"Zm9vYmFy-1","n":1}`, `{"msg":"calling","token":"***","n":1}`},
+	{`{ "client_secret" : "a\"b c", "Password": "x" }`, `{ "client_secret" : "***", "Password": "***" }`},
+	{`body="{\"accessToken\":\"Zm9vYmFy-1\",\"n\":1}"`, `body="{\"accessToken\":\"***\",\"n\":1}"`},
+	{`{'api_key': 'abc'} {"password":1234}`, `{'api_key': '***'} {"password":***}`},
+	{`{"token":"` + strings.Repeat("eyJ0", 500) + `"}`, `{"token":"***"}`},
+	{`{"token":"Zm9vYmFy-1…`, `{"token":"***…`},
+	{`Authorization: Bearer abc`, `Authorization: Bearer ***`},
+	{`> proxy-authorization: basic dTpw== (sent)`, `> proxy-authorization: basic *** (sent)`},
+	{`map[Accept:[*/*] Authorization:[Basic dTpw] X-Api-Key:[k1]]`, `map[Accept:[*/*] Authorization:[Basic ***] X-Api-Key:[***]]`},
+	{`{"Authorization":["Basic dTpw"]}`, `{"Authorization":["Basic ***"]}`},
+	{`http.Header{"Authorization":[]string{"Basic dTpw"}}`, `http.Header{"Authorization":[]string{"Basic ***"}}`},
+	{`authorization=Basic dTpw n=1`, `authorization=Basic *** n=1`},
+	{`Authorization: Digest username="a", response="b"`, `Authorization: Digest ***`},
+	{`sent Bearer eyJhbGciOi.e30.c2ln to it`, `sent Bearer *** to it`},
+	{"Cookie: a=b; session=c\r\nHost: x", "Cookie: ***\r\nHost: x"},
+	{`config: {User:ci Password:pw} &{Token:Zm9vYmFy-1 N:1}`, `config: {User:ci Password:***} &{Token:*** N:1}`},
+	{`{password:p;w"1 token:Zm9vYmFy-1}`, `{password:*** token:***}`},
+	{`main.Config{User:"ci", Password:"a b"}`, `main.Config{User:"ci", Password:"***"}`},
+	{"db:\n  password: open sesame\n  token: Zm9vYmFy-1 # new\n  port: 1", "db:\n  password: ***\n  token: *** # new\n  port: 1"},
+	{`12:00:00 password: sesame`, `12:00:00 password: ***`},
+	{`logging in with password: hunter2 as ci`, `logging in with password: *** as ci`},
+	{`password = "pw" secret=abc password="a\"b"`, `password = "***" secret=*** password="***"`},
+	{`aws_secret_access_key = wJalrXUtnFEMI/K7MDENG`, `aws_secret_access_key = ***`},
+	{`invalid password: too short; read token: unexpected EOF; get secret: 404 Not Found; bad password: EOF`, ""},
+	{`Access denied (using password: YES); authorization: authentication required; refresh token: http://idp-1/token: EOF`, ""},
+	{`token_test.go:12: TestToken: node-1:8080 secret:8200 /etc/secret: denied GET token:user-12345`, ""},
+	{`{Token:42 Password: Host:db Secret:<nil>} {"token":1234567890123,"password":"","hasSecret":true,"tokens":"17 left of 20"}`, ""},
+	{`stale fencing token: 1234567890123456, a bearer token is required, token := next(lease1), token = tokens[i+1]`, ""},
+	{`return grant{Token: lease.lastToken}`, ""},
+
 	{`the key Qx7Lm2Rt5Vb8 was refused`, `the key *** was refused`},
 	{`the key Qx7Lm2Rt5…`, `the key ***…`},
 	{`/hook/a%2Bb%22c1234 and "a+b\"c1234"`, `/hook/*** and "***"`},
@@ -72,6 +102,13 @@ func TestSame(t *testing.T) {
 func TestMaskFields(t *testing.T) {
 	const format = `{"key":"?token=a","error":"\"?token=%s\"","more":{"tried":["ok","?token=%[1]s"],"test":"?token=a"}}`
 	if got, want := MaskFields(fmt.Appendf(nil, format, "a"), "error", "tried"), fmt.Sprintf(format, Placeholder); string(got) != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestMaskOtherFields(t *testing.T) {
+	const format = `{"name":"?token=a","log":["ok","{\"password\":\"%s\"}"]}`
+	if got, want := MaskOtherFields(fmt.Appendf(nil, format, "a"), "name"), fmt.Sprintf(format, Placeholder); string(got) != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

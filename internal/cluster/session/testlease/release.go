@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/result"
 )
 
@@ -37,13 +38,13 @@ func (h *Held) release() {
 		// The error of a call that has timed out does not say where the call was stuck, so log that.
 		said := capture.Messages(t, h.Test(), session.Current.Dir())
 		if running := session.Current.Failing(h.Tenant, said); len(running) > 0 {
-			t.Logf("dist: still running:\n%s", strings.Join(running, "\n"))
+			t.Logf("dist: still running:\n%s", inert.Text(strings.Join(running, "\n")))
 		}
 		for _, note := range call.Idle(ctx, h.Nodes, said) {
-			t.Logf("dist: %s", note)
+			t.Logf("dist: %s", inert.Text(note))
 		}
 		for _, remedy := range call.Remedies(h.Tenant, said) {
-			t.Logf("dist: %s", remedy)
+			t.Logf("dist: %s", inert.Text(remedy))
 		}
 	}
 	for _, m := range session.Current.Release(ctx, h.Tenant, failed, t.Failed) {

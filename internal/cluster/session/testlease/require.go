@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -114,6 +115,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 func refuse(t testing.TB, r session.Request, err error) *Held {
 	t.Helper()
 	text, skip := session.Current.Refuse(r, err)
+	text = inert.Text(text)
 	refusal(t, err)
 	if skip {
 		t.Skip(text)
@@ -146,7 +148,7 @@ func (h *Held) logLease(advice string) {
 		capture.Notef(t, "%s", advice)
 	}
 	for _, try := range l.Tried {
-		t.Logf("dist: a start failed: %v", try)
+		t.Logf("dist: a start failed: %s", inert.Text(fmt.Sprint(try)))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -91,7 +92,7 @@ func (p *Printer) blame(f *campaign.Failure) (doubts, details []string) {
 		add(true, "the simulation may not repeat exactly: "+s.Diverged)
 	}
 	if real == nil {
-		return append(doubts, s.Denials()...), details
+		return append(doubts, s.Denials(inert.Line)...), details
 	}
 	if real.Failures > 0 { // that settles it
 		return doubts, append(details, describe(real))
@@ -100,7 +101,7 @@ func (p *Printer) blame(f *campaign.Failure) (doubts, details []string) {
 	if f.Suspect && real.AllPassed() {
 		add(true, "the two modes differ: every simulated trial fails, so this is either a limit of the simulation, or a bug that its latency exposes")
 	}
-	add(true, s.Denials()...)
+	add(true, s.Denials(inert.Line)...)
 	if f.Plan.Vary == nil { // otherwise there is a better explanation
 		add(f.Suspect, fmt.Sprintf("the simulated date is %s: to change it, set date in [simulation] of distributed.toml", s.Date))
 	}

@@ -37,8 +37,10 @@ type Failure struct {
 }
 
 // Covers reports whether a failure of the entry's test is the one that it accepts.
-func (f Failure) Covers(id finding.Identity) bool {
-	return finding.Identity{Signature: f.Signature, Code: f.Code}.Covers(id)
+func (f Failure) Covers(id finding.Identity) bool { return f.identity().Covers(id) }
+
+func (f Failure) identity() finding.Identity {
+	return finding.Identity{Signature: f.Signature, Code: f.Code}
 }
 
 type file struct {
@@ -70,8 +72,14 @@ func Read(name string) ([]Failure, error) {
 
 const header = "# Failures that do not fail distkit simulate -known. Say why in \"reason\", and delete an entry once it is fixed.\n"
 
-// Add appends entries to a file, which it creates if need be. What the user has written there stays as it is.
+// Add appends entries to a file, which it creates if need be. It masks their secrets, since the file is committed. What the user
+// has written there stays as it is.
 func Add(name string, failures []Failure) error {
+	failures = slices.Clone(failures)
+	for i, f := range failures {
+		id := f.identity().Masked()
+		failures[i].Signature, failures[i].Code = id.Signature, id.Code
+	}
 	text, err := toml.Marshal(file{failures})
 	if err != nil {
 		return fmt.Errorf("add to the known failures: %w", err)

@@ -41,6 +41,28 @@ func write(t *testing.T, text string) (name string) {
 	return name
 }
 
+func TestAddMasksSecrets(t *testing.T) {
+	failure := func(token string) finding.Identity {
+		return finding.Identity{
+			Signature: finding.Gist("sent Authorization: Bearer " + token + ", and was refused"),
+			Code:      []string{`check(t, Config{Password: "` + token + `"})`},
+		}
+	}
+	name, id := write(t, ""), failure("made-up")
+	if err := Add(name, []Failure{{Package: "example.com/shop", Signature: id.Signature, Code: id.Code}}); err != nil {
+		t.Fatal(err)
+	}
+	if text, _ := os.ReadFile(name); strings.Contains(string(text), "made-up") {
+		t.Errorf("the file has the secret:\n%s", text)
+	}
+	if got, err := Read(name); err != nil || !got[0].Covers(id) || !got[0].Covers(failure("0815")) {
+		t.Errorf("%+v, %v does not cover its failure", got, err)
+	}
+	if old := (Failure{Signature: "sent Authorization Bearer made-up and was refused"}); !old.Covers(id) {
+		t.Errorf("an entry that was saved without masking does not cover %+v", id)
+	}
+}
+
 func TestAddKeepsWhatIsThere(t *testing.T) {
 	added := Failure{Package: "example.com/shop", Test: "Test/it's \"odd\"\n\x1b", Signature: "a panic: x"}
 	for form, text := range map[string]string{"plain": stored, "from Windows": "\ufeff" + strings.ReplaceAll(stored, "\n", "\r\n")} {

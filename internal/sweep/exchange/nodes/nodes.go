@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/sys/private"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -122,8 +123,8 @@ func (g *Group) Unseen() (exchange.Unseen, error) {
 	return unseen, err
 }
 
-// Conceal implements [exchange.Subject]. The servers are the test's own, so their passwords guard nothing.
-func (g *Group) Conceal(text string) string { return text }
+// Conceal implements [exchange.Subject].
+func (g *Group) Conceal(text string) string { return secret.Mask(text) }
 
 // Kill implements [exchange.Subject].
 func (g *Group) Kill(ctx context.Context, member int) error {
