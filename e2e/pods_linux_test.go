@@ -129,21 +129,24 @@ func TestPodsEnvironment(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	const env = "APP_COLOUR=blue CI_TOKEN=hunter2 "
-	const warning = `look like secrets are sent to the pods: [^;]*`
-	t.Run("all", func(t *testing.T) {
-		t.Parallel()
-		out := inPods(t, e2e.NewRun(t, e2e.Programs, env, "-test.run=^TestEnvironment$", "-test.v", "-test.count=2")).Check(t, 0,
-			`node sees <blue,hunter2>`, `command sees <blue,hunter2,>`, `command sees <blue,hunter2,copied-1>`,
-			warning+`CI_TOKEN[^=]*pass_env`, "!"+warning+`(APP_COLOUR|hunter2)`)
-		if n := strings.Count(out, " CI_TOKEN"); n != 1 {
-			t.Errorf("the secret is named %d times:\n%s", n, out)
-		}
-	})
-	t.Run("pass_env", func(t *testing.T) {
-		t.Parallel()
-		inPods(t, e2e.NewRun(t, e2e.Programs, env+"DIST_KUBERNETES_PASS_ENV=APP_*", "-test.run=^TestEnvironment$", "-test.v")).Check(t, 0,
-			`node sees <blue,>`, `command sees <blue,,>`, `command sees <blue,,copied-1>`, `!hunter2`, "!"+warning)
-	})
+	const withheld = `withheld from the pods: [^;]*`
+	for _, test := range []struct {
+		name, env, run string
+		status         int
+		want           []string
+	}{
+		{"default", "", "Environment", 0, []string{`node sees <,>`, `command sees <,,>`, `command sees <,,copied-1>`, `!withheld`}},
+		{"pass_env", "DIST_KUBERNETES_PASS_ENV=APP_*", "Environment", 0, []string{`node sees <blue,>`, `command sees <blue,,copied-1>`, `!hunter2`}},
+		{"all", "DIST_KUBERNETES_PASS_ENV=*", "Environment", 0, []string{`node sees <blue,hunter2>`, `command sees <blue,hunter2,copied-1>`}},
+		{"Setenv", "", "Environment(Set|Restored)", 0, []string{`node sees <,fake>`, `command sees <,fake,copied-1>`, `node sees <,>`, `!hunter2`}},
+		{"a node fails", "NEEDS=call", "EnvironmentNeeded", 1, []string{withheld + `CI_TOKEN[^;]*; .*pass_env`, `!hunter2`}},
+		{"a start fails", `DIST_PROGRAM_COPIED_INIT=[["printenv","CI_TOKEN"]]`, "Environment", 1, []string{`(?s)remedy: .*` + withheld + `CI_TOKEN`, `!hunter2`}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			inPods(t, e2e.NewRun(t, e2e.Programs, env+test.env, "-test.run=^Test"+test.run+"$", "-test.v")).Check(t, test.status, test.want...)
+		})
+	}
 }
 
 func TestSearchInPods(t *testing.T) {

@@ -100,8 +100,8 @@ type Kubernetes struct {
 	MemoryRequest   string        `toml:"memory_request"`
 	ScheduleTimeout time.Duration `toml:"schedule_timeout"`
 	// PassEnv has the names of the variables that are sent to pods; a name that ends in * is a
-	// prefix. If it is nil, all are sent. It is a pointer so that the struct stays comparable.
-	PassEnv *[]string `toml:"pass_env"`
+	// prefix.
+	PassEnv []string `toml:"pass_env"`
 
 	// Patch is a strategic merge patch for each pod, in YAML or JSON.
 	Patch string `toml:"patch" json:",omitempty"`

@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/distkit/dist/internal/sys/envvar"
 	"github.com/distkit/dist/internal/text/spelling"
@@ -179,4 +180,35 @@ func ofAnother(name string) bool {
 	return slices.ContainsFunc(fields, func(f field) bool {
 		return strings.HasSuffix(name, strings.TrimPrefix(envName(f.key), "DIST"))
 	})
+}
+
+// IsOverride reports whether a variable may override a key. Other tools have DIST_ variables too.
+func IsOverride(name string) bool {
+	rest, ok := strings.CutPrefix(name, "DIST_")
+	if !ok {
+		return false
+	}
+	fields, isOfSection := Default().fields(), true
+	switch section, _, _ := strings.Cut(rest, "_"); section {
+	case "PROGRAM":
+		fields = new(Program).fields()
+	case "ATTACH":
+		fields = new(Attach).fields()
+	default:
+		isOfSection = false
+	}
+	return slices.ContainsFunc(fields, func(f field) bool {
+		own := envName(f.key)
+		return name == own || isOfSection && strings.HasSuffix(name, strings.TrimPrefix(own, "DIST"))
+	})
+}
+
+func checkEnvPattern(text string) (problem, remedy string) {
+	switch {
+	case text == "" || strings.ContainsFunc(text, func(r rune) bool { return r == '=' || r == ',' || r == ' ' || !unicode.IsGraphic(r) }):
+		return "is not the name of a variable", `write a list such as ["LOG_LEVEL", "APP_*"]`
+	case strings.Contains(strings.TrimSuffix(text, "*"), "*"):
+		return "has a * before its end", `only a prefix can be matched, as in "APP_*"`
+	}
+	return "", ""
 }

@@ -73,7 +73,7 @@ func another(t *testing.T, f field) string {
 		"kubernetes.memory":         "3Gi",
 		"kubernetes.cpu_request":    "1",
 		"kubernetes.memory_request": "1Gi",
-		"kubernetes.pass_env":       "[]",
+		"kubernetes.pass_env":       `["APP_*"]`,
 		"kubernetes.patch":          "{}",
 		"path":                      `["/opt/bin"]`,
 		"install":                   "make",

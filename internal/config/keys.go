@@ -94,8 +94,8 @@ func (c *Config) fields() []field {
 			"The memory request of each pod."},
 		{"kubernetes.schedule_timeout", timeout(&c.Kubernetes.ScheduleTimeout),
 			"How long a pod may be unschedulable before the test fails. An autoscaler needs several minutes."},
-		{"kubernetes.pass_env", passEnvValue{&c.Kubernetes.PassEnv},
-			"The [environment variables that are sent to pods](pods.md#environment-variables). A name that ends in `*` is a prefix. By default all are sent, and the log names those that look like secrets."},
+		{"kubernetes.pass_env", listValue{&c.Kubernetes.PassEnv, "a list of names of variables", true, checkEnvPattern},
+			"The [environment variables that are sent to pods](pods.md#environment-variables). A name that ends in `*` is a prefix. Variables that the test sets itself need not be listed."},
 		{"kubernetes.patch", textValue{&c.Kubernetes.Patch, "YAML or JSON", checkText},
 			"A [strategic merge patch](pods.md#patching-pods) for each pod: tolerations, annotations, privileges."},
 

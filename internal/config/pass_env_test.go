@@ -6,11 +6,8 @@ import (
 )
 
 func TestPassEnv(t *testing.T) {
-	if got := mustLoad(t, "").Kubernetes.PassEnv; got != nil {
-		t.Errorf("the default is %q, want nil", *got)
-	}
-	if got := mustLoad(t, "[kubernetes]\npass_env = []").Kubernetes.PassEnv; got == nil || len(*got) > 0 {
-		t.Errorf("an empty list is read as %v", got)
+	if got := mustLoad(t, "").Kubernetes.PassEnv; len(got) > 0 {
+		t.Errorf("the default is %q, want none", got)
 	}
 	for value, want := range map[string]string{
 		`["*_URL"]`: "has a * before its end",
@@ -20,6 +17,17 @@ func TestPassEnv(t *testing.T) {
 	} {
 		if got := strings.Join(messages(t, "[kubernetes]\npass_env = "+value), "\n"); !strings.Contains(got, want) {
 			t.Errorf("pass_env = %s: got %q, want %q", value, got, want)
+		}
+	}
+}
+
+func TestIsOverride(t *testing.T) {
+	for name, want := range map[string]bool{
+		"DIST_STRICT": true, "DIST_CI_MAX_NODES": true, "DIST_PROGRAM_MY_DB_READY_LOG": true, "DIST_ATTACH_DB_NODES": true,
+		"DIST_CI_TOKEN": false, "DIST_PROGRAM_TOKEN": false, "DIST_SIGNING_SEED": false, "STRICT": false,
+	} {
+		if IsOverride(name) != want {
+			t.Errorf("%s: want %t", name, want)
 		}
 	}
 }

@@ -43,6 +43,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	learnSecrets(r)
 	if isAway(r.Config) {
 		a.Pods = new(r.Config.Kubernetes)
+		a.Pods.PassEnv = passEnv(r.Config) // the cluster's owner may be another process, which cannot tell what the test has set
 	}
 	if needs.Programs(r.Requirement) != nil {
 		a.Env = nodeEnv(m.envOf())

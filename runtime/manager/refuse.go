@@ -152,5 +152,5 @@ func (r *Request) unavailable(d Decision, f diagnostics.Failure) *Unavailable {
 		f.Name = r.Test
 	}
 	f.OwnTestMain = r.OwnTestMain
-	return &Unavailable{Decision: d, Diagnosis: clustererr.Diagnose(f)}
+	return &Unavailable{Decision: d, Diagnosis: r.noteWithheld(clustererr.Diagnose(f))}
 }

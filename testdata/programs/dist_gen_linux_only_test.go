@@ -5,6 +5,7 @@
 package programs
 
 import (
+	"github.com/distkit/dist"
 	_ "github.com/distkit/dist/disk"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
@@ -22,6 +23,9 @@ func init() {
 			{Name: "TestAccessOnDisk", Requirement: requirement.Requirement{Nodes: 1, Program: "script"}, Disks: true},
 			{Name: "TestAccessInNamespace", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "script", Nodes: 1, Program: "script"}, {Name: "tests", Nodes: 1, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestEnvironment", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "binary", Nodes: 1}, {Name: "copied", Nodes: 1, Program: "copied"}}}},
+			{Name: "TestEnvironmentSet", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "binary", Nodes: 1}, {Name: "copied", Nodes: 1, Program: "copied"}}}},
+			{Name: "TestEnvironmentRestored", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "binary", Nodes: 1}, {Name: "copied", Nodes: 1, Program: "copied"}}}},
+			{Name: "TestEnvironmentNeeded", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestExcuses", Requirement: requirement.Requirement{Nodes: 1, Program: "script"}, Disks: true},
 			{Name: "TestCrashAtRelease", Requirement: requirement.Requirement{Nodes: 1, Program: "script"}},
 			{Name: "TestSuccessor", Requirement: requirement.Requirement{Nodes: 1, Program: "script"}},
@@ -33,5 +37,6 @@ func init() {
 	})
 	runtime.Func("github.com/distkit/dist/testdata/programs.commandLine", commandLine) // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/programs.failLater", failLater)     // undefined? run: go generate
+	dist.RegisterFunc(needToken)                                                       // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/programs.variables", variables)     // undefined? run: go generate
 }

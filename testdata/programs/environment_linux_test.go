@@ -2,6 +2,7 @@ package programs
 
 import (
 	"context"
+	"errors"
 	"os"
 	"slices"
 	"testing"
@@ -19,8 +20,37 @@ func variables(context.Context, struct{}) (string, error) {
 //
 //dist:nodes=1 group=binary
 //dist:nodes=1 program=copied
-func TestEnvironment(t *testing.T) {
-	c := dist.Require(t)
+func TestEnvironment(t *testing.T) { logEnvironment(t, dist.Require(t)) }
+
+//dist:nodes=1 group=binary
+//dist:nodes=1 program=copied
+func TestEnvironmentSet(t *testing.T) {
+	t.Setenv("CI_TOKEN", "fake")
+	logEnvironment(t, dist.Require(t))
+}
+
+// TestEnvironmentRestored runs after the cleanup of Setenv.
+//
+//dist:nodes=1 group=binary
+//dist:nodes=1 program=copied
+func TestEnvironmentRestored(t *testing.T) { logEnvironment(t, dist.Require(t)) }
+
+func needToken(context.Context) error {
+	if os.Getenv("CI_TOKEN") == "" {
+		return errors.New("CI_TOKEN is not set")
+	}
+	return nil
+}
+
+//dist:nodes=1
+func TestEnvironmentNeeded(t *testing.T) {
+	if os.Getenv("NEEDS") == "" {
+		t.Skip("fails on purpose: set NEEDS")
+	}
+	dist.Require(t).Do(t.Context(), needToken)
+}
+
+func logEnvironment(t *testing.T, c *dist.Cluster) {
 	n := c.Group("binary").Node(0)
 	seen, err := dist.Call(t.Context(), n, variables, struct{}{})
 	check(t, err)

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -81,14 +82,15 @@ func (f *Fleet) Run(ctx context.Context, j Job) ([]*shard.Result, error) {
 	maker := external.PodMaker{Engine: external.New("kubernetes", f.local.Root), Settings: func() external.PodRequest { return f.request(j) }}
 	maker.From(external.Source{Dir: f.first.pkg})
 	pods := podnode.New(maker, f.local.Root)
-	j.Env = placement.PodEnvironment(j.Env, f.first.config.Kubernetes)
+	all, passEnv := j.Env, slices.Concat(f.first.config.Kubernetes.PassEnv, overrides(j.Env))
+	j.Env = placement.PodEnvironment(all, passEnv)
 
 	if f.first.config.Kubernetes.Patch == "" {
 		j.Log.Print("the pods have no FUSE, so no power failures or disk faults: patch in [kubernetes] allows them (docs/reference/pods.md)")
 	}
 	defer context.AfterFunc(ctx, func() { j.Log.Print("fetching the last results, and deleting the pods") })()
 
-	p := newProgress(j.Log)
+	p := newProgress(j.Log, func(failure string) string { return placement.Withheld(all, passEnv, failure) })
 	errs := make([]error, j.Pods)
 	var wg sync.WaitGroup
 	for i := range j.Pods {
@@ -103,6 +105,16 @@ func (f *Fleet) Run(ctx context.Context, j Job) ([]*shard.Result, error) {
 		j.Log.Printf("cannot delete the pods, which have the label dist.run=%s: %v", filepath.Base(f.root), err)
 	}
 	return p.results(), cmp.Or(errs...)
+}
+
+// overrides returns the names of the variables that override the configuration, which the tests in the pods read again.
+func overrides(env []string) (names []string) {
+	for _, v := range env {
+		if name, _, _ := strings.Cut(v, "="); config.IsOverride(name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // request returns the pod request. It reserves as many resources as a pod may use, unless the user has configured

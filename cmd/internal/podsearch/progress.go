@@ -22,13 +22,16 @@ type progress struct {
 	log    *log.Logger
 	quoted sync.Once
 
+	withheld func(failure string) string // see placement.Withheld
+	noted    sync.Once
+
 	mu            sync.Mutex
 	shards        map[string]*shard.Result // the latest, by ID
 	began, logged time.Time
 }
 
-func newProgress(l *log.Logger) *progress {
-	return &progress{log: l, shards: make(map[string]*shard.Result), began: time.Now(), logged: time.Now()}
+func newProgress(l *log.Logger, withheld func(failure string) string) *progress {
+	return &progress{log: l, withheld: withheld, shards: make(map[string]*shard.Result), began: time.Now(), logged: time.Now()}
 }
 
 func (p *progress) observe(pod string, r *shard.Result) {
@@ -37,6 +40,7 @@ func (p *progress) observe(pod string, r *shard.Result) {
 	for i, f := range r.Failures {
 		if before := p.shards[r.ID]; before == nil || i >= len(before.Failures) {
 			p.log.Printf("%s has found a failure: %s", pod, oneLine(r.Test+": "+f.Text()))
+			p.noteWithheld(f.Text())
 		}
 	}
 	p.shards[r.ID] = r
@@ -55,7 +59,18 @@ func (p *progress) observe(pod string, r *shard.Result) {
 // every pod.
 func (p *progress) quoteOnce(output string) {
 	p.quoted.Do(func() {
-		p.log.Printf("%s ends with:\n    %s", output, inert.Text(strings.Join(engine.Tail(output, 20), "\n    ")))
+		text := strings.Join(engine.Tail(output, 20), "\n    ")
+		p.log.Printf("%s ends with:\n    %s", output, inert.Text(text))
+		p.noteWithheld(text)
+	})
+}
+
+// noteWithheld logs which variables the pods lack, after the first failure.
+func (p *progress) noteWithheld(failure string) {
+	p.noted.Do(func() {
+		if note := p.withheld(failure); note != "" {
+			p.log.Print(inert.Line(note))
+		}
 	})
 }
 

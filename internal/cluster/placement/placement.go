@@ -96,7 +96,7 @@ func (p *Placement) connect(ctx context.Context, h *Host, c Cluster) error {
 			return err
 		}
 		p.Engine, p.network = h.pods.engine, backend.Of(p.pods, nodes)
-		p.podEnv = func(env []string) []string { return PodEnvironment(env, *r.Pods) }
+		p.podEnv = func(env []string) []string { return PodEnvironment(env, r.Pods.PassEnv) }
 	case p.containers != nil:
 		if linked {
 			p.containers.describe(&nodes)

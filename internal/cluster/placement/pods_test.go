@@ -1,11 +1,11 @@
 package placement
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
-
-	"github.com/distkit/dist/internal/config"
 )
 
 func TestPodDeadline(t *testing.T) {
@@ -27,27 +27,33 @@ func TestPodDeadline(t *testing.T) {
 }
 
 func TestPassEnv(t *testing.T) {
-	env := []string{"APP_A=1", "APP=2", "APPLE=3", "DIST_SEED=4", "GORACE=5", "GOPROXY=6", "HOME=/7", "TOKEN=APP_"}
+	env := []string{"APP_A=1", "APP=2", "APPLE=3", "DIST_SEED=4", "GORACE=5", "GOPROXY=6", "HOME=/7", "TOKEN=APP_", "DIST_TOKEN=8"}
 	for _, test := range []struct{ list, want []string }{
-		{[]string{}, []string{"DIST_SEED=4", "GORACE=5"}},
+		{nil, []string{"DIST_SEED=4", "GORACE=5"}},
 		{[]string{"APP", "HOME"}, []string{"APP=2", "DIST_SEED=4", "GORACE=5"}},
 		{[]string{"APP_*"}, []string{"APP_A=1", "DIST_SEED=4", "GORACE=5"}},
 	} {
-		if got := PodEnvironment(env, config.Kubernetes{PassEnv: &test.list}); !slices.Equal(got, test.want) {
+		if got := PodEnvironment(env, test.list); !slices.Equal(got, test.want) {
 			t.Errorf("%q passes %q, want %q", test.list, got, test.want)
 		}
 	}
-	if PodEnvironment(nil, config.Kubernetes{PassEnv: &[]string{}}) == nil {
+	if PodEnvironment(nil, nil) == nil {
 		t.Error("no variables are passed as nil, which gives a program all of them")
 	}
 }
 
-func TestSecretNames(t *testing.T) {
-	got := secretNames([]string{
-		"GITHUB_TOKEN=x", "AWS_SECRET_ACCESS_KEY=x", "DEPLOY_KEY=x", "db_pass=x", "DATABASE_URL=postgres://u:p@db/x",
-		"NPM_TOKEN=", "OLDPWD=/", "SSH_AUTH_SOCK=/s", "KEYBOARD=us", "GOPATH=/go", "SERVER=https://example.com",
-	})
-	if want := []string{"AWS_SECRET_ACCESS_KEY", "DATABASE_URL", "DEPLOY_KEY", "GITHUB_TOKEN", "db_pass"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+func TestWithheld(t *testing.T) {
+	env := []string{"HOME=/", "DIST_SEED=1", "DIST_STRICT=1", "SENT=1", "GITHUB_SHA=1", "ZONE=hunter2"}
+	if got := Withheld(env, []string{"*"}, ""); got != "" {
+		t.Errorf("nothing is withheld, but the note is %q", got)
+	}
+	if got := Withheld(env, []string{"SENT"}, ""); !strings.Contains(got, ": ZONE, GITHUB_SHA; ") || !strings.Contains(got, "pass_env") {
+		t.Errorf("got %q", got)
+	}
+	for i := range 100 {
+		env = append(env, fmt.Sprintf("APP_%02d=1", i))
+	}
+	if got := Withheld(env, []string{"SENT"}, "panic: $ZONE is not set"); !strings.Contains(got, ": ZONE, APP_00, ") || !strings.Contains(got, "APP_18 and 82 more; ") {
+		t.Errorf("got %q", got)
 	}
 }

@@ -47,9 +47,9 @@ func TestKey(t *testing.T) {
 
 // TestPassEnvKey checks that clusters are shared by the contents of pass_env.
 func TestPassEnvKey(t *testing.T) {
-	key := func(list *[]string) string { return keyOf(&lease.Request{Pods: &config.Kubernetes{PassEnv: list}}) }
-	first, same := &[]string{"A"}, &[]string{"A"}
-	if key(first) != key(same) || key(first) == key(&[]string{"B"}) || key(&[]string{}) == key(nil) {
+	key := func(list []string) string { return keyOf(&lease.Request{Pods: &config.Kubernetes{PassEnv: list}}) }
+	first, same := []string{"A"}, []string{"A"}
+	if key(first) != key(same) || key(first) == key([]string{"B"}) {
 		t.Error("the key of a cluster does not follow pass_env")
 	}
 }

@@ -60,12 +60,6 @@ func hasWord(name string, words ...string) bool {
 	return false
 }
 
-// IsVariable reports whether an environment variable looks like a secret, or its value seems to contain one.
-func IsVariable(name, value string) bool {
-	masked, _ := Argument(value)
-	return value != "" && (isVariableName(name) || masked != value)
-}
-
 func isVariableName(name string) bool {
 	isOfShell := name == "PWD" || name == "OLDPWD" || name == "SSH_AUTH_SOCK"
 	return !isOfShell && (IsName(name) || hasWord(name, hints...))

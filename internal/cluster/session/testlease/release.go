@@ -2,6 +2,7 @@ package testlease
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/distkit/dist/internal/cluster/session"
@@ -34,9 +35,13 @@ func (h *Held) release() {
 	defer cancel()
 
 	failed := t.Failed() || scope.Panics(t)
+	var evidence strings.Builder // what the failure has said
 	if failed {
 		// The error of a call that has timed out does not say where the call was stuck, so log that.
 		said := capture.Messages(t, h.Test(), session.Current.Dir())
+		for _, e := range said {
+			fmt.Fprintln(&evidence, e.Text)
+		}
 		if running := session.Current.Failing(h.Tenant, said); len(running) > 0 {
 			t.Logf("dist: still running:\n%s", inert.Text(strings.Join(running, "\n")))
 		}
@@ -48,6 +53,7 @@ func (h *Held) release() {
 		}
 	}
 	for _, m := range session.Current.Release(ctx, h.Tenant, failed, t.Failed) {
+		fmt.Fprintln(&evidence, m.Body)
 		failed = failed || m.Fails
 		switch {
 		case m.Fails && scope.IsForeign(t):
@@ -56,6 +62,11 @@ func (h *Held) release() {
 			t.Errorf("%v", m.Body)
 		default:
 			t.Logf("%v", m.Body)
+		}
+	}
+	if failed {
+		if note := h.Request.Withheld(evidence.String()); note != "" {
+			capture.Notef(t, "dist: %s", note)
 		}
 	}
 
