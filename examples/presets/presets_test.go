@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -27,6 +28,14 @@ func TestMariaDB(t *testing.T) { testSQL(t, "mariadbd", "mysql") }
 
 func testSQL(t *testing.T, server, driver string) {
 	need(t, server)
+	wantRefusal(t, func(url string) error {
+		db, err := sql.Open(driver, url)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer db.Close()
+		return db.PingContext(t.Context())
+	})
 	expect.Durable(t, dist.Require(t), (*dist.Node).PowerOff, func(ctx context.Context, url string) error {
 		db, err := sql.Open(driver, url)
 		if err != nil {
@@ -122,6 +131,11 @@ func TestNATS(t *testing.T) {
 		js, _ := jetstream.New(conn) // only options can be wrong
 		return js
 	}
+	wantRefusal(t, func(url string) error {
+		conn, err := nats.Connect(url, nats.NoReconnect())
+		conn.Close()
+		return err
+	})
 	expect.Durable(t, c, crash, func(ctx context.Context, url string) error {
 		js := dial(url)
 		if _, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "notes"}); err != nil {
@@ -168,6 +182,21 @@ func TestStartInTurn(t *testing.T) {
 	need(t, "redis-server")
 	if err := dist.Require(t).WaitHealthy(t.Context()); err != nil {
 		t.Error(err)
+	}
+}
+
+// wantRefusal checks that the cluster's URL lets a client in, but not without its password, or with another.
+func wantRefusal(t *testing.T, logIn func(url string) error) {
+	t.Helper()
+	url := dist.Require(t).URL()
+	if err := logIn(url); err != nil {
+		t.Fatal(err)
+	}
+	password := regexp.MustCompile(`:\w+@`)
+	for _, other := range []string{"@", ":guess@"} {
+		if url := password.ReplaceAllString(url, other); logIn(url) == nil {
+			t.Errorf("a client can log in with %s", url)
+		}
 	}
 }
 

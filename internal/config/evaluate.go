@@ -485,7 +485,7 @@ func (e *evaluation) chain(at ast.Node, v any, names []string, args []any) any {
 }
 
 var (
-	viewFields  = []string{"Name", "Index", "Dir", "Cluster", "Size", "Nodes", "Listen", "Addr", "Addrs", "Group", "Beside"}
+	viewFields  = []string{"Name", "Index", "Dir", "Cluster", "Size", "Nodes", "Listen", "Addr", "Addrs", "Group", "Beside", "Password"}
 	nodeFields  = []string{"Name", "Index", "Dir", "Listen", "Addr"}
 	groupFields = []string{"Name", "Size", "Nodes", "Addrs", "URL"}
 )
@@ -538,6 +538,14 @@ func (e *evaluation) field(at ast.Node, v any, name string, args []any) any {
 		return e.view.Cluster
 	case "Beside":
 		return e.view.Beside
+	case "Password":
+		if n.Dir == "" {
+			fail(at, "asks for .Password, which an attached node does not have", "write the server's own password")
+		}
+		if e.view.trial {
+			return "trial"
+		}
+		return password()
 	case "Size":
 		return len(e.view.Nodes)
 	}

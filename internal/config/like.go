@@ -33,10 +33,10 @@ func (l *loader) like(all, own *node, name string) *node {
 			names = append(names, other.name)
 		}
 	}
-	other := all.member(m.value.text)
+	other, isPreset := all.member(m.value.text), false
 	if other == nil || other.name == name {
 		if section := presetSection(m.value.text, m.value.at); section != nil {
-			other = &member{value: section}
+			other, isPreset = &member{value: section}, true
 		}
 	}
 	switch {
@@ -60,7 +60,18 @@ func (l *loader) like(all, own *node, name string) *node {
 	for _, o := range other.value.members {
 		if whole.member(o.name) == nil && !(runs && slices.Contains(what, o.name)) {
 			whole.add(o)
+		} else if isPreset && o.name == "env" { // a preset's commands rely on its variables
+			inherit(whole.member(o.name).value, o.value)
 		}
 	}
 	return whole
+}
+
+// inherit adds to a table the members of another that it lacks.
+func inherit(table, from *node) {
+	for _, m := range from.members {
+		if table.kind == kindTable && table.member(m.name) == nil {
+			table.add(m)
+		}
+	}
 }

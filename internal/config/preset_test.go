@@ -1,6 +1,7 @@
 package config_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/config/preset"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 func loadWithPresets(t *testing.T, text string, names ...string) *config.Config {
@@ -59,6 +61,28 @@ nodes = [{ client = "a:1" }]
 	}
 }
 
+// TestPresetsHavePasswords also checks that a section with its own env still gets the variable that has the password.
+func TestPresetsHavePasswords(t *testing.T) {
+	addr := map[string]string{"client": "127.0.0.1:1"}
+	view := config.View{Nodes: []config.NodeView{{Name: "node-1", Dir: t.TempDir(), Listen: addr, Addr: addr}}}
+	for name, variable := range map[string]string{"postgres": "PGPASSWORD", "mariadb": "MYSQL_PWD", "nats": "NATS_PASSWORD"} {
+		x, err := loadWithPresets(t, "[program.db]\nlike = '"+name+"'\nenv = { TZ = 'UTC' }").Programs["db"].Expand(view)
+		if err != nil {
+			t.Fatal(err)
+		}
+		password := x.Env[variable]
+		if len(password) < 20 || !strings.Contains(x.URL, ":"+password+"@") || x.Env["TZ"] != "UTC" {
+			t.Errorf("%s has the URL %s, and the variables %q", name, x.URL, x.Env)
+		}
+		if commands := fmt.Sprint(x.Command, x.Args, x.Init); strings.Contains(commands, password) {
+			t.Errorf("other users can read the password of %s: %s", name, commands)
+		}
+		if got := secret.Mask(password); got != secret.Placeholder {
+			t.Errorf("the password of %s is masked as %s", name, got)
+		}
+	}
+}
+
 func TestPostgresTakesAnInstalledLocale(t *testing.T) {
 	command := loadWithPresets(t, "", "postgres").Programs["postgres"].Init[0]
 	if _, err := exec.LookPath(command[0]); err != nil {
@@ -80,7 +104,7 @@ initdb() {
 		"":                     "", // initdb always fails
 	} {
 		cmd := exec.CommandContext(t.Context(), command[0], command[1], machine+command[2])
-		cmd.Env = append(os.Environ(), "INSTALLED="+installed)
+		cmd.Env = append(os.Environ(), "INSTALLED="+installed, "PGPASSWORD=made-up")
 		out, err := cmd.Output()
 		if got := strings.TrimSpace(string(out)); got != want || (err != nil) != (want == "") {
 			t.Errorf("with the locales %q: got %q, %v, want %q", installed, got, err, want)

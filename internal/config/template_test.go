@@ -165,7 +165,7 @@ func TestWrongTemplates(t *testing.T) {
 	arg := func(template string) string {
 		return "[program.x]\ncommand = ['x']\nports = ['client', 'peer']\nargs = ['''" + template + "''']"
 	}
-	const known = "known are .Name, .Index, .Dir, .Cluster, .Size, .Nodes, .Listen, .Addr, .Addrs, .Group, .Beside"
+	const known = "known are .Name, .Index, .Dir, .Cluster, .Size, .Nodes, .Listen, .Addr, .Addrs, .Group, .Beside, .Password"
 	tests := []struct{ file, want string }{
 		{arg("--x={{.Name"), `4:16: program.x.args is not a template: unclosed action; close it with }}`},
 		{arg("{{.Name}} {{.Name"), `4:22: program.x.args is not a template: unclosed action; close it with }}`},

@@ -5,12 +5,16 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"text/tabwriter"
 	"time"
 
+	"golang.org/x/term"
+
 	"github.com/distkit/dist/internal/cluster/quota"
 	"github.com/distkit/dist/internal/text/plural"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/internal/text/spelling"
 )
 
@@ -139,6 +143,8 @@ func (c *owned) print(w io.Writer, now time.Time) error {
 // printNodes writes a line a node.
 func (c *owned) printNodes(w io.Writer) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	f, ok := w.(*os.File)
+	isTerminal := ok && term.IsTerminal(int(f.Fd()))
 	for _, n := range c.Nodes {
 		state := fmt.Sprintf("pid %d", n.PID)
 		if n.PID == 0 { // in a pod, or in a container on another machine
@@ -158,6 +164,9 @@ func (c *owned) printNodes(w io.Writer) error {
 		cells := []string{"  " + n.Name, state}
 		if len(n.Addr) > 0 {
 			cells = append(cells, strings.Join(addresses(n), " "))
+		}
+		if isTerminal && secret.Mask(n.URL) != n.URL { // a person needs the password to connect, and a log must not have it
+			cells = append(cells, n.URL)
 		}
 		fmt.Fprintln(tw, strings.Join(cells, "\t"))
 	}

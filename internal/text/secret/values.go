@@ -63,7 +63,7 @@ func isLocation(name string) bool {
 
 // learnValue adds a value, also as a URL and %q spell it.
 func learnValue(value string) {
-	if isDistinctive(value) {
+	if isDistinctive(value) && !strings.HasPrefix(value, "{{") { // a template is not the secret that it stands for
 		quoted := strconv.Quote(value)
 		Add(value, url.QueryEscape(value), quoted[1:len(quoted)-1])
 	}

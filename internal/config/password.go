@@ -1,0 +1,17 @@
+package config
+
+import (
+	"crypto/rand"
+	"sync"
+
+	"github.com/distkit/dist/internal/text/secret"
+)
+
+// password returns the value of {{.Password}}. All nodes of this process have the same, so a replica can log in to its primary, and
+// the trials of a search can share what init has made. It begins with a letter, so that no configuration language reads it as a
+// number, and needs no quoting or escaping.
+var password = sync.OnceValue(func() string {
+	p := "P" + rand.Text()
+	secret.Add(p)
+	return p
+})
