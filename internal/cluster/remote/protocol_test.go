@@ -40,7 +40,7 @@ var protocols = map[int]string{
 	16: "fc82eb63cd16de74", // inputs, and ready.server_name
 	17: "c8602a816a392766", // path, install, url, in_turn and ready.mongodb
 	18: "daa9867f718759f6", // the environment of an offer
-	19: "1f936a2abed3fb41", // noticed problems, and recovered panics in every lease
+	19: "55adaa3fb1823039", // noticed problems, recovered panics in every lease, and pass_env as a plain list
 }
 
 func TestProtocol(t *testing.T) {

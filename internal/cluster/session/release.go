@@ -18,8 +18,8 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/standby"
-	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // Dir returns the directory of the package under test.
