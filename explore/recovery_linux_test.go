@@ -203,7 +203,12 @@ func TestFlawsUnderDiskErrors(t *testing.T) {
 		t.Run(test.flaw, func(t *testing.T) {
 			t.Parallel()
 			r := &result{TB: t}
-			explore.DiskErrors(r, nodeWith(t, test.flaw), fillJournal, verifyJournal, explore.Only(strings.Fields(test.ways)...))
+			options := []explore.Option{explore.Only(strings.Fields(test.ways)...)}
+			switch test.flaw {
+			case "goes on behind a failed sync", "repairs in place, with long values", "ignores errors in its repair":
+				options = append(options, explore.Without("restart")) // they also trust the page cache
+			}
+			explore.DiskErrors(r, nodeWith(t, test.flaw), fillJournal, verifyJournal, options...)
 			r.wantOutcome(test.want)
 		})
 	}
