@@ -137,11 +137,11 @@ func TestProgramFallbacks(t *testing.T) {
 		want   []string
 	}{
 		{name: "tried again", flaky: "2", args: []string{"-test.run=TestFlaky$", "-test.v"}, want: []string{
-			`(?s)cluster flaky-.*(a start failed: .*\[DIST-NODE-EXIT-EARLY\], retried after \d+ms.*){2}PASS: TestFlaky`}},
+			`(?s)cluster flaky-.*(a start failed: .*\[DIST-ADDR-IN-USE\], retried after \d+ms.*){2}PASS: TestFlaky`}},
 		{name: "too often", flaky: "9", args: []string{"-test.run=TestFlaky$"}, status: 1, want: []string{
-			`DIST-NODE-EXIT-EARLY`, `is one of the first 9 starts`, `instead: +tried 4 times, \d+ms, \d+ms, \d+m?s apart`}},
+			`DIST-ADDR-IN-USE`, `is one of the first 9 starts`, `instead: +tried 4 times, \d+ms, \d+ms, \d+m?s apart`}},
 		{name: "not at all", flaky: "1", env: "DIST_FALLBACK_RETRIES=0", args: []string{"-test.run=TestFlaky$"}, status: 1, want: []string{
-			`DIST-NODE-EXIT-EARLY`, `!tried`}},
+			`DIST-ADDR-IN-USE`, `!tried`}},
 		{name: "skipped by the test", flaky: "9", env: "DIST_FALLBACK_RETRIES=1", args: []string{"-test.run=TestFlakyOptional", "-test.v"}, want: []string{
 			`SKIP: TestFlakyOptional`, `tried 2 times, \d+ms apart; skipped, because the test is optional`}},
 		{name: "skipped by the configuration", flaky: "9", env: "DIST_FALLBACK_RETRIES=1 DIST_FALLBACK_UNAVAILABLE=skip", args: []string{"-test.run=TestFlaky$", "-test.v"}, want: []string{

@@ -54,8 +54,8 @@ func TestSuite(t *testing.T) {
 		{"last words of nodes", "", []string{"-test.run=LastWords"}, 1, []string{`(?s)node-2 \| what explains.*node-3 \| what explains.*node-1 \| what explains`, `!cleaning up`}},
 		{"node that leaves", "", []string{"-test.run=NodeLeaves$"}, 1, []string{`DIST-NODE-EXIT-UNNOTICED`, `cannot trust the result of TestNodeLeaves[^:]*: node-`, `exit status 5`, `leaving behind the test's back`}},
 		{"node that leaves because of an earlier test", "", []string{"-test.run=NodeLeavesLater"}, 1, []string{`FAIL: TestNodeLeavesLater/found`, `the node had served earlier tests: TestNodeLeavesLater/left`}},
-		{"node that leaves and is restarted", "", []string{"-test.run=NodeLeavesAndRestarts"}, 1, []string{`DIST-NODE-EXIT-UNNOTICED`, `exit status 5`, `leaving behind the test's back`, `afterwards it was restarted by the test`, `!exit status 6`}},
-		{"node that leaves and is missed", "", []string{"-test.run=NodeLeavesAndIsMissed"}, 0, nil},
+		{"node that leaves and is restarted", "", []string{"-test.run=NodeLeavesAndRestarts"}, 1, []string{`DIST-NODE-EXIT-UNNOTICED`, `exit status 5`, `leaving behind the test's back`, `afterwards it was restarted by the test`, `exit status 6`, `the test got this exit as an error`}},
+		{"node that leaves and is awaited", "", []string{"-test.run=NodeLeavesAndIsMissed"}, 0, nil},
 		{"goroutine that is left", "", []string{"-test.run=TestLeaves$", "-test.v"}, 0, []string{`cannot use node-1 again after TestLeaves: .*DIST-LEFT-GOROUTINE`, `started by .*leaveGoroutine`, `!it goes on`}},
 		{"cleanup that panics", "", []string{"-test.run=CleanupPanics"}, 1, []string{`no way to clean up`}},
 		{"cleanup that exits", "", []string{"-test.run=CleanupExits"}, 1, []string{`DIST-NODE-EXIT-UNNOTICED`, `exit status 0`, `before all its cleanups had run`, `leaving with nothing cleaned up`}},
@@ -141,16 +141,16 @@ func TestFallbacks(t *testing.T) {
 		// Spares that are dead before they are asked for are replaced without a
 		// word: more have to fail than there are.
 		{"tried again", "first:4", "", []string{"-test.run=TestThree", "-test.v"}, 0, []string{
-			`(?s)cluster \S+: started .*a start failed: .*\[DIST-NODE-EXIT-EARLY\], retried after \d+ms.*PASS: TestThree`}},
+			`(?s)cluster \S+: started .*a start failed: .*\[DIST-ADDR-IN-USE\], retried after \d+ms.*PASS: TestThree`}},
 		{"too often", "first:1000", "", []string{"-test.run=TestThree"}, 1, []string{
-			`node-1, like 2 others, exited during startup \(exit status 9\)   \[DIST-NODE-EXIT-EARLY\]`, `the same on node-2, node-3`, `!try 1`,
+			`\[DIST-ADDR-IN-USE\]`, `exit status 9`, `the same on node-2, node-3`, `!try 1`,
 			`is one of those that fail`, `instead: +tried 4 times, \d+ms, \d+ms, \d+m?s apart`}},
 		{"reduced", "after:3", "DIST_FALLBACK_RETRIES=1", []string{"-test.run=TestPartOfFour", "-test.v"}, 0, []string{
-			`3 of 4 nodes: .*\[DIST-NODE-EXIT-EARLY\]; the test accepts 2`, `a start failed`}},
+			`3 of 4 nodes: .*\[DIST-ADDR-IN-USE\]; the test accepts 2`, `a start failed`}},
 		{"not reduced", "after:3", "DIST_FALLBACK_RETRIES=0 DIST_FALLBACK_REDUCE=false", []string{"-test.run=TestPartOfFour", "-test.v"}, 1, []string{
-			`node-\d exited during startup`, `!tried`}},
+			`DIST-ADDR-IN-USE`, `!tried`}},
 		{"not below min", "after:1", "DIST_FALLBACK_RETRIES=0", []string{"-test.run=TestPartOfFour", "-test.v"}, 1, []string{
-			`like 2 others, exited`}},
+			`the same on node-\d, node-\d`}},
 		{"optional", "first:1000", "DIST_FALLBACK_RETRIES=1", []string{"-test.run=TestOptional", "-test.v"}, 0, []string{
 			`SKIP: TestOptional`, `tried 2 times, \d+ms apart; skipped, because the test is optional`}},
 	} {

@@ -34,7 +34,7 @@ func init() {
 		}
 		f.Close()
 		if (how == "first") == (i <= n) {
-			fmt.Printf("start %d is one of those that fail\n", i)
+			fmt.Printf("start %d is one of those that fail: listen tcp 127.0.0.1:9: bind: address already in use\n", i)
 			os.Exit(9)
 		}
 		return

@@ -317,6 +317,7 @@ func TestNodeLeavesAndIsMissed(t *testing.T) {
 	if _, err := dist.Call(t.Context(), n, exitSoon, 0); err == nil {
 		t.Error("a node that has left answers")
 	}
+	n.Wait(t.Context())
 	if err := n.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}

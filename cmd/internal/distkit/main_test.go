@@ -7,5 +7,5 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"dist": Main})
+	testscript.Main(m, map[string]func(){"distkit": Main})
 }

@@ -108,7 +108,7 @@ func TestTerminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	start := func() (seen func() string, press func(string), pid int, wait func() error) {
-		cmd := exec.CommandContext(t.Context(), "dist", "test", "-o="+bin+"/", "-vet=off", "-v", "-count=1", ".")
+		cmd := exec.CommandContext(t.Context(), "distkit", "test", "-o="+bin+"/", "-vet=off", "-v", "-count=1", ".")
 		cmd.Dir = dir
 		cmd.Env = append(append(os.Environ(), script.Offline...), "CI=", "TERM=xterm")
 		f, err := pty.StartWithSize(cmd, &pty.Winsize{Rows: 20, Cols: 90})

@@ -32,7 +32,7 @@ var breakAtExit atomic.Bool
 func main() {
 	flag.Parse()
 	if dir, n, _ := strings.Cut(os.Getenv("PROGRAMS_FLAKY"), ":"); *flaky && begins(dir) <= n {
-		log.Fatalf("%s is one of the first %s starts", *name, n)
+		log.Fatalf("%s is one of the first %s starts: listen tcp 127.0.0.1:9: bind: address already in use", *name, n)
 	}
 	told, err := hear(*listen) // first: who can connect takes it to be ready
 	if err != nil {
