@@ -316,6 +316,9 @@ type node struct {
 func (n *node) begin(ctx context.Context, method string, request any) error {
 	_, err := call[nothing](ctx, n.pod.control, method, request)
 	if err != nil {
+		if ctx.Err() != nil { // the process may have started, with only the reply still on its way
+			n.act("kill")
+		}
 		n.finish(diagnostics.Exit{})
 	}
 	return err
