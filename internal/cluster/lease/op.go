@@ -68,8 +68,8 @@ type Op struct {
 	Kind Kind
 	Node int // its index over all groups
 
-	// Unattended is true if the test does not see the result. Otherwise an exit that the result reveals counts as noticed, and
-	// is not reported at the end of the lease.
+	// Unattended is true if the test does not see the result. Otherwise an exit that the result reveals counts as noticed, or
+	// as awaited for Wait.
 	Unattended bool
 
 	As         As
