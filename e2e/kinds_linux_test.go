@@ -16,20 +16,20 @@ func TestKinds(t *testing.T) {
 	t.Parallel()
 	t.Run("links", func(t *testing.T) {
 		t.Parallel()
-		out := e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`, `!not covered.*keep-alives`)
+		out := e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`)
 		wantDialLimitOnce(t, out)
 	})
 	t.Run("namespaces", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		t.Parallel()
 		needNamespaces(t)
-		out := e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`, `not covered.*keep-alives`)
+		out := e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`)
 		wantDialLimitOnce(t, out)
 	})
 	t.Run("pods", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		t.Parallel()
-		out := inPods(t, e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=auto", "-test.v", "-place=pod")).Check(t, 0, `dist.backend kubernetes`, `!SKIP`, `not covered.*keep-alives`)
+		out := inPods(t, e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=auto", "-test.v", "-place=pod")).Check(t, 0, `dist.backend kubernetes`, `!SKIP`)
 		wantDialLimitOnce(t, out)
 	})
 }

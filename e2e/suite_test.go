@@ -41,7 +41,7 @@ func TestSuite(t *testing.T) {
 		{"nothing started for a list", "", []string{"-test.list=."}, 0, []string{"TestThree"}},
 		{"verbose", "DIST_MODE=off", []string{"-test.run=Three", "-test.v"}, 0, []string{`dist: DIST_MODE overrides no key; did you mean DIST_CLUSTER_MODE\?`, `cluster \w+-1: started node-1 \(pid \d+\), node-2`, `\(3 nodes, as set by the test\)`}},
 		{"a misspelled variable", "DIST_EXPLOER=1m", []string{"-test.run=Three"}, 0, []string{`dist: DIST_EXPLOER has no effect; did you mean DIST_EXPLORE\?`}},
-		{"a misspelled gap", "DIST_ACCEPT_GAPS=taer", []string{"-test.run=Three"}, 0, []string{`dist: "taer" in accept_gaps .* names no gap`}},
+		{"a gap of another release", "DIST_ACCEPT_GAPS=tear", []string{"-test.run=Three"}, 0, []string{`!accept_gaps`}},
 		{"count and shuffle", "", []string{"-test.run=" + good, "-test.skip=Plain", times("-test.count=%d", 3), "-test.shuffle=on", "-test.parallel=4"}, 0, nil},
 		{"one at a time", "", []string{"-test.run=" + good, "-test.skip=Plain", "-test.parallel=1", "-test.cpu=1,2"}, 0, nil},
 		{"distinct ports", "DIST_NETWORK_ADDRESSES=ports", []string{"-test.run=Two|Hostile"}, 0, nil},

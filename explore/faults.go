@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/cluster/session/account"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/execute"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -66,8 +64,6 @@ func Also(kinds ...string) Option {
 // keeps the other defaults, those of later releases too. Leaving out "kill" or "power-off" also leaves out the same crash at a file
 // operation. Leaving out "partition" or "isolate" leaves out every default that blocks links: cuts, severed links, and the loss or
 // delay of a message's retries. Like Only, it takes ways for [Exchanges], and errors for [DiskErrors].
-//
-// A name that leaves nothing out is reported as not covered.
 func Without(kinds ...string) Option {
 	return func(o *options) { o.without = append(o.without, kinds...) }
 }
@@ -103,8 +99,8 @@ func leaseError(d time.Duration) error {
 // kills, pauses, power failures, stalled disks, cut, severed, reset and slow links, and late and lost messages.
 // Crashes may be timed to a file operation or to a message, and may hit all nodes at once.
 // If the nodes are instrumented, half of the trials preempt goroutines: see
-// docs/reference/explore.md#preemption. Kinds that the machine or the cluster does not support are left out, and
-// reported as not covered.
+// docs/reference/explore.md#preemption. If the machine lacks one of the defaults, the search runs the others, and is
+// skipped unless it fails. A kind that [Only] or [Also] names has to hit something, and the search adds trials until it has.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	o := collect(forFaults, opts)
 	if c == nil {
@@ -116,7 +112,6 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	if err := o.check(); err != nil {
 		t.trial.Refuse("explore: Faults: %v", err)
 	}
-	account.Settle(t, o.owedKinds()...)
 	t.trial.Faults(t, c, harness.FaultOptions{Functions: o.functions(c), Lease: o.lease, Kinds: o.kinds(), Named: slices.Concat(o.only, o.also)})
 }
 
@@ -173,20 +168,6 @@ func (o *options) restrict(s faultplan.Step) faultplan.Step {
 		return s.SparingRetries()
 	}
 	return s
-}
-
-// owedKinds returns an item for each name given to Without, which is met if the name leaves something out.
-func (o *options) owedKinds() (items owed.List) {
-	for _, name := range o.without {
-		isDefault := slices.ContainsFunc(fault.Kinds, func(k fault.Kind) bool { return k.Drawn == fault.ByDefault && leavesOut(name, &k) })
-		sparesRetries := meansPartitions(name) && slices.ContainsFunc(o.kinds(), fault.OnMessages)
-		if o.only != nil {
-			items = append(items, owed.OptionItem("Without", name, sparesRetries, replacedByOnly))
-		} else {
-			items = append(items, owed.OptionItem("Without", name, isDefault, "a search injects that fault only on request"))
-		}
-	}
-	return items
 }
 
 // functions adapts the test's callbacks to the executor, which identifies c's nodes by name.

@@ -61,6 +61,11 @@ func replaySteps(t *testing.T, steps string, body func(*T)) search.Outcome {
 	return runTrial(t.Context(), t, s, body)
 }
 
+func drawSteps(t *testing.T, body func(*T)) search.Outcome {
+	t.Helper()
+	return runTrial(t.Context(), t, trial.Spec{Name: "trial", Discard: true, Plan: faultplan.Plan{Seed: 1}}, body)
+}
+
 func wantVerdict(t *testing.T, o search.Outcome, v judge.Verdict, failure string) {
 	t.Helper()
 	if o.Failure.Misfit != nil && v == judge.Passed && strings.Contains(o.Failure.Text, "disk") {
@@ -168,21 +173,25 @@ func TestFaultsAreDrawnAndReplayed(t *testing.T) {
 
 //dist:nodes=1
 func TestFaultsNoteUnusedDisks(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
 	for _, writes := range []bool{true, false} {
-		o := replaySteps(t, `{"kind":"power-off","nodes":["all"]}`, func(t *T) {
+		o := drawSteps(t, func(t *T) {
 			c := dist.Require(t)
 			if err := c.Node(0).WriteFile(t.Context(), "server.conf", []byte("data = /elsewhere"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			t.Faults(c, Started(func(ctx context.Context, n *dist.Node) error {
+			t.Faults(c, Only("power-off", "kill"), Started(func(ctx context.Context, n *dist.Node) error {
 				if writes {
 					return startJournal(ctx, n)
 				}
 				return nil
 			}))
 		})
-		if wantVerdict(t, o, judge.Passed, ""); (len(o.Owed.Unmet()) == 0) != writes {
+		if o.Owed.Unmet().Has(owed.Fault.Met("power-off")) {
+			t.Skip("this machine has no FUSE")
+		}
+		if wantVerdict(t, o, judge.Passed, ""); o.Owed.Unmet().Has(owed.Disk.Met("")) == writes {
 			t.Errorf("the node writes: %v; owed: %v", writes, o.Owed)
 		}
 	}
@@ -218,7 +227,7 @@ func TestFaultsVerdicts(t *testing.T) {
 	} {
 		body := func(t *T) { t.Faults(dist.Require(t), tc.opts...) }
 		if tc.steps == "" {
-			wantVerdict(t, runTrial(t.Context(), t, trial.Spec{Name: "trial", Discard: true, Plan: faultplan.Plan{Seed: 1}}, body), tc.verdict, tc.failure)
+			wantVerdict(t, drawSteps(t, body), tc.verdict, tc.failure)
 		} else {
 			wantVerdict(t, replaySteps(t, tc.steps, body), tc.verdict, tc.failure)
 		}
@@ -427,9 +436,10 @@ func TestNoStepFollowsACrash(t *testing.T) {
 //dist:nodes=1 group=db ports=peer
 //dist:nodes=1 group=api ports=peer
 func TestFaultsOweUnusedLinks(t *testing.T) {
+	testenv.NeedExtended(t)
 	t.Parallel()
-	o := replaySteps(t, `{"kind":"cut","nodes":["api-1"],"peers":["all"],"for":"1ms"}`, func(t *T) {
-		t.Faults(dist.Require(t).Group("api"), Started(func(context.Context, *dist.Node) error { return nil }))
+	o := drawSteps(t, func(t *T) {
+		t.Faults(dist.Require(t).Group("api"), Only("cut"), Started(func(context.Context, *dist.Node) error { return nil }))
 	})
 	if wantVerdict(t, o, judge.Passed, ""); !slices.ContainsFunc(o.Owed.Unmet(), func(i owed.Item) bool { return i.Name() == "link:db-1" }) {
 		t.Errorf("api-1 never dials db-1, and the trial owes %v", o.Owed)

@@ -57,15 +57,16 @@ func InProcess[C any](t testing.TB, open func(ctx context.Context, via func(addr
 	return Service[C]{source: source, swept: expectSweep(t)}
 }
 
-// expectSweep returns a flag, and reports a gap if t passes without setting it.
+// expectSweep returns a flag, and fails t if it would pass without setting it.
 func expectSweep(t testing.TB) *atomic.Bool {
 	t.Helper()
 	swept := new(atomic.Bool)
+	account.Open(t)
 	t.Cleanup(func() {
 		t.Helper()
 		leavesOutSubtests := strings.Contains(testflag.Value("run"), "/") || testflag.Value("skip") != ""
 		if !t.Failed() && !t.Skipped() && !leavesOutSubtests {
-			account.Settle(t, owed.Unswept.Item("", swept.Load(), "the result of explore.InProcess was never swept, so it has tested nothing"))
+			account.Settle(t, owed.Faultless.Item("", swept.Load(), owed.Always, "the result of explore.InProcess was never swept, so it has tested nothing"))
 		}
 	})
 	return swept

@@ -85,21 +85,11 @@ func selectWays[W ~string](all []W, o options, noun string) ([]W, error) {
 	return ways, nil
 }
 
-// owedWays returns an item for each of a sweep's ways that Only or Without names. applies reports whether the sweep has found a
-// target for a way, and nowhere says why not.
+// owedWays returns an item for each of a sweep's ways that Only names. applies reports whether the sweep has found a target for a
+// way, and nowhere says why not.
 func owedWays[W ~string](o options, applies func(W) bool, nowhere string) (items owed.List) {
 	for _, name := range o.only {
-		items = append(items, owed.OptionItem("Only", name, applies(W(name)), nowhere))
-	}
-	for _, name := range o.without {
-		if o.only != nil && !slices.Contains(o.only, name) {
-			items = append(items, owed.OptionItem("Without", name, false, replacedByOnly))
-		} else {
-			items = append(items, owed.OptionItem("Without", name, applies(W(name)), nowhere))
-		}
+		items = append(items, owed.Hit.Item(name, applies(W(name)), owed.Always, nowhere))
 	}
 	return items
 }
-
-// replacedByOnly says why Without has no effect.
-const replacedByOnly = "Only has replaced the defaults"

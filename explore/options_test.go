@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
 )
@@ -66,33 +65,18 @@ func TestWithoutPartitions(t *testing.T) {
 	}
 }
 
-func TestNamesWithoutEffect(t *testing.T) {
-	names := func(l owed.List) (text string) {
-		for _, item := range l.Unmet() {
-			text += item.Subject + " "
-		}
-		return strings.TrimSpace(text)
-	}
-	for want, opts := range map[string][]Option{
-		"":                            {Without("kill", "kill-at", "disk-reorder", "preempt", "partition", "isolate")},
-		"Without(loss) Without(stop)": {Without("stop", "loss", "cut")},
-		"Without(cut)":                {Only("lost-message"), Without("cut", "partition")},
-		"Without(partition)":          {Only("cut"), Without("partition")},
-	} {
-		o := collect(forFaults, opts)
-		if got := names(o.owedKinds()); got != want {
-			t.Errorf("Faults: got %q, want %q", got, want)
-		}
-	}
+func TestNamedWayHasToApply(t *testing.T) {
 	applies := func(way string) bool { return way != "deadlock" }
 	for want, opts := range map[string][]Option{
-		"":                  {Only("eof", "kill"), Without("kill")},
-		"Only(deadlock)":    {Only("eof", "deadlock")},
-		"Without(deadlock)": {Without("eof", "deadlock")},
-		"Without(kill)":     {Only("eof"), Without("kill")},
+		"":             {Only("eof", "kill"), Without("kill", "deadlock")},
+		"hit:deadlock": {Only("eof", "deadlock")},
 	} {
-		if got := names(owedWays(collect(forExchanges, opts), applies, "why")); got != want {
-			t.Errorf("a sweep: got %q, want %q", got, want)
+		got := ""
+		for _, item := range owedWays(collect(forExchanges, opts), applies, "why").Unmet() {
+			got += item.Name()
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -33,11 +33,11 @@ import (
 // To accept a failure for now, add "known": "why" to its plan. The plan is then expected to fail, and the
 // search continues past that failure.
 //
-// Run also fails the test if it could not test anything: a saved plan is invalid or no longer fits body,
-// most verdicts are unknown, a trial was stuck when -timeout was about to expire, no fault of a search
-// had any effect, or one of its actions never succeeded. It skips the test if every trial is skipped.
-// It prints a line "not covered: …" for whatever else it could not exercise; with DIST_STRICT=all, that fails the test too.
-// docs/reference/gaps.md lists these gaps, and the problems that do not fail a test.
+// A pass needs evidence: a fault has hit something, and so has each fault and action that the test names. Run adds
+// trials until it has that. If the evidence is still missing, the test fails with "not checked", or is skipped with
+// "not covered" where chance or the machine is the cause; see docs/reference/verdicts.md. Run also fails the test if a saved
+// plan is invalid or no longer fits body, or if a trial was stuck when -timeout was about to expire. It skips the
+// test if every trial is skipped.
 //
 // Call Run once per test or subtest. docs/tutorial.md has a complete example.
 func Run(t testing.TB, body func(t *T)) {

@@ -129,7 +129,8 @@ func (s subject) command(mode string, args ...string) *exec.Cmd {
 	cmd := exec.Command(must(os.Executable()), "-test.run=^TestSubject$", "-test.timeout=5m")
 	cmd.Dir = s.dir
 	cmd.Env = append(os.Environ(), envSubject+"="+mode, "DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_DIR="+filepath.Join(s.dir, "artifacts"),
-		"DIST_EXPLORE=", "DIST_SEED=", "DIST_EXPLORE_SHRINK=", "DIST_EXPLORE_PARALLEL=6", "GORACE=atexit_sleep_ms=0")
+		"DIST_EXPLORE=", "DIST_SEED=", "DIST_EXPLORE_SHRINK=", "DIST_EXPLORE_PARALLEL=6", "GORACE=atexit_sleep_ms=0",
+		"DIST_ACCEPT_GAPS=faultless") // most modes need no cluster
 	for _, arg := range args {
 		if strings.HasPrefix(arg, "-") {
 			cmd.Args = append(cmd.Args, arg)
@@ -239,17 +240,10 @@ func TestRunReportsOrphans(t *testing.T) {
 	const orphan = `no test replays the plans in testdata/dist/TestOld`
 	s.run("passes", exitFail, orphan, unfiltered()...)
 	s.run("passes", exitPass, orphan)
+	write(filepath.Join(s.dir, "b_test.go"), []byte("func TestOld("))
+	s.run("passes", exitPass, `^[^\n]*no tests to run\nPASS\n`, unfiltered("DIST_STRICT=all")...) // the plans are skipped with their test
+	os.Remove(filepath.Join(s.dir, "b_test.go"))
 	s.run("passes", exitPass, orphan, unfiltered("-test.skip=TestOther")...)
-}
-
-func TestPlansOfATestThatDidNotRunAreAGap(t *testing.T) {
-	s := newSubject(t)
-	s.save("large.json", planOfLarge)
-	write(filepath.Join(s.dir, "a_test.go"), []byte("func TestSubject("))
-	const gap = `not covered: TestSubject: the plans in testdata/dist/TestSubject were not replayed`
-	s.run("passes", exitPass, gap, unfiltered("DIST_STRICT=0")...)
-	s.run("passes", exitFail, gap+`.*allows no gaps`, unfiltered("DIST_STRICT=1")...)
-	s.run("passes", exitPass, `PASS\n`, unfiltered("DIST_STRICT=1", "-test.short")...)
 }
 
 func TestRunShowsItsOneTrial(t *testing.T) {
@@ -279,7 +273,7 @@ func TestRunRefusesPlanThatHitsNothing(t *testing.T) {
 	testenv.NeedExtended(t)
 	s := newSubject(t)
 	s.save("renamed.json", strings.Replace(planOfLarge, `[]`, `[{"kind": "flip-bits", "nodes": ["node-1"], "args": {"bits": 1, "files": "gone"}}]`, 1))
-	s.run("fixed", exitFail, `TestSubject/renamed.*no step of the plan hit anything.*never hit: flip-bits.*\nFAIL\n`)
+	s.run("fixed", exitFail, `TestSubject/renamed.*never hit: flip-bits.*no step of the plan hit anything.*\nFAIL\n`)
 }
 
 const planOfLarge = `{"version": 1, "seed": 1, "tries": 3,
@@ -318,8 +312,7 @@ func TestCommandsCarryTheTestsFlags(t *testing.T) {
 func TestRunPassesBriefly(t *testing.T) {
 	s := newSubject(t)
 	s.run("passes", exitPass, `^explore: TestSubject: searching for 1ms[^\n]*\nexplore: TestSubject: no failure found: \d+ trials?[^\n]*\n`+
-		` +to test more: DIST_EXPLORE=1m go test [^\n]*\nnot covered: [^\n]*\[faultless\]\nPASS\n`, "DIST_EXPLORE=1ms")
-	s.run("passes", exitFail, `\[faultless\].*allows no gaps`, "DIST_EXPLORE=1ms", "DIST_STRICT=all")
+		` +to test more: DIST_EXPLORE=1m go test [^\n]*\nPASS\n`, "DIST_EXPLORE=1ms")
 }
 
 func TestVariablesWithoutEffect(t *testing.T) {
@@ -411,6 +404,7 @@ func TestRunInterrupted(t *testing.T) {
 func TestRunMisuse(t *testing.T) {
 	twice := &fatal{TB: t}
 	t.Setenv("DIST_EXPLORE", "")
+	t.Setenv("DIST_ACCEPT_GAPS", "faultless")
 	explore.Run(t, func(*explore.T) {})
 	func() {
 		defer func() { recover() }()

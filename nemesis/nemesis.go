@@ -15,11 +15,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/session"
-	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/sleep"
@@ -192,9 +190,6 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 	if err := manager.InBubble("make faults by a schedule"); err != nil {
 		capture.Errorf(t, "%v", err)
 		return err
-	}
-	if o.Lasting != [2]time.Duration{} {
-		account.Settle(t, owed.OptionItem("Lasting", "", o.During == nil || o.After == nil, "During and After decide how long each round takes"))
 	}
 	seed, run, err := seedFor(t, o.Seed)
 	if err != nil {

@@ -104,10 +104,10 @@ func (p *padder) owed(*oplog.Log) owed.List {
 	}
 	switch {
 	case p.accepted && p.size == maxPadded:
-		return owed.List{owed.Size.Item("", true, "")}
+		return owed.List{owed.Size.Met("")}
 	case failure.Steps == nil || !failure.MayGoOn():
 		return nil
 	}
 	why := fmt.Sprintf("values padded to %d bytes always failed, unlike short ones (last error: %s)", p.sizeOf(failure.Steps[0].Value), failure.Error)
-	return owed.List{owed.Size.Unmet("", why)}
+	return owed.List{owed.Size.Unmet("", owed.Always, why)}
 }

@@ -55,7 +55,7 @@ func (g *locks) startProbes(r clients.Recovery) {
 		g.probes = append(g.probes, p)
 		return p
 	}
-	if slices.ContainsFunc(c.Owed.Unmet(), func(i owed.Item) bool { return i.Kind == owed.Release.Name }) {
+	if slices.ContainsFunc(c.Owed.Unmet(), func(i owed.Item) bool { return i.Subject == check.LockRelease }) {
 		add(g.options.Patience(), releaseAtOnce, releaseAtOnce)
 	}
 	if g.ttl > max(maxProbedTTL, g.options.Liveness) || !r.Afford(g.ttl*5/4) {

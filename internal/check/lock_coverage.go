@@ -39,16 +39,19 @@ func (k *locks) cover(holds []*hold) {
 	}
 }
 
+// LockRelease is the subject of the item that says whether a released lock was acquired again.
+const LockRelease = "release"
+
 // owed returns what a history of locks has to show.
 func (k *locks) owed() owed.List {
 	lease := func(subject string, met bool, missed string) owed.Item {
 		if len(k.l.Skews) > 0 {
 			missed += " outside clock faults"
 		}
-		return owed.Lease.Item(subject, met, fmt.Sprintf("%s (the TTL is %v)", missed, k.l.TTL))
+		return owed.Lease.Item(subject, met, owed.Chance, fmt.Sprintf("%s (the TTL is %v)", missed, k.l.TTL))
 	}
 	list := owed.List{
-		owed.Release.Item("", k.reacquired > 0, "no released lock was acquired again before its lease would have expired"),
+		owed.Lease.Item(LockRelease, k.reacquired > 0, owed.Chance, "no released lock was acquired again before its lease would have expired"),
 		lease("expiry", k.covered.expiry, "no lock was left to expire"),
 	}
 	if k.l.Model == Revocable { // it may lose any hold, so nothing depends on the rest

@@ -12,7 +12,6 @@ import (
 
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -66,8 +65,6 @@ func Queue(ctx context.Context, l *oplog.Log) Conclusion {
 	c.Checked = fmt.Sprintf("%s, %s, %d delivered", plural.Of(len(l.Ops), "operation"), plural.Of(acked, "acknowledged message"), delivered)
 	if c.Excused > 0 {
 		c.Checked += " (" + excuse.UnansweredDequeue.Line(c.Excused) + ")"
-		// It is never reported as met: a trial without such a loss says nothing about this one.
-		c.Owed = owed.List{owed.Loss.Unmet("", "messages are missing that a Dequeue without an answer may have taken")}
 	}
 	switch {
 	case c.Reason != "":

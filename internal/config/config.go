@@ -25,11 +25,11 @@ type Config struct {
 	// Instrument is the key instrument of [cluster]: as [Program.Instrument], for nodes of the test binary.
 	Instrument []string `toml:"-" json:",omitempty"`
 
-	// Strict makes a gap, something that a test could not exercise, fail that test.
+	// Strict fails a test that would be skipped for something that the machine lacks.
 	Strict bool `toml:"strict" json:",omitempty"`
-	// StrictAll is set, together with Strict, by strict = "all". Advisory gaps then fail their tests too.
+	// StrictAll is set, together with Strict, by strict = "all". A skip by chance then fails its test too.
 	StrictAll bool `toml:"-" json:",omitempty"`
-	// AcceptGaps names the gaps that fail nothing and are only logged, each as KIND[:SUBJECT][@TEST].
+	// AcceptGaps names the evidence that tests may pass without, each as KIND[:SUBJECT][@TEST].
 	AcceptGaps []string `toml:"accept_gaps" json:",omitempty"`
 
 	// Warnings are findings that are no reason to stop: variables that look

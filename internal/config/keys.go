@@ -25,9 +25,9 @@ func (c *Config) fields() []field {
 	timeout := func(p *time.Duration) value { return durationValue{p, time.Millisecond, 24 * time.Hour} }
 	return []field{
 		{"strict", strictValue{&c.Strict, &c.StrictAll},
-			"Whether a [gap](verdicts.md#gaps) fails its test. `true` exempts advisory gaps, which include all that later releases add; `\"all\"` exempts none."},
+			"`true` fails a test that would be [skipped](verdicts.md) for something that the machine lacks, and `\"all\"` also one that would be skipped by chance."},
 		{"accept_gaps", listValue{&c.AcceptGaps, "a list of names of gaps", true, checkText},
-			"The gaps that fail nothing, and are only logged."},
+			"The [evidence](verdicts.md#gaps) that tests may pass without. An entry that matches nothing is harmless."},
 
 		{"cluster.mode", enumValue{&c.Cluster.Mode, []string{"auto", "manual", "off"}},
 			"`auto`: clusters are started as tests need them. `manual`: only clusters that are already up are used. `off`: distributed tests are skipped."},

@@ -102,10 +102,6 @@ type Result struct {
 	PID     int          // of the node's process afterwards, for the log; 0 if there is none
 	Anyway  bool         // the op took effect despite the error
 
-	// AnswersKeepAlives says that the op severs a link on which a relay still answers TCP keep-alives.
-	AnswersKeepAlives bool
-	// DeliversFIN names the nodes whose links the op blocks, but whose power failure would still close a peer's connections.
-	DeliversFIN []string
 }
 
 // An Applied is an op that has taken effect.

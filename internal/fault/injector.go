@@ -60,9 +60,6 @@ type record struct {
 	count   func() int64 // nil if Hits is final
 	witness func() bool
 
-	answersKeepAlives bool     // see Result
-	deliversFIN       []string // see Result
-
 	trigger  Trigger
 	required bool   // the trigger fails the test unless it fires
 	fired    string // describes the firing; "" if the trigger has not fired
@@ -260,7 +257,7 @@ func (in *Injector) execute(ctx context.Context, a *attempt) {
 	in.mu.Lock()
 	if (err == nil || r.Anyway) && !in.closed {
 		in.ledger, ended = in.ledger.with(a.kind, a.Op, a.reach) // other lanes may have changed it
-		rec := &record{Applied: a.Applied, began: a.Began, done: time.Now(), answersKeepAlives: r.AnswersKeepAlives, deliversFIN: r.DeliversFIN}
+		rec := &record{Applied: a.Applied, began: a.Began, done: time.Now()}
 		if a.Op.Lasts() {
 			rec.count, rec.witness, rec.trigger, rec.testSeed = r.Count, r.Witness, r.Trigger, a.testSeed
 		}

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
-	"time"
 )
 
 // executorFunc stands in for a cluster where a test needs errors and timing of its choice.
@@ -65,52 +63,6 @@ func TestRefused(t *testing.T) {
 		if _, err := in.Apply(t.Context(), parse(t, op)); err == nil || !strings.Contains(err.Error(), want) || len(in.Applied()) != 1 {
 			t.Errorf("%s: got %v, want %q; applied: %v", op, err, want, in.Applied())
 		}
-	}
-}
-
-func TestAnsweredKeepAlives(t *testing.T) {
-	for _, test := range []struct {
-		relayed bool
-		lasts   time.Duration
-		want    bool
-	}{{true, time.Second, false}, {true, time.Minute, true}, {false, time.Minute, false}} {
-		synctest.Test(t, func(t *testing.T) {
-			in := newInjector(func(Change) (Result, error) { return Result{AnswersKeepAlives: test.relayed}, nil })
-			in.Apply(t.Context(), parse(t, `"kind":"sever",`+ab))
-			time.Sleep(test.lasts)
-			in.Close()
-			if got := in.AnsweredKeepAlives(); got != test.want {
-				t.Errorf("%+v: got %t", test, got)
-			}
-		})
-	}
-}
-
-func TestDeliveredFIN(t *testing.T) {
-	const cut, heal, off = `"kind":"cut",` + ab, `"kind":"heal"`, `"kind":"power-off","nodes":["a"]`
-	for _, test := range []struct {
-		node string
-		ops  []string
-		want bool
-	}{
-		{"a", []string{cut, off}, true},
-		{"a", []string{cut, off, heal}, true},
-		{"b", []string{cut, off}, false},
-		{"a", []string{off, cut}, false},
-		{"a", []string{cut, heal, off}, false},
-		{"a", []string{cut, `"kind":"kill","nodes":["a"]`}, false},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			in := newInjector(func(Change) (Result, error) { return Result{DeliversFIN: []string{test.node}}, nil })
-			for _, op := range test.ops {
-				in.Apply(t.Context(), parse(t, op))
-				time.Sleep(time.Second)
-			}
-			in.Close()
-			if got := in.DeliveredFIN(); got != test.want {
-				t.Errorf("%+v: got %t", test, got)
-			}
-		})
 	}
 }
 

@@ -46,33 +46,6 @@ func (in *Injector) Spans() (spans []Span) {
 	return spans
 }
 
-// keepAliveOutage is how long a sever has to last for keep-alives to matter: even aggressive settings take seconds to fail.
-const keepAliveOutage = 5 * time.Second
-
-// AnsweredKeepAlives reports whether a sever that has ended could have made TCP keep-alives fail, had a relay not answered them.
-func (in *Injector) AnsweredKeepAlives() bool {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	return slices.ContainsFunc(in.order, func(r *record) bool { return r.answersKeepAlives && r.ended.Sub(r.began) >= keepAliveOutage })
-}
-
-// DeliveredFIN reports whether a node lost power behind a blocked link that cannot leave connections half-open. Call it after Close.
-func (in *Injector) DeliveredFIN() bool {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	return slices.ContainsFunc(in.order, func(off *record) bool {
-		at := off.done
-		if off.Op.Kind == PowerOffAt && off.fired != "" {
-			at = off.ended
-		} else if off.Op.Kind != PowerOff {
-			return false
-		}
-		return slices.ContainsFunc(in.order, func(cut *record) bool {
-			return slices.Contains(cut.deliversFIN, off.Op.Nodes[0]) && cut.began.Before(at) && cut.ended.After(at)
-		})
-	})
-}
-
 // Skews returns the spans in which some node's clock was not the machine's. Unlike Spans, they include a speed-up.
 func (in *Injector) Skews() (spans []Span) {
 	in.mu.Lock()

@@ -6,13 +6,11 @@ import (
 
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/search/trial"
 )
 
 // coverage sums up what trials have tested.
 type coverage struct {
 	Totals
-	exposed int            // the number of operations during Faults
 	planned flags          // the kinds and actions that had a step
 	offered flags          // the actions that the test has defined
 	idle    map[int]int    // by step index: the number of trials in which the step did not hit
@@ -24,9 +22,9 @@ func newCoverage() coverage {
 	return coverage{Totals: NewTotals(), idle: map[int]int{}, whyIdle: map[int]string{}, planned: flags{}, offered: flags{}, adapted: flags{}}
 }
 
-func (c *coverage) cover(r trial.Result) {
-	c.Add(Totals{Operations: r.Operations, Outage: r.Outage, Hits: r.Hits, Points: r.Points[point.Anywhere], Owed: c.admit(owedBy(r)), Sometimes: r.Sometimes, Reached: r.Reached})
-	c.exposed += r.Exposed
+func (c *coverage) cover(o Outcome) {
+	r := o.Result
+	c.Add(Totals{Operations: r.Operations, Outage: r.Outage, Hits: r.Hits, Points: r.Points[point.Anywhere], Owed: c.admit(owedBy(o)), Sometimes: r.Sometimes, Reached: r.Reached})
 	for _, action := range r.Space.Actions {
 		c.offered.set(action)
 	}
@@ -50,19 +48,6 @@ func (c *coverage) cover(r trial.Result) {
 	}
 	c.adapted.set(r.Adapted...)
 	c.Limits.set(r.Limits...)
-}
-
-// missedAll reports whether there were faults, and none of them hit. If there were steps, only the steps count: the test's own
-// faults may be a mere setting, such as a faster clock.
-func (c *coverage) missedAll() bool {
-	for kind, n := range c.Hits {
-		mayHaveHit := n > 0 || c.Uncounted[kind]
-		relevant := c.planned[kind] || len(c.planned) == 0
-		if mayHaveHit && relevant {
-			return false
-		}
-	}
-	return len(c.Hits) > 0
 }
 
 // flags records, for each name, whether a condition has held at least once.

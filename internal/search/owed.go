@@ -1,49 +1,61 @@
 package search
 
 import (
+	"fmt"
 	"slices"
-	"time"
 
+	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-// owedBy returns the items of a trial, with those of its actions.
-func owedBy(r trial.Result) owed.List {
-	items := slices.Clone(r.Owed)
-	for i, step := range r.Steps {
-		if action := r.Plan.Steps[i].Action; step.Failed != "" {
-			items = append(items, owed.Action.Unmet("action "+action, "never succeeded, not even on the healed cluster: "+step.Failed))
-		}
+// This file says what a series of trials has to exercise.
+
+// owedBy returns the items of a trial.
+func owedBy(o Outcome) owed.List {
+	items := slices.Concat(o.Owed, owedActions(o.Result), owedHits(o.Result))
+	if o.Verdict != judge.Passed {
+		return items.OfFailedRun()
 	}
-	for _, step := range r.Plan.Steps {
-		if step.Action != "" && r.Hits[step.Action] > 0 {
-			items = append(items, owed.Action.Item("action "+step.Action, true, ""))
-		}
-	}
-	for _, action := range r.Space.Actions {
-		items = append(items, owed.Hit.Unmet(action, "never called")) // Items adds the hits
-	}
-	for _, request := range r.Simulation.Faked {
-		thing, asker := facts.CutRequest(request)
-		items = append(items, owed.Faked.Unmet(thing, "faked in a simulation, but asked for by "+asker))
-	}
-	return append(items, drawnBy(r)...)
+	return items
 }
 
-// drawnBy returns the items for the roles and the lease of a trial, which are met if its steps have used them.
-func drawnBy(r trial.Result) (items owed.List) {
-	for _, role := range r.Space.Roles {
-		used := slices.ContainsFunc(r.Plan.Steps, func(s faultplan.Step) bool { return s.Uses(role) })
-		items = append(items, owed.UndrawnItem("role "+role, used))
+// owedActions returns the items for the actions of a trial. A trial that draws its steps tries each on the healed cluster too.
+func owedActions(r trial.Result) (items owed.List) {
+	for _, action := range r.Space.Actions {
+		items = append(items, owed.Action.Item(action, r.Hits[action] > 0, owed.Chance, "never called"))
 	}
-	if r.Space.HasExpiry() {
-		outlasts := func(s faultplan.Step) bool { return time.Duration(s.For) > r.Space.Lease }
-		items = append(items, owed.UndrawnItem("lease expiry", r.Outage > r.Space.Lease || slices.ContainsFunc(r.Plan.Steps, outlasts)))
+	for i, step := range r.Steps {
+		if step.Failed != "" {
+			items = append(items, owed.Action.Unmet(r.Plan.Steps[i].Action, owed.Always, "never succeeded, not even on the healed cluster: "+step.Failed))
+		}
+	}
+	return items
+}
+
+// exposure is the subject of the item that says whether clients have been at work during the faults.
+const exposure = "clients"
+
+// owedHits returns the items that say whether the faults of a trial have met any work. If it has steps, only those count: the test's
+// own faults may be a mere setting, such as a faster clock.
+func owedHits(r trial.Result) (items owed.List) {
+	hit := func(hits int64) {
+		items = append(items, owed.Idle.Item("", hits != 0, owed.Chance, "no fault hit anything"))
+	}
+	for _, step := range r.Plan.Steps {
+		if step.Kind != faultplan.Wait {
+			hit(r.Hits[step.Name()])
+		}
+	}
+	if items == nil {
+		for _, hits := range r.Hits {
+			hit(hits)
+		}
+	} else if r.Operations > 0 {
+		const why = "no operation ran during the faults: start the workload before Faults, and call Check after it"
+		items = append(items, owed.Idle.Item(exposure, r.Exposed > 0, owed.Chance, why))
 	}
 	return items
 }
@@ -65,61 +77,85 @@ func (t *Totals) admit(items owed.List) owed.List {
 
 // Items returns what a search owes: the items of its trials, and those that follow from its counts.
 func (t *Totals) Items() owed.List {
-	var items owed.List
+	items := t.owedVerdicts()
 	for kind, hits := range t.Hits {
-		items = append(items, owed.Hit.Item(kind, hits > 0 || t.Uncounted[kind], "never hit anything"))
-	}
-	for assertion, held := range t.Sometimes {
-		items = append(items, owed.Assertion.Item(assertion, held, "never held"))
-	}
-	if t.With(judge.Passed) > 0 {
-		items = append(items, owed.Search.Item("trials", 2*t.With(judge.Skipped) <= t.Trials(), "most of them skipped themselves"))
+		if hits > 0 || t.Uncounted[kind] {
+			items = append(items, owed.Hit.Met(kind))
+		}
 	}
 	for text := range t.LeftOut {
-		items = append(items, owed.Fault.Unmet(text, "left out of some or all trials"))
+		items = append(items, owed.Fault.Unmet(text, owed.Machine, "left out of some or all trials"))
 	}
-	items = t.Owed.With(items...)
-	return items.With(slices.Concat(t.drawnKinds(items), idleDiskKinds(items))...)
+	passes := t.With(judge.Passed)
+	if passes == 0 {
+		return t.Owed.With(items...)
+	}
+	for assertion, held := range t.Sometimes {
+		items = append(items, owed.Assertion.Item(assertion, held, owed.Chance, "never held"))
+	}
+	items = append(items, owed.Faultless.Item("", len(t.Hits) > 0, owed.Always, "no trial has injected a fault"))
+	if passes >= PlainTrials { // so many trials do not all miss by chance
+		return noChance(t.Owed.With(items...), owed.Idle)
+	}
+	return t.Owed.With(items...)
 }
 
-// idleDiskKinds meets the Hit items of the disk faults if no node has written to its disk. That is a single gap, so accepting it
-// has to be enough.
-func idleDiskKinds(items owed.List) (met owed.List) {
-	if !items.Unmet().Has(owed.Disk.Unmet("", "")) {
+// owedVerdicts returns an item if most trials have neither passed nor failed.
+func (t *Totals) owedVerdicts() owed.List {
+	switch unknown := t.With(judge.Unknown); {
+	case unknown <= t.With(judge.Passed)+t.With(judge.Known):
 		return nil
+	case 2*t.Excused[excuse.Undecided.Name] > unknown:
+		return owed.List{owed.Search.Unmet("trials", owed.Always, "most trials could not be checked")}
 	}
-	for _, k := range fault.Kinds {
-		if hit := owed.Hit.Item(k.Name, true, ""); k.Needs&fault.NeedDisk != 0 && items.Has(hit) {
-			met = append(met, hit)
-		}
-	}
-	return met
+	return owed.List{owed.Load.Unmet("", owed.Chance, "most trials timed out on an overloaded machine, or lost a node to it")}
 }
 
-// drawnKinds meets the Undrawn items of the kinds that a search has tried, and of those that have a gap of their own among items.
-func (t *Totals) drawnKinds(items owed.List) (met owed.List) {
-	for kind, hits := range t.Hits {
-		// Faults of messages owe no hits, since the nodes may send none that dist can catch. But here they do send some.
-		missedMessages := fault.OnMessages(kind) && hits == 0 && len(t.Points[kind]) > 0
-		if !missedMessages {
-			met = append(met, owed.UndrawnItem(kind, true))
+// noChance returns a list in which the unmet items of a kind are missing in every run.
+func noChance(l owed.List, kind *owed.Kind) owed.List {
+	l = slices.Clone(l)
+	for i := range l {
+		if l[i].Kind == kind.Name && !l[i].Met {
+			l[i].Cause = owed.Always
 		}
 	}
-	for _, item := range items.Unmet() {
-		if item.Kind == owed.Hit.Name {
-			met = append(met, owed.UndrawnItem(item.Subject, true))
-		}
-	}
-	return met
+	return l
 }
 
-// Due returns the Items that the series owes. A replay, a single trial, and a search that a failure has ended owe fewer.
+// Due returns what the series owes.
 func (t *Tally) Due() owed.List {
-	if t.goal.MayMiss || t.goal.Tries > 0 || t.End != nil {
-		return t.Items().OutsideSearch()
+	switch {
+	case t.goal.Tries > 0:
+		return t.dueOfReplay()
+	case t.Earliest.Ordinary != nil: // each trial has accounted for itself
+		return t.owedVerdicts()
+	case t.Earliest.IsSimulated() && t.fruitless == t.patience(): // the same seeds would miss again
+		return noChance(t.Items(), owed.Hit)
 	}
-	if t.With(judge.Passed) == 0 || t.Earliest.Ordinary != nil { // whose faults are not counted
-		return t.Items()
+	return t.Items()
+}
+
+// dueOfReplay returns what the tries of a saved plan owe. They have to test the plan, and leave the rest to the search.
+func (t *Tally) dueOfReplay() owed.List {
+	name := t.goal.Plan
+	items := t.owedVerdicts()
+	for _, item := range t.Items().Unmet() {
+		switch {
+		case item.Kind == owed.Request.Name && item.Cause == owed.Always, item.Kind == owed.Idle.Name && item.Subject == exposure:
+			items = append(items, item)
+		case item.Kind == owed.Idle.Name && len(t.planned) > 0:
+			return owed.List{owed.Plan.Unmet(name+", all steps", owed.Always, "no step of the plan hit anything")}
+		}
 	}
-	return t.Items().With(owed.Faultless.Item("", len(t.Hits) > 0, "no trial has injected a fault"))
+	for i, step := range t.goal.Needed {
+		switch subject := fmt.Sprintf("%s, step %d", name, i+1); {
+		case !t.isIdle(i):
+			items = append(items, owed.Plan.Met(subject))
+		case step.IsOnMessages():
+			items = append(items, owed.Plan.Unmet(subject, owed.Always, fmt.Sprintf("it waits for %q, and %s", step.Args.Message, t.whyIdle[i])))
+		default:
+			items = append(items, owed.Plan.Unmet(subject, owed.Chance, "no effect in any try ("+t.whyIdle[i]+"), so the plan may no longer test its failure"))
+		}
+	}
+	return items
 }

@@ -1,58 +1,138 @@
 package search
 
 import (
+	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-func TestWhatIsNeverDrawnIsAGap(t *testing.T) {
-	space := faultplan.Space{Cluster: faultplan.Cluster{Roles: []string{"leader"}}, Kinds: map[string][]string{"kill": {"a1"}}, Lease: time.Second}
-	applicable := owed.List{owed.UndrawnItem("kill", false), owed.UndrawnItem("late-message", false)}
-	with := func(s faultplan.Step, hits int64) trial.Result {
-		return trial.Result{Plan: faultplan.Plan{Steps: []faultplan.Step{s}}, Hits: map[string]int64{s.Kind: hits}}
+// stepped returns a trial with one step, which has some hits.
+func stepped(s faultplan.Step, hits int64) trial.Result {
+	r := trial.Result{Plan: faultplan.Plan{Steps: []faultplan.Step{s}}, Steps: []trial.Step{{}}, Hits: map[string]int64{s.Name(): hits}}
+	if hits == 0 {
+		r.Steps[0].Missed = "never fired"
 	}
-	missed := with(faultplan.Step{Kind: "late-message"}, 0)
-	missed.Owed = owed.List{owed.Hit.Item("late-message", true, "")} // as in any trial, since it is a default
-	missed.Points = point.Table{point.Anywhere: {"late-message": {"GET /a": 0}}}
+	return r
+}
+
+func edited(r trial.Result, edit func(*trial.Result)) trial.Result {
+	edit(&r)
+	return r
+}
+
+func missing(t *Tally) string {
+	var names []string
+	for _, item := range t.Due().Unmet() {
+		names = append(names, fmt.Sprintf("%s (%s)", item.Name(), item.Cause))
+	}
+	return strings.Join(names, ", ")
+}
+
+func TestEvidenceOfSeries(t *testing.T) {
+	type results = []trial.Result
+	kill, compact, late := faultplan.Step{Kind: "kill-at"}, faultplan.Step{Kind: "action", Action: "compact"}, faultplan.Step{Kind: "late-message"}
+	hit, idle := stepped(kill, 1), stepped(kill, 0)
+	offered := edited(hit, func(r *trial.Result) { r.Space.Actions = []string{"compact"} })
+	acted := edited(stepped(compact, 1), func(r *trial.Result) { r.Space = offered.Space })
+	refused := edited(stepped(compact, 0), func(r *trial.Result) { r.Space, r.Steps = offered.Space, []trial.Step{{Failed: "404"}} })
+	owing := func(r trial.Result, items ...owed.Item) trial.Result {
+		return edited(r, func(r *trial.Result) { r.Owed = items })
+	}
+	broken, cutMisses := owed.Request.Unmet("Put", owed.Always, "404"), owed.Hit.Unmet("cut", owed.Chance, "never hit")
+	secondMisses := edited(hit, func(r *trial.Result) { r.Steps = []trial.Step{{}, {Missed: "never fired"}} })
+	secondMisses.Plan.Steps = []faultplan.Step{kill, late}
+	replay := Goal{Tries: 1, Plan: "a"}
 	for name, test := range map[string]struct {
-		second trial.Result
+		trials results
+		goal   Goal
 		want   string
 	}{
-		"nothing":                    {trial.Result{}, "kill, late-message, lease expiry, role leader"},
-		"a kill":                     {with(faultplan.Step{Kind: "kill"}, 1), "late-message, lease expiry, role leader"},
-		"a long kill of the leader":  {with(faultplan.Step{Kind: "kill", Nodes: []faultplan.Target{"former leader"}, For: faultplan.Duration(time.Minute)}, 1), "late-message"},
-		"a kind with its own gap":    {trial.Result{Owed: owed.List{owed.Hit.Unmet("kill", "never drawn")}}, "late-message, lease expiry, role leader"},
-		"a late message":             {with(faultplan.Step{Kind: "late-message"}, 1), "kill, lease expiry, role leader"},
-		"no message can be caught":   {with(faultplan.Step{Kind: "late-message"}, 0), "kill, lease expiry, role leader"},
-		"a step misses its messages": {missed, "kill, late-message, lease expiry, role leader"},
+		"some steps miss":          {results{idle, hit}, Goal{}, ""},
+		"one trial misses":         {results{idle}, Goal{}, "idle (chance)"},
+		"five trials miss":         {slices.Repeat(results{idle}, 5), Goal{}, "idle (always)"},
+		"only a setting hits":      {results{edited(idle, func(r *trial.Result) { r.Hits = map[string]int64{"clock-rate": 1} })}, Goal{}, "idle (chance)"},
+		"the test's own fault":     {results{{Hits: map[string]int64{"kill": 1}}}, Goal{}, ""},
+		"hits are not counted":     {results{stepped(kill, -1)}, Goal{}, ""},
+		"clients rest":             {results{edited(hit, func(r *trial.Result) { r.Operations = 9 })}, Goal{}, "idle:clients (chance)"},
+		"no fault":                 {results{{Operations: 9}}, Goal{}, "faultless (always)"},
+		"an ordinary test":         {results{{Ordinary: new(trial.Ordinary)}}, Goal{}, ""},
+		"a default never hits":     {results{hit, stepped(late, 0)}, Goal{}, ""},
+		"a named fault never hits": {results{owing(hit, cutMisses)}, Goal{}, "hit:cut (chance)"},
+		"it hits later":            {results{owing(hit, cutMisses), stepped(faultplan.Step{Kind: "cut"}, 1)}, Goal{}, ""},
+		"an action is not called":  {results{offered}, Goal{}, "action:compact (chance)"},
+		"an action never works":    {results{offered, refused}, Goal{}, "action:compact (always)"},
+		"an action works once":     {results{refused, acted, refused}, Goal{}, ""},
+		"an assertion":             {results{edited(hit, func(r *trial.Result) { r.Sometimes = map[string]bool{"a": true, "b": false} })}, Goal{}, "assertion:b (chance)"},
+		"some starve":              {results{hit, starved}, Goal{}, ""},
+		"most starve":              {results{hit, starved, starved}, Goal{}, "load (chance)"},
+		"none can be checked":      {results{undecided}, Goal{}, "search:trials (always)"},
+		"a starved trial misses":   {results{hit, owing(starved, broken)}, Goal{}, ""},
+		"a replay":                 {results{owing(offered, cutMisses)}, replay, ""},
+		"a replay without steps":   {results{{}}, replay, ""},
+		"a broken method in one":   {results{owing(hit, broken)}, replay, "request:Put (always)"},
+		"no step of one hits":      {results{idle}, replay, "plan:a, all steps (always)"},
+		"a step of one misses":     {results{secondMisses}, Goal{Tries: 1, Plan: "a", Needed: []faultplan.Step{kill, kill}}, "plan:a, step 2 (chance)"},
+		"its message is gone":      {results{secondMisses}, Goal{Tries: 1, Plan: "a", Needed: []faultplan.Step{kill, late}}, "plan:a, step 2 (always)"},
 	} {
-		r := NewTally(Goal{For: time.Minute})
-		r.add(judged(trial.Result{Space: space, Owed: applicable}))
-		test.second.Space = space
-		r.add(judged(test.second))
-		gaps := owed.Policy{Accept: []string{"hit", "faultless"}}.Settle("", r.Due()).Gaps
-		if len(gaps) != 1 || !strings.HasPrefix(gaps[0], "not covered: "+test.want+": never tried") {
-			t.Errorf("%s: got %q, want one line for %s", name, gaps, test.want)
+		tally := NewTally(test.goal)
+		for _, r := range test.trials {
+			tally.count(judged(r))
+		}
+		if got := missing(tally); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
 }
 
-func TestUnusedDisksAreOneGap(t *testing.T) {
-	for wrote, want := range map[bool]string{false: "[hit:cut]", true: "[hit:cut, hit:disk-slow]"} {
-		r := NewTally(Goal{For: time.Minute})
-		r.add(judged(trial.Result{
-			Hits: map[string]int64{"kill": 1, "cut": 0, "disk-slow": 0},
-			Owed: owed.List{owed.Disk.Item("", wrote, "no node wrote")},
-		}))
-		gaps := owed.Policy{Accept: []string{"disk"}}.Settle("", r.Due()).Gaps
-		if len(gaps) != 1 || !strings.HasSuffix(gaps[0], want) {
-			t.Errorf("if a node wrote is %v: got %q, want one line that ends with %s", wrote, gaps, want)
-		}
+func TestTrialsAreAddedForEvidence(t *testing.T) {
+	named := owed.List{owed.Hit.Unmet("cut", owed.Chance, "never hit"), owed.Hit.Unmet("reset", owed.Chance, "never hit")}
+	for name, test := range map[string]struct {
+		owes      owed.List
+		hitsIn    map[int]string // by trial: the kind that hits besides a kill
+		simulated bool
+		policy    *owed.Policy // nil for a shard
+		trials    int
+		want      string
+	}{
+		"nothing is missing": {policy: new(owed.Policy), trials: 1},
+		"each brings some":   {owes: named, hitsIn: map[int]string{5: "cut", 9: "reset"}, policy: new(owed.Policy), trials: 9},
+		"none brings any":    {owes: named[:1], policy: new(owed.Policy), trials: 5, want: "hit:cut (chance)"},
+		"in a simulation":    {owes: named[:1], simulated: true, policy: new(owed.Policy), trials: 21, want: "hit:cut (always)"},
+		"it is accepted":     {owes: named[:1], policy: &owed.Policy{Accept: []string{"hit"}}, trials: 1, want: "hit:cut (chance)"},
+		"a shard":            {owes: named[:1], trials: 1, want: "hit:cut (chance)"},
+		"the machine lacks it": {
+			owes: owed.List{owed.Fault.Unmet("power-off", owed.Machine, "no FUSE")}, policy: new(owed.Policy), trials: 1, want: "fault:power-off (machine)",
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var wanted [][]string
+			s := &Searcher{Parallel: 4, Runner: func(_ context.Context, spec trial.Spec, _ func(trial.Phase)) trial.Result {
+				wanted = append(wanted, spec.Wanted)
+				r := trial.Result{Owed: test.owes, Hits: map[string]int64{"kill": 1, test.hitsIn[len(wanted)]: 1}}
+				if test.simulated {
+					r.Simulation.Fingerprint = "1"
+				}
+				return r
+			}}
+			var goal Goal
+			if test.policy != nil {
+				goal.Missing = func(l owed.List) owed.List { return test.policy.Missing("TestA", l) }
+			}
+			tally := NewTally(goal)
+			Stage{Searcher: s}.Run(t.Context(), NewRandom(1), tally)
+			if got := missing(tally); len(wanted) != test.trials || got != test.want {
+				t.Errorf("%s: %d trials leave %q, want %d and %q", name, len(wanted), got, test.trials, test.want)
+			}
+			if got := fmt.Sprint(wanted); test.hitsIn != nil && !strings.HasPrefix(got, "[[] [cut reset] [cut reset] [cut reset] [cut reset] [reset]") {
+				t.Errorf("%s: the trials were to draw %s", name, got)
+			}
+		})
 	}
 }

@@ -53,6 +53,9 @@ func find(t *testing.T, m *searchtest.System, seed uint64, budget time.Duration)
 
 func doubt(r *Tally) string {
 	_, reason := r.Verdict()
+	for _, item := range r.owedVerdicts() {
+		reason += item.Why
+	}
 	return reason
 }
 
@@ -111,8 +114,8 @@ func TestSearchEnds(t *testing.T) {
 		{"failure", chance(0.1, searchtest.LostWrite), judge.Failed, "", true, 6},
 		{"unusable", chance(0.1, mistake), judge.Unusable, "", true, 6},
 		{"few unknown", chance(0.3, undecided), judge.Passed, "", false, 6},
-		{"most unknown", chance(0.7, undecided), judge.Passed, "most verdicts are unknown", false, 6},
-		{"all unknown", searchtest.Always(undecided), judge.Passed, "no trial reached a verdict", true, 6},
+		{"most unknown", chance(0.7, undecided), judge.Passed, "most trials could not be checked", false, 6},
+		{"all unknown", searchtest.Always(undecided), judge.Passed, "most trials could not be checked", true, 6},
 		{"timeout alone", searchtest.Always(searchtest.Timeout), judge.Failed, "", true, 6},
 		{"timeout by load", underLoad(3), judge.Passed, "", false, 3},
 		{"starved by load", func(_ trial.Spec, _ *rand.Rand, load int) (o trial.Result) {

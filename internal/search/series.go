@@ -8,6 +8,8 @@ import (
 
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 )
@@ -21,8 +23,11 @@ type Goal struct {
 	For time.Duration
 	// Least is the number of trials that a search runs in any case.
 	Least int
-	// MayMiss says that the trials need not hit anything, unless Least of them pass. The one trial of a plain go test may miss by chance.
-	MayMiss bool
+	// Missing returns those of some items that keep the test from passing. The series adds trials for them. It is nil for a shard.
+	Missing func(owed.List) owed.List
+	// Plan is the name of a saved plan, and Needed are its steps if shrinking has shown that its failure needs each.
+	Plan   string
+	Needed []faultplan.Step
 	// Expected says that the first known failure ends the series.
 	Expected bool
 	// Own is the failure of a saved plan that is not marked as known. Another plan's "known" mark does not excuse it.
@@ -71,15 +76,22 @@ func (s Stage) Run(ctx context.Context, strategy Strategy, t *Tally) {
 	t.served, t.interrupted = s.served, context.Cause(ctx) == ErrInterrupted
 }
 
-// wantsMore reports whether the goal asks for another trial.
-func (r *series) wantsMore(ctx context.Context) bool {
+// isAtGoal reports whether the trials that the goal asks for have been started.
+func (r *series) isAtGoal() bool {
+	t := r.tally
+	if t.goal.Tries > 0 {
+		return r.started >= t.goal.Tries
+	}
+	return r.started >= max(t.goal.Least, 1) && time.Since(r.began) >= t.goal.For+t.Earliest.Setup
+}
+
+// wantsMore reports whether to start another trial. Beyond the goal, trials run one at a time, since each may bring the evidence.
+func (r *series) wantsMore(ctx context.Context, isAtGoal bool) bool {
 	t := r.tally
 	switch {
-	case r.started < max(t.goal.Least, 1):
+	case r.started < max(t.goal.Least, t.goal.Tries, 1):
 		return true
-	case t.goal.Tries > 0:
-		return r.started < t.goal.Tries
-	case time.Since(r.began) >= t.goal.For+t.Earliest.Setup:
+	case isAtGoal && (r.started > t.Trials() || !t.lacksEvidence()):
 		return false
 	case t.Trials() >= giveUpAfter && t.With(judge.Passed)+t.With(judge.Known) == 0:
 		return false
@@ -94,12 +106,16 @@ func (r *series) wantsMore(ctx context.Context) bool {
 // running trials finish, and returns all trials that have timed out.
 func (r *series) untilSuspect(ctx context.Context) (suspects []Outcome) {
 	cutOff := r.stage.Each(ctx, false, func() (trial.Spec, bool) {
-		if len(suspects) > 0 || !r.wantsMore(ctx) {
+		isAtGoal := r.isAtGoal()
+		if len(suspects) > 0 || !r.wantsMore(ctx, isAtGoal) {
 			return trial.Spec{}, false
 		}
 		spec, ok := r.strategy.Next()
 		if ok {
 			r.started++
+		}
+		if ok && isAtGoal {
+			spec.Wanted = r.tally.seek()
 		}
 		return spec, ok
 	}, func(spec trial.Spec, o Outcome) bool {

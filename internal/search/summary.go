@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -81,17 +80,3 @@ func (t *Tally) IdleSteps(steps []faultplan.Step) (lines []string) {
 }
 
 func (t *Tally) isIdle(step int) bool { return t.Trials() > 0 && t.idle[step] == t.Trials() }
-
-// MissedSteps returns a gap for each step of a saved plan that has had no effect in any replay, as after a rename.
-func (t *Tally) MissedSteps(name string, steps []faultplan.Step) (gaps owed.List) {
-	for i, step := range steps {
-		switch subject := fmt.Sprintf("%s, step %d", name, i+1); {
-		case !t.isIdle(i):
-		case step.IsOnMessages():
-			gaps = append(gaps, owed.Plan.Unmet(subject, fmt.Sprintf("it waits for %q, and %s", step.Args.Message, t.whyIdle[i])))
-		default:
-			gaps = append(gaps, owed.Step.Unmet(subject, "no effect in any try ("+t.whyIdle[i]+")"))
-		}
-	}
-	return gaps
-}

@@ -25,6 +25,7 @@ type Tally struct {
 	interrupted bool
 
 	coverage
+	seeking
 	excuses map[string]*excused // by name, for each row of excuse.Table
 }
 
@@ -64,7 +65,7 @@ func (t *Tally) add(o Outcome) {
 		t.Earliest = o
 	}
 	t.Verdicts[o.Verdict.String()]++
-	t.cover(o.Result)
+	t.cover(o)
 	for _, use := range o.Forgiven {
 		t.Excused[use.Name] += use.Count
 		if use.Example != "" {

@@ -23,10 +23,6 @@ func TestVerdictOfSeries(t *testing.T) {
 	type results = []trial.Result
 	pass := trial.Result{Took: 4 * time.Second}
 	unserved := searchtest.Failure(finding.Finding{Kind: finding.Timeout, Load: load.Calm, Unserved: true}, "no write")
-	idle := trial.Result{Plan: faultplan.Plan{Steps: []faultplan.Step{{Kind: "kill-at"}}}, Steps: []trial.Step{{Missed: "never fired"}}}
-	hit := trial.Result{Plan: idle.Plan, Hits: map[string]int64{"kill-at": 1}}
-	refused := trial.Result{Plan: faultplan.Plan{Steps: []faultplan.Step{{Kind: "action", Action: "compact"}}}, Steps: []trial.Step{{Failed: "busy"}}}
-	acted := trial.Result{Plan: refused.Plan, Hits: map[string]int64{"compact": 1}}
 	cutOff := func(took time.Duration, starved bool) trial.Result {
 		return trial.Result{Aborted: true, Took: took, Starved: starved}
 	}
@@ -38,7 +34,6 @@ func TestVerdictOfSeries(t *testing.T) {
 		says   string
 	}{
 		{"some starved", results{pass, starved}, Goal{}, judge.Passed, "1 trial timed out on an overloaded machine"},
-		{"most starved", results{pass, starved, starved}, Goal{}, judge.Unknown, "most verdicts are unknown"},
 		{"never served", results{unserved}, Goal{}, judge.Unusable, "check the test's setup"},
 		{"served before", results{pass, unserved}, Goal{}, judge.Failed, ""},
 		{"cut off in time", results{pass, cutOff(11*time.Second, false)}, Goal{}, judge.Passed, "1 trial cut off"},
@@ -46,17 +41,7 @@ func TestVerdictOfSeries(t *testing.T) {
 		{"cut off late, and starved", results{pass, cutOff(time.Minute, true)}, Goal{}, judge.Passed, "1 trial cut off"},
 		{"cut off late by ^C", results{pass, cutOff(time.Minute, false)}, Goal{}, judge.Passed, "1 trial cut off"},
 		{"skipped or stuck", results{{Skipped: "not today"}, cutOff(time.Minute, false)}, Goal{}, judge.Unknown, "may be hung: -timeout cut it off after 1m0s, and no trial has passed"},
-		{"some steps missed", results{idle, hit}, Goal{}, judge.Passed, "1 step skipped"},
-		{"all steps missed", results{idle}, Goal{}, judge.Unknown, "no fault hit anything"},
-		{"all steps of one trial missed", results{idle}, Goal{MayMiss: true}, judge.Passed, "1 step skipped"},
-		{"all steps of a plain simulation missed", results{idle, idle}, Goal{MayMiss: true, Least: 2}, judge.Unknown, "no fault hit anything"},
-		{"no operation during the faults", results{{Plan: hit.Plan, Hits: hit.Hits, Operations: 9}}, Goal{}, judge.Unknown, "no operation ran"},
-		{"too few tries", results{hit}, Goal{Tries: 2}, judge.Unknown, "only 1 of 2 tries"},
-		{"an action never works", results{hit, refused}, Goal{}, judge.Unknown, "not checked: action compact: never succeeded"},
-		{"an action is never called", results{hit, {Space: faultplan.Space{Actions: []string{"compact"}}}}, Goal{}, judge.Passed, "compact (never called)"},
-		{"an action works once", results{refused, acted, refused}, Goal{}, judge.Passed, "compact 1"},
-		{"an action fails in a replay", results{hit, refused}, Goal{Tries: 2}, judge.Passed, "never hit: compact"},
-		{"an action fails in one trial", results{refused}, Goal{MayMiss: true}, judge.Passed, "never hit: compact"},
+		{"too few tries", results{pass}, Goal{Tries: 2}, judge.Unknown, "only 1 of 2 tries"},
 	} {
 		r := NewTally(test.goal)
 		r.interrupted = strings.HasSuffix(test.name, "^C")
@@ -110,61 +95,18 @@ excused: 2 actions ended with an error
 	}
 }
 
-func TestOnlySearchesOweHitsAndAssertions(t *testing.T) {
-	result := trial.Result{
-		Space: faultplan.Space{Actions: []string{"drain"}}, Owed: owed.List{owed.Fault.Unmet("power-off", "no FUSE")},
-		Hits: map[string]int64{"kill": 2, "cut": 0, "loss": -1}, Sometimes: map[string]bool{"a": true, "b": false},
-	}
-	for _, test := range []struct {
-		goal Goal
-		want string
-	}{
-		{Goal{For: time.Minute}, "assertion:b fault:power-off hit:cut hit:drain"},
-		{Goal{MayMiss: true}, "fault:power-off"},
-		{Goal{Tries: 1}, "fault:power-off"},
-	} {
-		r := NewTally(test.goal)
-		r.add(judged(result))
-		var got []string
-		for _, item := range r.Due().Unmet() {
-			got = append(got, item.Name())
-		}
-		if strings.Join(got, " ") != test.want {
-			t.Errorf("%+v: got %q, want %s", test.goal, got, test.want)
-		}
-	}
-}
-
 func TestItemsAreBounded(t *testing.T) {
 	r := NewTally(Goal{})
-	r.add(judged(trial.Result{Hits: map[string]int64{"kill": 1}, Owed: owed.List{owed.Request.Unmet("early", "404")}}))
+	r.add(judged(trial.Result{Hits: map[string]int64{"kill": 1}, Owed: owed.List{owed.Request.Unmet("early", owed.Chance, "404")}}))
 	for i := range 50 {
 		var items owed.List
 		for k := range 100 {
-			items = append(items, owed.Request.Item(fmt.Sprint(i, k), true, ""))
+			items = append(items, owed.Request.Met(fmt.Sprint(i, k)))
 		}
 		r.add(judged(trial.Result{Owed: items}))
 	}
-	r.add(judged(trial.Result{Owed: owed.List{owed.Request.Item("early", true, ""), owed.Request.Unmet("late", "404")}}))
+	r.add(judged(trial.Result{Owed: owed.List{owed.Request.Met("early"), owed.Request.Unmet("late", owed.Chance, "404")}}))
 	if unmet := r.Due().Unmet(); len(r.Owed) > maxOwed || len(unmet) != 1 || unmet[0].Subject != "late" {
 		t.Errorf("%d items, and these are not met: %v", len(r.Owed), unmet)
-	}
-}
-
-func TestSearchWithoutFaultsIsAGap(t *testing.T) {
-	for name, test := range map[string]struct {
-		result trial.Result
-		want   bool
-	}{
-		"a workload alone": {trial.Result{Operations: 9}, true},
-		"with a fault":     {trial.Result{Operations: 9, Hits: map[string]int64{"kill": 1}}, false},
-		"an empty trial":   {trial.Result{}, true},
-		"an ordinary test": {trial.Result{Ordinary: new(trial.Ordinary)}, false},
-	} {
-		r := NewTally(Goal{For: time.Minute})
-		r.add(judged(test.result))
-		if got := r.Due().Unmet().Has(owed.Faultless.Unmet("", "")); got != test.want {
-			t.Errorf("%s: the gaps are %v", name, r.Due().Unmet())
-		}
 	}
 }

@@ -2,22 +2,19 @@ package search
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// Verdict returns the verdict on the whole series. It is Passed; or Failed, Known, Skipped or Unusable if a trial had that
-// verdict; or Unknown if nothing has failed, but there is not enough evidence for a pass. Skipped, Unusable and Unknown come with
-// a reason.
+// Verdict returns the verdict on the whole series. It is Failed, Known, Skipped or Unusable if a trial had that verdict, and
+// Unknown if the series was cut off too early. Skipped, Unusable and Unknown come with a reason. Otherwise it is Passed, and
+// [Tally.Due] has the evidence that decides on the test.
 func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
-	unchecked := owed.Policy{}.Settle("", t.Due()).Unchecked
 	failed := t.End != nil && t.End.Verdict == judge.Failed
 	switch {
 	case failed && t.End.Failure.Unserved && !t.served:
@@ -41,24 +38,10 @@ func (t *Tally) Verdict() (_ judge.Verdict, reason string) {
 			t.stuck.Plan.Seed, t.stuck.Took.Round(time.Second), others, t.stuck.Stack)
 	case t.Trials() > 0 && t.With(judge.Skipped) == t.Trials():
 		return judge.Skipped, t.skipped
-	case t.With(judge.Passed) == 0 && t.With(judge.Known) > t.With(judge.Unknown):
-		return judge.Skipped, "explore: no trial passed: " + excuse.Known.Line(t.With(judge.Known))
-	case t.With(judge.Passed) == 0:
+	case t.Trials() == 0:
 		return judge.Unknown, "no trial reached a verdict"
-	case t.With(judge.Unknown) > t.With(judge.Passed)+t.With(judge.Known):
-		return judge.Unknown, "most verdicts are unknown"
-	case unchecked != nil:
-		return judge.Unknown, strings.Join(unchecked, "\n")
-	case t.goal.MayMiss && (t.goal.Least == 0 || t.With(judge.Passed) < t.goal.Least):
-	case t.missedAll() && t.goal.Tries > 0:
-		reason = "no step of the plan hit anything: correct its files, messages or nodes, or delete it and search again"
-	case t.missedAll():
-		reason = "no fault hit anything: run a workload during Faults, or allow other kinds of faults"
-	case len(t.planned) > 0 && t.Operations > 0 && t.exposed == 0:
-		reason = "no operation ran during the faults: start the workload before Faults, and call Check after it"
-	}
-	if reason != "" {
-		return judge.Unknown, "nothing was tested, because " + reason
+	case t.With(judge.Passed) == 0 && t.With(judge.Known) >= t.With(judge.Unknown):
+		return judge.Skipped, "explore: no trial passed: " + excuse.Known.Line(t.With(judge.Known))
 	}
 	return judge.Passed, ""
 }

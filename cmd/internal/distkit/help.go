@@ -99,7 +99,7 @@ var overviews = []struct {
 	{"directives", "what //dist: comments can say", directivesHelp},
 	{"env", "environment variables, such as DIST_EXPLORE", envHelp},
 	{"faults", "the kinds of fault", faultsHelp},
-	{"gaps", `what "not covered" means`, gapsHelp},
+	{"gaps", `what "not checked" and "not covered" mean`, gapsHelp},
 }
 
 func directivesHelp() string {

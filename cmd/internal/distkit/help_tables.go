@@ -107,46 +107,36 @@ func faultHelp(name string) string {
 
 func gapsHelp() string {
 	var b strings.Builder
-	b.WriteString(`A gap is something that a test could not exercise. It is printed with its remedy and name:
+	b.WriteString(`A gap is evidence that a test lacks. It is printed with its remedy and name:
 
-  not covered: TestLog: no write was torn; write and sync values of over 512 bytes [tear]
+  not checked: TestLog: verify passes although all that fill has written is gone;
+  have verify look up each acknowledged key [verify]
 
-A gap fails no test by default. DIST_STRICT=1 fails a test for any gap that is not
-advisory, and DIST_STRICT=all for any gap. To allow one, add its name to distributed.toml:
+A test fails with "not checked" if every run would have the gap. It is skipped with
+"not covered" if chance or the machine is the cause. DIST_STRICT=1 fails it for what
+the machine lacks, and DIST_STRICT=all also for chance. To let a test pass without
+some evidence, add its name to distributed.toml:
 
-  accept_gaps = ["tear", "fault:power-off", "search@TestKafka"]
+  accept_gaps = ["assertion", "fault:power-off", "search@TestKafka"]
+
+The kinds of gap:
+
 `)
-	list := func(heading string, advisory bool) {
-		b.WriteString("\n" + heading + "\n\n")
-		for _, k := range owed.Table {
-			if !k.Required && k.Advisory == advisory {
-				b.WriteString(column(k.Name, 14, k.Missed))
-			}
-		}
+	for _, k := range owed.Table {
+		b.WriteString(column(k.Name, 14, k.Missed))
 	}
-	list("The kinds of gap:", false)
-	list("The advisory ones:", true)
 	b.WriteString("\nRun go tool distkit help <kind> for a gap's remedy, or help <kind>: with a colon if a\ncommand has the same name.\n")
 	return b.String()
 }
 
 // gapHelp returns "" if there is no such kind of gap.
 func gapHelp(name string) string {
-	for _, k := range owed.Table {
-		if k.Name != name || k.Required {
-			continue
-		}
-		when := "Unless it is accepted, it fails a test under DIST_STRICT=1 or DIST_STRICT=all."
-		if k.Advisory {
-			when = "It is advisory, and fails a test only under DIST_STRICT=all."
-		}
-		if k.SearchOnly {
-			when = "Only a search under DIST_EXPLORE or distkit search reports it. " + when
-		}
-		return "The gap " + name + "\n\n" + plain(k.Missed) + "\n" + wrap("Remedy: ", k.Remedy+".") + "\n" + wrap("", when) +
-			fmt.Sprintf("To accept it, add %q to accept_gaps in distributed.toml.\nRun go tool distkit help gaps for the other kinds.\n", name)
+	k := owed.Lookup(name)
+	if k == nil {
+		return ""
 	}
-	return ""
+	return "The gap " + name + "\n\n" + plain(k.Missed) + "\n" + wrap("Remedy: ", k.Remedy+".") + "\n" +
+		fmt.Sprintf("To accept it, add %q to accept_gaps in distributed.toml.\nRun go tool distkit help gaps for the other kinds.\n", name)
 }
 
 // entryNames returns the topics of variableHelp, faultHelp and gapHelp. Some faults and gaps have the same name.
@@ -159,9 +149,7 @@ func entryNames() []string {
 		names = append(names, k.Name)
 	}
 	for _, k := range owed.Table {
-		if !k.Required {
-			names = append(names, k.Name)
-		}
+		names = append(names, k.Name)
 	}
 	return names
 }

@@ -42,9 +42,9 @@ Examples:
   go tool distkit merge shards/*
   go tool distkit merge -o /tmp/merged shard-1 shard-2
 
-Exit status: 0 if the searches passed with evidence, 1 if one has a failure that
-is not known, 2 if a result is missing or cannot be trusted, for a gap under
-DIST_STRICT, and for usage.
+Exit status: 0 if the searches passed or were skipped, 1 if one has a failure
+that is not known, 2 if one is not checked, if a result is missing or cannot be
+trusted, and for usage.
 `
 
 func setupMerge(flags *flag.FlagSet) action {
@@ -99,6 +99,8 @@ func mergeResults(ctx context.Context, in shard.Input, out string, s streams) (e
 		status, m.Verdict = exitFailed, "failed"
 	case m.Problems != nil:
 		status, m.Verdict = exitTrouble, "not checked"
+	case m.Gaps != nil:
+		m.Verdict = "skipped"
 	default:
 		m.Verdict = "passed"
 	}
@@ -181,13 +183,17 @@ func (m *merger) settle(s *shard.Search) {
 		m.Problems = append(m.Problems, fmt.Sprintf("cannot tell which gaps %s allows: %v", s.Package, err))
 		cfg = config.Default()
 	}
-	a := owed.PolicyOf(cfg).Settle(s.Test, s.Owed)
-	for _, line := range a.Gaps {
-		m.Gaps = append(m.Gaps, line+" in "+s.Package)
-	}
-	m.Problems, m.Notes = append(m.Problems, a.Unchecked...), append(m.Notes, a.Accepted...)
-	if a.GapsFail && !slices.Contains(m.Problems, owed.StrictFailure) {
-		m.Problems = append(m.Problems, owed.StrictFailure)
+	v := owed.PolicyOf(cfg).Decide(owed.Evidence{Test: s.Test, Items: s.Owed})
+	m.Notes = append(m.Notes, v.Notes...)
+	for _, line := range v.Lines {
+		if line != owed.StrictFailure {
+			line += " in " + s.Package
+		}
+		if v.Outcome == owed.Skip {
+			m.Gaps = append(m.Gaps, line)
+		} else if !slices.Contains(m.Problems, line) {
+			m.Problems = append(m.Problems, line)
+		}
 	}
 }
 

@@ -184,7 +184,7 @@ func (c *searchCommand) listPackage(ctx context.Context, p *searchedPackage) (er
 		return p.plan(dryRun{})
 	}
 	cmd := exec.CommandContext(ctx, "go", p.arguments("-timeout=1h", "-json")...)
-	cmd.Env = append(os.Environ(), shard.EnvList+"=1", "DIST_STRICT=0")
+	cmd.Env = append(os.Environ(), shard.EnvList+"=1")
 	if c.fleet != nil {
 		if p.bundle, err = c.fleet.NewBundle(p.dir); err != nil {
 			return err

@@ -64,7 +64,7 @@ func (p *searchedPackage) oweTagged(other *searchSource, tags []string) {
 	why := "the search is built only with GOFLAGS=-tags=" + strings.Join(tags, ",")
 	for test, surely := range other.tests {
 		if _, built := p.tests[test]; surely && !built {
-			p.roster.Owe(test, owed.Search.Unmet("", why))
+			p.roster.Owe(test, owed.Search.Unmet("", owed.Machine, why))
 		}
 	}
 	if len(p.roster.Owed) > 0 && p.tests == nil { // that says it all
@@ -72,17 +72,17 @@ func (p *searchedPackage) oweTagged(other *searchSource, tags []string) {
 	}
 	for method, searches := range other.methods {
 		if searches && !p.methods[method] {
-			p.roster.Owe("", owed.Search.Unmet(method, why))
+			p.roster.Owe("", owed.Search.Unmet(method, owed.Machine, why))
 		}
 	}
 	for _, file := range other.specFiles {
 		if !slices.Contains(p.specFiles, file) {
-			p.roster.Owe("", owed.Search.Unmet(file, why))
+			p.roster.Owe("", owed.Search.Unmet(file, owed.Machine, why))
 		}
 	}
 	for at, tests := range other.calls {
 		if _, built := p.calls[at]; !built && !slices.ContainsFunc(tests, p.hasGap) {
-			p.roster.Owe(cmp.Or(tests...), owed.Search.Unmet(at, why))
+			p.roster.Owe(cmp.Or(tests...), owed.Search.Unmet(at, owed.Machine, why))
 		}
 	}
 }
@@ -109,11 +109,11 @@ func (p *searchedPackage) plan(run dryRun) (err error) {
 	}
 	// These meet the items of shards that lack their build tags.
 	for _, file := range p.specFiles {
-		p.roster.Owe("", owed.Search.Item(file, true, ""))
+		p.roster.Owe("", owed.Search.Met(file))
 	}
 	for method, searches := range p.methods {
 		if searches {
-			p.roster.Owe("", owed.Search.Item(method, true, ""))
+			p.roster.Owe("", owed.Search.Met(method))
 		}
 	}
 	searches := func(test string) bool {
@@ -126,12 +126,12 @@ func (p *searchedPackage) plan(run dryRun) (err error) {
 	}
 	for test, surely := range p.tests {
 		if surely && !searches(test) && !p.hasGap(test) {
-			p.roster.Owe(test, owed.Search.Unmet("", "the test ends without calling explore.Run"))
+			p.roster.Owe(test, owed.Search.Unmet("", owed.Machine, "the test ends without calling explore.Run"))
 		}
 	}
 	for at, tests := range p.calls {
 		if reached[at] || !slices.ContainsFunc(tests, p.hasGap) {
-			p.roster.Owe(cmp.Or(tests...), owed.Search.Item(at, reached[at], "this call of explore.Run is not reached"))
+			p.roster.Owe(cmp.Or(tests...), owed.Search.Item(at, reached[at], owed.Machine, "this call of explore.Run is not reached"))
 		}
 	}
 	return nil
@@ -196,7 +196,7 @@ func (run dryRun) addSpecs(report []byte, files []string) {
 func gapLines(packages []*searchedPackage) (lines string) {
 	for _, p := range packages {
 		for _, test := range slices.Sorted(maps.Keys(p.roster.Owed)) {
-			for _, line := range (owed.Policy{}).Settle(test, p.roster.Owed[test]).Gaps {
+			for _, line := range (owed.Policy{}).Decide(owed.Evidence{Test: test, Items: p.roster.Owed[test]}).Lines {
 				lines += "\n" + line
 			}
 		}
@@ -214,14 +214,14 @@ func sourceRosters(ctx context.Context, paths []string) (rosters []*shard.Roster
 	if err != nil {
 		for _, path := range paths {
 			r := &shard.Roster{Package: path}
-			r.Owe("", owed.Search.Unmet(path, fmt.Sprint("cannot tell whether the package has other searches: ", err)))
+			r.Owe("", owed.Search.Unmet(path, owed.Machine, fmt.Sprint("cannot tell whether the package has other searches: ", err)))
 			rosters = append(rosters, r)
 		}
 	}
 	for _, p := range packages {
 		for test, surely := range p.tests {
 			if surely {
-				p.roster.Owe(test, owed.Search.Unmet("", "no shard has a result of this search")) // unless the merge finds one
+				p.roster.Owe(test, owed.Search.Unmet("", owed.Machine, "no shard has a result of this search")) // unless the merge finds one
 			}
 		}
 		rosters = append(rosters, &p.roster)

@@ -55,7 +55,7 @@ func (d *Driver) owedDials() (list owed.List) {
 	for _, n := range d.nodes {
 		t := d.targets[n]
 		isUsed := !t.unnamed.Load() || t.use.Reached.Load() > t.reached
-		list = append(list, owed.Dial.Item(n.Name(), isUsed, "neither the dial function nor its adapter has used this node, so its clients may all be talking to another"))
+		list = append(list, owed.Dial.Item(n.Name(), isUsed, owed.Always, "neither the dial function nor its adapter has used this node, so its clients may all be talking to another"))
 	}
 	return list
 }

@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -21,17 +20,16 @@ func (d *Driver) settle(passed bool) {
 	d.t.Helper()
 	d.settled = true
 	list := append(d.owedMethods(), d.owedDials()...)
-	for _, n := range d.nodes {
-		why := fmt.Sprintf("never answered a client (last error: %s)", cmp.Or(d.served[n.Name()].failure, noResponse))
-		list = append(list, owed.Node.Item(n.Name(), d.reached[n.Name()], why))
-	}
 	if d.Owed != nil {
 		list = append(list, d.Owed(&d.log)...)
 	}
 	if d.result != nil {
 		list = append(list, d.result.Owed...)
 	}
-	account.Settle(d.t, slices.DeleteFunc(list, func(i owed.Item) bool { return !i.Met && !passed })...)
+	if !passed {
+		list = list.OfFailedRun()
+	}
+	account.Settle(d.t, list...)
 }
 
 func (d *Driver) owedMethods() (list owed.List) {
@@ -41,11 +39,11 @@ func (d *Driver) owedMethods() (list owed.List) {
 		name := fmt.Sprint(d.adapterType.Load(), ".", m.Name) // another adapter of the search must not vouch for this one
 		switch {
 		case m.Successes > 0:
-			list = append(list, owed.Method.Item(name, true, ""), owed.Request.Item(name, true, ""))
+			list = append(list, owed.Request.Met(name))
 		case !d.excused && slices.ContainsFunc(healed, func(h check.Method) bool { return h.Name == m.Name && h.Errors >= brokenAfter }):
-			list = append(list, owed.Method.Unmet(name, why))
+			list = append(list, owed.Request.Unmet(name, owed.Always, why))
 		default:
-			list = append(list, owed.Request.Unmet(name, why))
+			list = append(list, owed.Request.Unmet(name, owed.Chance, why))
 		}
 	}
 	return list

@@ -70,7 +70,7 @@ func TestMethodNeverWorks(t *testing.T) {
 		time.Sleep(time.Second)
 		s.tb.end()
 		s.wantUnmet()
-		if got := s.tb.scope.Tally.Counts().Owed; !slices.Contains(got, owed.Method.Item("conn.Put", true, "")) {
+		if got := s.tb.scope.Tally.Counts().Owed; !slices.Contains(got, owed.Request.Met("conn.Put")) {
 			t.Errorf("Put is not met: %v", got)
 		}
 	})

@@ -50,7 +50,7 @@ func Owed(prefix string, calls []Call) (list owed.List) {
 		for _, k := range values {
 			chance := math.Pow(float64(failures)/float64(len(calls)), float64(len(k.failed)))
 			if k.met {
-				list = append(list, owed.Request.Item(prefix+k.String(), true, ""))
+				list = append(list, owed.Request.Met(prefix+k.String()))
 			} else if len(k.failed) > 1 && (len(values) <= k.few || chance < unlikely) {
 				suspects = append(suspects, k)
 			}
@@ -66,7 +66,7 @@ func Owed(prefix string, calls []Call) (list owed.List) {
 			listed[i] = true
 		}
 		last := calls[k.failed[len(k.failed)-1]]
-		list = append(list, owed.Request.Unmet(prefix+k.String(), fmt.Sprintf("never succeeded (last error: %s)", last.Error)))
+		list = append(list, owed.Request.Unmet(prefix+k.String(), owed.Chance, fmt.Sprintf("never succeeded (last error: %s)", last.Error)))
 	}
 	return list
 }

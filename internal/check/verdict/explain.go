@@ -38,7 +38,7 @@ func Explain(l *oplog.Log, c check.Conclusion) string {
 	switch {
 	case c.Verdict == check.Valid:
 		lines = wrap("", head+c.Checked, 4)
-		for _, gap := range (owed.Policy{}).Settle("", c.Owed).Gaps {
+		for _, gap := range (owed.Policy{}).Decide(owed.Evidence{Items: c.Owed}).Lines {
 			lines = append(lines, wrap("", gap, 3)...)
 		}
 	case c.Verdict == check.Unknown || len(c.Anomalies) == 0:

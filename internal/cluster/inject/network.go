@@ -86,8 +86,6 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	}
 
 	var r fault.Result
-	r.AnswersKeepAlives = c.Op.Kind == fault.Sever && l.lease.relayed(net.Backend(), c.Targets)
-	r.DeliversFIN = l.lease.deliversFIN(net.Backend(), c.Entry)
 	if missesDials(net, c.Entry) {
 		r.Limits = []string{dialLimits}
 	}
@@ -233,27 +231,6 @@ func missesDials(net network.Faults, e fault.Entry) bool {
 		blocks := e.Kind.Effect&fault.Held != 0 && t.To != fault.Client // a client that loses only replies is meant to connect
 		return (blocks || e.Op.Kind == fault.Delay) && !byKernel(net, []fault.Target{t})
 	})
-}
-
-// relayed reports whether the proxy of any of these links cannot see the socket at one of its ends.
-func (l Lease) relayed(backend string, targets []fault.Target) bool {
-	hidden := func(end int) bool {
-		if end == fault.Client {
-			return backend == namespaces.Backend
-		}
-		return l.Info.Nodes[end].In != ""
-	}
-	return slices.ContainsFunc(targets, func(t fault.Target) bool { return hidden(t.From) || hidden(t.To) })
-}
-
-// deliversFIN returns fault.Result.DeliversFIN. Only a proxy that sees the survivor's socket can keep it half-open.
-func (l Lease) deliversFIN(backend string, e fault.Entry) (nodes []string) {
-	for _, t := range e.Targets {
-		if e.Kind.Effect&fault.Held != 0 && t.From != fault.Client && (backend == namespaces.Backend || l.relayed(backend, []fault.Target{t})) {
-			nodes = append(nodes, l.Info.Nodes[t.From].Name)
-		}
-	}
-	return nodes
 }
 
 // meterOf returns the meter of a network, or nil for a backend that cannot count hits.

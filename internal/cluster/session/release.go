@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,7 +14,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/internal/text/inert"
@@ -91,7 +89,7 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	for _, what := range r.Left {
 		logf("dist: killed a process that had left its node's process group: %s", what)
 	}
-	if idle := fault.Idle(h.Faults().Applied()); idle != "" {
+	if idle := fault.Idle(h.Faults().Applied()); idle != "" && !h.Probed {
 		r.Notes = append(r.Notes, idle)
 		report.Idle(h.Test(), idle)
 	}
@@ -114,43 +112,6 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 func (s *Session) Finish(h *tenant.Tenant, outcome string, panicking bool) (kept bool) {
 	tenant.Current.Delete(h.Scope)
 	return s.recordingOf(h).Ended(h, outcome, panicking)
-}
-
-// Owed returns what the faults of a lease had to exercise, after Release.
-func Owed(h *tenant.Tenant) (items owed.List) {
-	if !h.Scope.MayMiss { // a search accounts for each kind of fault
-		items = owedHits(h.Faults().Applied())
-	}
-	if h.Faults().DeliveredFIN() {
-		items = append(items, owed.KeepAlive.Unmet("", "a power failure behind a blocked link could not leave connections half-open"))
-	}
-	if h.Faults().AnsweredKeepAlives() {
-		items = append(items, owed.KeepAlive.Unmet("", "TCP keep-alives could not fail across a severed link"))
-	}
-	return items
-}
-
-// owedHits returns the items that one hit meets. A fault that hits even an idle system, such as a restart, does not vouch for
-// those that need work.
-func owedHits(applied []fault.Applied) (items owed.List) {
-	anyNeedsWork := slices.ContainsFunc(applied, needsWork)
-	for _, a := range applied {
-		if needsWork(a) {
-			items = append(items, owed.Idle.Item("", !a.IsIdle(), "no network fault, disk fault or failpoint hit anything"))
-		} else if !anyNeedsWork && !a.Op.IsRepair() {
-			items = append(items, owed.Idle.Item("", !a.IsIdle(), "no fault hit anything"))
-		}
-	}
-	return items
-}
-
-// needsWork reports whether a fault hits only if the system works while it is active.
-func needsWork(a fault.Applied) bool {
-	if a.Op.IsRepair() || a.Op.Kind == fault.DiskReorder { // a careful store leaves nothing to reorder
-		return false
-	}
-	layer := fault.Lookup(a.Op.Kind).Layer
-	return layer == fault.Network || layer == fault.Disk || a.Op.Kind == fault.Failpoint
 }
 
 // countHits adds the hits of a test's faults to its scope's tally.

@@ -47,7 +47,7 @@ type Session struct {
 	shared    outlet // of ordinary tests
 	stalls    stalls
 	inspector inspector
-	onReal    map[string]simulation.Fallback // by top-level test; see noteRealCluster
+	onReal    map[string]bool // by top-level test: whether it has the word simulate; see noteRealCluster
 
 	usesTempDir func() bool // see UsesTempDir
 
@@ -196,9 +196,7 @@ func (s *Session) End(code int) int {
 	for _, line := range unused.Report() {
 		fmt.Fprintln(os.Stderr, line)
 	}
-	if s.reportRealClusters() && code == 0 {
-		code = 1
-	}
+	s.reportRealClusters()
 	if scope.AfterTests() && code == 0 {
 		code = 1
 	}

@@ -13,12 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/cluster/session/unused"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/simulated"
@@ -109,38 +107,35 @@ func (s *Session) noteRealCluster(r Request, plan requirement.Test) error {
 		return nil
 	}
 	if s.onReal == nil {
-		s.onReal = make(map[string]simulation.Fallback)
+		s.onReal = make(map[string]bool)
 	}
 	if simulation.WordOf(plan.Requirement) != simulation.NoWord && s.plans.SaysSimulate(s.dir, r.Top, r.At) {
-		s.onReal[r.Top] = simulation.RunWithGap
+		s.onReal[r.Top] = true
 	} else if mode.IsAll() {
-		s.onReal[r.Top] = simulation.RunAndList
+		s.onReal[r.Top] = false
 	}
 	return err
 }
 
 // reportRealClusters prints the tests that noteRealCluster has remembered, except for searches and for tests that have already
-// logged why they were not simulated. It reports whether that fails the run.
-func (s *Session) reportRealClusters() (fails bool) {
+// logged why they were not simulated.
+func (s *Session) reportRealClusters() {
 	s.mu.Lock()
 	tests := maps.Clone(s.onReal)
 	s.mu.Unlock()
 	mayLackSearch := strings.Contains(testflag.Value("run")+testflag.Value("skip"), "/")
 	for _, test := range slices.Sorted(maps.Keys(tests)) {
-		switch {
-		case simulation.IsDecided(test):
-		case tests[test] == simulation.RunAndList:
-			reason := "it is not a Test function with a directive"
-			if runtime.GOOS != "linux" {
-				reason = "simulation needs Linux"
-			}
-			line := simulation.Listing(test, reason)
-			fmt.Fprintln(os.Stderr, line)
-			s.notCovered(test, []string{line})
-		case !mayLackSearch:
-			gap := owed.Simulation.Unmet("", "it ran on real processes, because the bootstrap takes it for a search: run go generate")
-			fails = account.ReportAfterTests(test, gap) || fails
+		reason := "it is not a Test function with a directive"
+		switch hasWord := tests[test]; {
+		case simulation.IsDecided(test), hasWord && mayLackSearch:
+			continue
+		case hasWord:
+			reason = "the bootstrap takes it for a search: run go generate"
+		case runtime.GOOS != "linux":
+			reason = "simulation needs Linux"
 		}
+		line := simulation.Listing(test, reason)
+		fmt.Fprintln(os.Stderr, line)
+		s.notCovered(test, []string{line})
 	}
-	return fails
 }

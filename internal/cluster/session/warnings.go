@@ -3,11 +3,9 @@ package session
 import (
 	"fmt"
 	"os"
-	"slices"
 
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/directive/needs"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sys/simulated"
 )
 
@@ -27,7 +25,7 @@ func (s *Session) warn(c *config.Config) {
 	if simulated.On {            // the real process has printed them
 		return
 	}
-	for _, warning := range slices.Concat(c.Warnings, owed.PolicyOf(c).Mistakes()) {
+	for _, warning := range c.Warnings {
 		fmt.Fprintln(os.Stderr, "dist:", warning)
 	}
 }

@@ -145,7 +145,7 @@ var (
 	}
 	Missed = &Excuse{
 		Name: "missed", Forgives: "A step of a trial that finds no target, or whose trigger does not fire",
-		Evidence: "Another fault of the search, or of the saved plan, has hit something. The single trial of a plain `go test` needs no hit.",
+		Evidence: "Another fault of the search, or of the saved plan, has hit something.",
 		Noun:     "step", Outcome: "skipped, or never fired",
 	}
 )

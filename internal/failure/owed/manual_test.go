@@ -10,19 +10,9 @@ import (
 var update = flag.Bool("update", false, "rewrite the table in docs/reference/gaps.md")
 
 func TestManual(t *testing.T) {
-	table := "| Kind | Not met if | Result |\n|---|---|---|\n"
+	table := "| Kind | A test has this gap if |\n|---|---|\n"
 	for _, k := range Table {
-		result := "gap"
-		switch {
-		case k.Required:
-			result = "not checked"
-		case k.Advisory:
-			result = "advisory gap"
-		}
-		if k.SearchOnly {
-			result += `\*`
-		}
-		table += "| `" + k.Name + "` | " + k.Missed + " | " + result + " |\n"
+		table += "| `" + k.Name + "` | " + k.Missed + " |\n"
 	}
 	testenv.CheckGenerated(t, "../../../docs/reference/gaps.md", "owed", table, *update)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
-	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
@@ -24,6 +23,11 @@ const (
 
 // A Test describes the subject of a campaign, and what the user wants of it.
 type Test struct {
+	Name   string
+	Policy owed.Policy
+	// IsShard says that distkit merge decides on the evidence, since another shard may have what this one lacks.
+	IsShard bool
+
 	// Ordinary says that a trial is a whole run of the test, without steps. Its seed repeats a failure, so no plan is saved.
 	Ordinary bool
 	Corpus   corpus.Corpus // of its plans; zero for an ordinary test
@@ -61,9 +65,7 @@ type Campaign struct {
 	trials   newTrials
 	failures failures
 
-	gaps       owed.List // of the replays
-	skipped    owed.List // the saved plans whose trials have skipped themselves
-	claimsPass bool      // some result is not a skip
+	gaps owed.List // of the replays, met or not
 
 	hasPassed atomic.Bool // some trial has, at any stage
 }
@@ -106,30 +108,26 @@ func (c *Campaign) newSearcher(b Backend) *search.Searcher {
 	return s
 }
 
-// conclude records a result, and returns it.
+// conclude announces a result, and returns it.
 func (c *Campaign) conclude(r Result) Result {
-	c.claimsPass = c.claimsPass || !r.Skips()
 	c.test.Observe(Changed{})
 	return r
 }
 
-// Gaps returns what the replays and the search together had to exercise, met or not.
-func (c *Campaign) Gaps() owed.List {
-	gaps := c.gaps
-	if c.claimsPass {
-		gaps = gaps.With(c.skipped...)
+// missing returns the search.Goal.Missing of the campaign's series.
+func (c *Campaign) missing() func(owed.List) owed.List {
+	if c.test.IsShard {
+		return nil
 	}
-	if c.trials.tally == nil {
-		return gaps
+	return func(l owed.List) owed.List { return c.test.Policy.Missing(c.test.Name, l) }
+}
+
+// account returns the verdict on the evidence of a replay or a search that has no failure.
+func (c *Campaign) account(items owed.List) owed.Verdict {
+	if c.test.IsShard {
+		return owed.Verdict{}
 	}
-	gaps = gaps.With(c.trials.tally.Due()...)
-	if c.test.For == 0 {
-		return gaps
-	}
-	if verdict, reason := c.trials.tally.Verdict(); verdict == judge.Skipped && c.Failures() == 0 {
-		gaps = gaps.With(shard.Skipped(reason))
-	}
-	return gaps.With(c.marks.gaps()...)
+	return c.test.Policy.Decide(owed.Evidence{Test: c.test.Name, Items: items})
 }
 
 // Failures returns the number of different failures so far.

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -227,9 +228,9 @@ func TestStepWithoutEffectIsAGap(t *testing.T) {
 		test := searchIn(t)
 		put(t, test, "fixed", planOf(fault.Kill, fault.Pause), "lost", "")
 		secondMisses := trial.Result{Steps: []trial.Step{{}, {Missed: "never fired"}}, Hits: map[string]int64{fault.Kill: 1}}
-		c, replays := begin(t, test, realBackend(&searchtest.System{Behave: searchtest.Always(secondMisses)}))
-		if gaps := c.Gaps().Unmet(); replays[0].Fails() || len(gaps) != 1 || gaps[0].Name() != "step:fixed, step 2" {
-			t.Errorf("the verdict is %v, and the gaps are %v", replays[0].Verdict, gaps)
+		_, replays := begin(t, test, realBackend(&searchtest.System{Behave: searchtest.Always(secondMisses)}))
+		if v := replays[0].Account; replays[0].Fails() || v.Outcome != owed.Skip || !strings.HasSuffix(v.Lines[0], "[plan:fixed, step 2]") {
+			t.Errorf("the verdict is %v, and that on the evidence %+v", replays[0].Verdict, v)
 		}
 	})
 }

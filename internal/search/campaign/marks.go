@@ -71,7 +71,7 @@ func (ms marks) observe(r trial.Result) {
 func (ms marks) gaps() (gaps owed.List) {
 	for _, m := range ms {
 		if m.mayHideBug.Load() {
-			gaps = append(gaps, owed.Cause.Unmet(m.Name(), "its mark has excused trials whose disk errors, damage or clock faults may have hit another bug"))
+			gaps = append(gaps, owed.Known.Unmet(m.Name(), owed.Chance, "its mark has excused trials whose disk errors, damage or clock faults may have hit another bug"))
 		}
 	}
 	return gaps

@@ -19,8 +19,11 @@ import (
 
 // This file replays saved plans.
 
-// minSchedules is how many simulated tries a plan gets at least. After an edit, its own schedule is no likelier to fail than any.
-const minSchedules = 20
+// How many simulated tries a plan gets at least. After an edit, its own schedule is no likelier to fail than any.
+const (
+	minSchedules  = 20
+	rareSchedules = 100 // if few other schedules failed when it was saved
+)
 
 // replays is what the saved plans have shown.
 type replays struct {
@@ -67,12 +70,6 @@ func (c *Campaign) judgeReplay(ctx context.Context, p *corpus.Entry) Result {
 	}
 	known := c.marks.inReplay()
 	r := c.runPlan(ctx, p, known)
-	if r.Verdict == judge.Skipped {
-		c.skipped = c.skipped.With(owed.Plan.Unmet(p.Name(), "its replay was skipped: "+r.Reason))
-	} else if r.Verdict != judge.Unusable {
-		c.gaps = c.gaps.With(owed.Plan.Item(p.Name(), r.Verdict != judge.Passed || r.Tally.Untried == 0,
-			"not tried with "+plural.Of(r.Tally.Untried, "combination")+` of the new choices: add those that matter to "choices", or raise "tries"`))
-	}
 	switch {
 	case r.Verdict == judge.Known, r.Verdict == judge.Failed && lacksSignature(p):
 		return acceptKnown(r)
@@ -80,23 +77,19 @@ func (c *Campaign) judgeReplay(ctx context.Context, p *corpus.Entry) Result {
 		r.Failure = c.failSaved(ctx, p, r.Tally, known)
 	case r.Verdict == judge.Unusable && r.Tally.End.Failure.Misfit != nil:
 		return c.refuse(p, r.Tally.End.Failure)
-	default:
-		c.replays.blocked = c.replays.blocked || r.Verdict == judge.Unusable
-		c.gaps = c.gaps.With(gapsOfReplay(r)...)
+	case r.Verdict == judge.Unusable:
+		c.replays.blocked = true
+	case r.Verdict == judge.Passed:
+		untried := "not tried with " + plural.Of(r.Tally.Untried, "combination") + ` of the new choices: add those that matter to "choices", or raise "tries"`
+		return c.owe(r, append(r.Tally.Due(), owed.Plan.Item(p.Name(), r.Tally.Untried == 0, owed.Chance, untried))...)
 	}
 	return r
 }
 
-// gapsOfReplay returns what a replay without a failure had to exercise.
-func gapsOfReplay(r Result) owed.List {
-	p, gaps := r.Plan, r.Tally.Due()
-	if !p.Unshrunk { // otherwise some steps may never have fired
-		gaps = gaps.With(r.Tally.MissedSteps(p.Name(), p.Steps)...)
-	}
-	if isFragile := p.IsSimulated() && p.IsRare(); isFragile && r.Verdict == judge.Passed {
-		gaps = gaps.With(owed.Schedule.Unmet(p.Name(), "its pass proves little, because only "+p.Repeats+" other schedules failed when it was saved"))
-	}
-	return gaps
+// owe returns the result of a replay with the verdict on its items, and keeps those for a shard's result.
+func (c *Campaign) owe(r Result, items ...owed.Item) Result {
+	c.gaps, r.Account = c.gaps.With(items...), c.account(items)
+	return r
 }
 
 // runPlan runs the tries of a plan, unless that has been done before.
@@ -121,7 +114,10 @@ func (c *Campaign) runPlan(ctx context.Context, p *corpus.Entry, known finding.S
 // tryPlan runs the tries of a plan with the searcher of a backend.
 func (c *Campaign) tryPlan(ctx context.Context, p *corpus.Entry, known finding.Set, s *search.Searcher, b Backend) Result {
 	began := time.Now()
-	goal := search.Goal{Tries: p.Tries, MayMiss: len(p.Steps) == 0, Expected: p.Known != ""}
+	goal := search.Goal{Tries: p.Tries, Missing: c.missing(), Plan: p.Name(), Expected: p.Known != ""}
+	if !p.Unshrunk { // otherwise some steps may never have fired
+		goal.Needed = p.Steps
+	}
 	if p.Known == "" { // one anomaly can have two causes, so another plan's mark must not excuse this plan's failure
 		goal.Own = p.Identity
 		known = slices.DeleteFunc(slices.Clone(known), func(id finding.Identity) bool { return p.Identity.Signature == "" || id.Covers(p.Identity) })
@@ -131,6 +127,9 @@ func (c *Campaign) tryPlan(ctx context.Context, p *corpus.Entry, known finding.S
 		tries = search.NewReplay(p.Plan, b.Simulator.Sites(ctx, p.Plan)...)
 		tries.FirstAlone = true
 		goal.Tries = max(goal.Tries, minSchedules, tries.Needs())
+		if p.IsSimulated() && p.IsRare() {
+			goal.Tries = max(goal.Tries, rareSchedules)
+		}
 	}
 	r := Result{Plan: p, Tally: search.NewTally(goal)}
 	stage := search.Stage{Searcher: s, Known: known, Progress: func(stalled []trial.Phase) {
@@ -180,18 +179,18 @@ func (c *Campaign) explainSaved(ctx context.Context, f *Failure) {
 func (c *Campaign) refuse(p *corpus.Entry, f trial.Failure) Result {
 	r := Result{Plan: p, Verdict: judge.Skipped, Reason: inert.Text(f.Text)}
 	switch {
-	case f.Misfit.NoSites && c.test.WantsSimulation: // the simulated run replays it, and a fallback is a gap already
+	case (f.Misfit.NoSites || f.Misfit.TooLong) && c.test.WantsSimulation: // the search has fallen back, or was told to
 	case !f.Misfit.Unavailable:
 		r.Verdict, r.Reason = judge.Unusable, inert.Text(misfitText(p, f))
-	case f.Misfit.TooLong && c.test.WantsSimulation: // the search has fallen back, or was told to
-		c.gaps = c.gaps.With(owed.Plan.Unmet(p.Name(), r.Reason))
 	case c.test.SkipBy == "" && p.Known == "":
 		r.Verdict = judge.Unusable
 		r.Reason = fmt.Sprintf("%s: %s\nTo skip such plans, set unavailable = \"skip\" in [fallback] or [ci] of distributed.toml.", p.Path, r.Reason)
 	default:
 		r.Reason = inert.Text(fmt.Sprintf("%s is skipped because of %s: %s", p.Path, cmp.Or(c.test.SkipBy, `its mark "known"`), f.Text))
 		r.SkipCause = "this machine cannot inject the faults of a saved plan"
-		c.gaps = c.gaps.With(owed.Plan.Unmet(p.Name(), r.Reason))
+	}
+	if r.Verdict == judge.Skipped {
+		return c.owe(r, owed.Plan.Unmet(p.Name(), owed.Allowed, r.Reason))
 	}
 	return r
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -18,6 +19,7 @@ import (
 type Result struct {
 	Verdict judge.Verdict
 	Reason  string        // for a verdict that is neither a pass nor a failure
+	Account owed.Verdict  // on the evidence, which may yet skip or fail a test whose trials have passed
 	Tally   *search.Tally // nil if Reason is all that there is to say; a search that is resumed adds to it
 	Failure *Failure      // if the verdict is Failed
 	Blame   *Failure      // for a search without a verdict: the simulated trial that may explain that; may be nil
@@ -62,7 +64,7 @@ func (r Result) Skips() bool {
 	return !r.isMoot() && (r.Verdict == judge.Skipped || r.Verdict == judge.Known)
 }
 
-// Fails reports whether the result fails its test: by a failure, or because too little was tested.
+// Fails reports whether the result fails its test: by a failure, or because its trials could not run. The Account comes on top.
 func (r Result) Fails() bool { return !r.isMoot() && !r.Skips() && r.Verdict != judge.Passed }
 
 // A Failure is all that a campaign has found out about one failure.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
@@ -47,7 +48,7 @@ func (n *newTrials) probed(spec trial.Spec) (_ trial.Result, ok bool) {
 //
 // Both limits count the earlier calls too. So another call goes on past the failure, or with higher limits tries more seeds.
 func (c *Campaign) Search(ctx context.Context, total time.Duration, least int) Result {
-	tally := c.resume(search.Goal{For: total, Least: least, MayMiss: c.test.For == 0})
+	tally := c.resume(search.Goal{For: total, Least: least, Missing: c.missing()})
 	began := time.Now().Add(-tally.Elapsed)
 	stage := search.Stage{
 		Searcher: c.searcher,
@@ -103,8 +104,11 @@ func (c *Campaign) searchResult(ctx context.Context) Result {
 		Passes: c.trials.seeds.passes, Shown: c.trials.seeds.shown, Stuck: c.trials.stuck.all,
 	}
 	r.Verdict, r.Reason = tally.Verdict()
+	if r.Verdict == judge.Passed && r.Earlier == 0 {
+		r.Account = c.account(tally.Due().With(c.marks.gaps()...))
+	}
 	for _, replay := range c.replays.results {
-		if replay.Verdict == judge.Passed {
+		if replay.Verdict == judge.Passed && replay.Account.Outcome == owed.Pass {
 			r.PlansPassed++
 		}
 	}

@@ -130,15 +130,18 @@ func (x *Executor) dependencies() []string {
 	return x.traffic.Dependencies(x.Targets...)
 }
 
-// noteUnusedLinks reports the nodes that the targets may have reached without going through the links.
+// noteUnusedLinks reports the nodes whose group has no traffic with another. The targets may reach them without going through the
+// links.
 func (x *Executor) noteUnusedLinks() {
-	if !x.grouped || !slices.ContainsFunc(slices.Collect(maps.Keys(x.able)), faultplan.OnLinks) {
+	blocksLinks := func(k fault.Kind) bool { return x.able[k.Name] != nil && k.BlocksLinks() }
+	if !x.grouped || !slices.ContainsFunc(fault.Kinds, blocksLinks) {
 		return
 	}
-	used := x.dependencies()
-	for _, n := range x.Lenient.Nodes() {
+	all := x.Lenient.Nodes()
+	for _, n := range all {
+		isPeer := func(other fault.Node) bool { return other.Group != n.Group && x.traffic.Carries(n.Name, other.Name) }
 		if x.members[n.Name] == nil {
-			x.journal.owe(owed.Link.Item(n.Name, slices.Contains(used, n.Name), "no link to it was broken, because no target has dialed it"))
+			x.journal.owe(owed.Link.Item(n.Name, slices.ContainsFunc(all, isPeer), owed.Always, "no link to it was broken, because no other group has traffic with it"))
 		}
 	}
 }

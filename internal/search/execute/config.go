@@ -20,6 +20,7 @@ import (
 type Config struct {
 	Functions
 	Targets    []string // the nodes that steps may act on, all of which are running
+	Named      []string // the kinds of fault that the test has asked for by name
 	Seed       uint64
 	FileMisses map[string]int // see trial.Spec
 	Points     point.Table    // see trial.Spec

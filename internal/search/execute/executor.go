@@ -116,7 +116,6 @@ func (x *Executor) Replay(steps []faultplan.Step) {
 // begin prepares for the first step. Call end after the last step.
 func (x *Executor) begin() (end func()) {
 	began, unlimit := time.Now(), x.Clients.Limit()
-	talk := x.observeTalk()
 	var watcher sync.WaitGroup
 	watcher.Go(x.watchCrashes)
 	for _, name := range x.cluster.Roles { // find the holder now: a step may first ask at a time when there is none
@@ -124,30 +123,24 @@ func (x *Executor) begin() (end func()) {
 	}
 	return func() {
 		unlimit()
-		x.noteUntested(began, talk())
+		x.noteUntested(began)
 		x.stop()
 		watcher.Wait()
 	}
 }
 
-// noteUntested records the gaps in coverage since began: unused links, disk faults with no writes to break, and what has yet to
-// be drawn.
-func (x *Executor) noteUntested(began time.Time, talked bool) {
-	if x.ctx.Err() != nil {
+// noteUntested records what drawn steps cannot have tested since began: unused links, and a disk without writes.
+func (x *Executor) noteUntested(began time.Time) {
+	if x.ctx.Err() != nil || !x.drawn {
 		return
 	}
 	x.noteUnusedLinks()
-	needsDisk := func(k fault.Kind) bool { return k.Needs&fault.NeedDisk != 0 && x.able[k.Name] != nil }
+	needsDisk := func(kind string) bool { return x.able[kind] != nil && fault.Lookup(kind).Needs&fault.NeedDisk != 0 }
 	// Having files is not enough: a server may read its configuration there, and keep its data elsewhere.
 	wrote := func(node string) bool { return x.Lenient.Inventory(x.lasting, node).Modified.After(began) }
-	usage := usage{links: talked}
-	if slices.ContainsFunc(fault.Kinds, needsDisk) {
-		usage.disks = slices.ContainsFunc(x.Targets, wrote)
-		x.journal.owe(owed.Disk.Item("", usage.disks, "no node wrote to its own directory during the faults, so none could lose unsynced data"))
-	}
-	if x.drawn {
-		x.oweKinds(usage)
-		x.oweStarted()
+	if slices.ContainsFunc(x.Named, needsDisk) {
+		const why = "no node wrote to its own directory during the faults, so none could lose unsynced data"
+		x.journal.owe(owed.Disk.Item("", slices.ContainsFunc(x.Targets, wrote), owed.Always, why))
 	}
 }
 

@@ -24,7 +24,7 @@ func (t *Trial) newExecutor(tb testing.TB, c *dist.Cluster, o FaultOptions) (*ex
 	seed := t.spec.Plan.Seed
 	seeds, byName := fault.NewSeeds(seed, 1), make(map[string]*dist.Node)
 	config := execute.Config{
-		Functions: o.Functions, Lease: o.Lease, Seed: seed, FileMisses: t.spec.FileMisses, Points: t.spec.Points,
+		Functions: o.Functions, Named: o.Named, Lease: o.Lease, Seed: seed, FileMisses: t.spec.FileMisses, Points: t.spec.Points,
 		Strict: private.Get(c).Seeded(seeds), Lenient: private.Get(c.Node(0).Try()).Seeded(seeds),
 		Nodes: nodes{t.exits, byName}, Clients: clients{t.scope.Pace, &t.scope.Tally}, Test: reporter{t, tb, t.Caller()},
 	}

@@ -3,7 +3,6 @@ package harness
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -71,7 +70,7 @@ func (t *Trial) Faults(tb testing.TB, c *dist.Cluster, o FaultOptions) {
 	if t.spec.Replay {
 		t.replay(x, o)
 	} else {
-		t.explore(x, o)
+		t.explore(tb, x, o)
 	}
 
 	t.abortIfDecided()
@@ -100,7 +99,7 @@ func (t *Trial) awaitRecovery(x *execute.Executor) {
 }
 
 // explore draws steps, and executes them.
-func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
+func (t *Trial) explore(tb testing.TB, x *execute.Executor, o FaultOptions) {
 	x.AwaitClients()
 	space, refused := x.Survey(o.Kinds)
 	for _, kind := range o.Kinds {
@@ -109,7 +108,6 @@ func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 		}
 		if t.isOptional(kind, o) {
 			delete(refused, kind)
-			t.scope.Tally.Owe(owed.Hit.Item(kind, true, ""))
 		}
 	}
 	space.DefaultSites = space.Kinds[fault.Preempt] != nil && t.isOptional(fault.Preempt, o)
@@ -124,36 +122,24 @@ func (t *Trial) explore(x *execute.Executor, o FaultOptions) {
 	leftOut := reasons(refused)
 	hasFaults := space.Replies || slices.ContainsFunc(o.Kinds, func(kind string) bool { return space.Kinds[kind] != nil })
 	if !hasFaults && (space.Actions == nil || leftOut != nil) { // actions are enough only if the test has asked for nothing else
-		t.Refuse("explore: Faults: none of the faults can be injected, so the trials would test nothing:\n%s", strings.Join(leftOut, "\n"))
+		text := "explore: Faults: none of the faults can be injected, so the trials would test nothing:\n" + strings.Join(leftOut, "\n")
+		if !slices.ContainsFunc(o.Kinds, func(kind string) bool { return t.causeOf(kind, refused[kind], o) != owed.Allowed }) {
+			tb.Skip(text)
+		}
+		t.Refuse("%s", text)
 	}
-	t.scope.Tally.Owe(o.owed(refused)...)
-	if o.Lease > 0 && !space.HasExpiry() {
-		t.scope.Tally.Owe(owed.Outage.Unmet("", fmt.Sprintf("no outage has outlasted the lease of %v", o.Lease)))
-	}
+	t.scope.Tally.Owe(t.owedKinds(o, refused)...)
 	defer t.beginSteps(x, space)()
-	x.Explore(space, faultplan.Draw(t.spec.Plan.Seed, space), t.spec.Proven)
+	x.Explore(space, faultplan.DrawWanted(t.spec.Plan.Seed, space, t.spec.Wanted), t.spec.Proven)
+	if o.Lease > 0 {
+		t.scope.Tally.Owe(owedOutage(o.Lease, space, x.Report()))
+	}
 }
 
 // isOptional reports whether a kind of fault is a default that many systems have no use for. It is then never a gap.
 func (t *Trial) isOptional(kind string, o FaultOptions) bool {
 	isExtra := fault.OnMessages(kind) || kind == fault.Preempt && !t.test.Instrumented
 	return isExtra && !slices.Contains(o.Named, kind)
-}
-
-// owed returns an item for each kind of fault that the trial should be able to inject.
-func (o FaultOptions) owed(refused map[string]error) (items owed.List) {
-	for _, kind := range o.Kinds {
-		switch err := refused[kind]; {
-		case err == nil:
-			items = append(items, owed.Fault.Item(kind, true, ""))
-			if slices.Contains(o.Named, kind) && kind != fault.DiskReorder { // that one is an option of power failures
-				items = append(items, owed.Hit.Unmet(kind, "never drawn")) // the search adds its hits
-			}
-		case !errors.Is(err, execute.ErrNoLinks) || slices.Contains(o.Named, kind): // a single node misses nothing by default
-			items = append(items, owed.Fault.Unmet(kind, "left out: "+reasonOf(err)))
-		}
-	}
-	return items
 }
 
 // reasonOf returns the first line of a refusal, without the op that was tried.

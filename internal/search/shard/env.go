@@ -14,9 +14,12 @@ import (
 func Environment(budget time.Duration, failures int, dir string) []string {
 	return []string{
 		"DIST_EXPLORE=" + budget.String(), "DIST_EXPLORE_FAILURES=" + strconv.Itoa(failures),
-		"DIST_ARTIFACTS_DIR=" + dir, "DIST_ARTIFACTS_KEEP=failed", "DIST_STRICT=0",
+		"DIST_ARTIFACTS_DIR=" + dir, "DIST_ARTIFACTS_KEEP=failed", EnvShard + "=1",
 	}
 }
+
+// EnvShard makes each search leave its evidence to the merge.
+const EnvShard = "_DIST_SHARD"
 
 // EnvList makes each call of explore.Run only print its Call. distkit search counts the searches in this way, since one test may
 // have a search in each of its subtests.

@@ -53,7 +53,7 @@ func Load(dirs ...string) (Input, error) {
 	for dir, r := range l.rosters {
 		for _, test := range r.Planned {
 			if !l.begun[searchIn{test, dir}] {
-				r.Owe(test, owed.Begun.Unmet("", "it has not been searched in "+dir))
+				r.Owe(test, owed.Search.Unmet("start", owed.Always, "it has not been searched in "+dir))
 			}
 		}
 		in.Rosters = append(in.Rosters, r)

@@ -36,7 +36,7 @@ type Search struct {
 }
 
 // searched meets the item of a test that has a search in its source.
-var searched = owed.Search.Item("", true, "")
+var searched = owed.Search.Met("")
 
 // A Finding is the best plan among the failures that have the same identity.
 type Finding struct {
@@ -125,6 +125,8 @@ func (s *Search) add(r *Result, code string) {
 	case len(r.Failures) > 0:
 	case r.Verdict == judge.Passed.String() && r.Totals.With(judge.Passed) > 0 && r.Totals.With(judge.Failed) == 0:
 		s.passed++
+	case r.Verdict == judge.Passed.String() && r.Totals.With(judge.Unknown) > 0 && r.Totals.With(judge.Failed) == 0:
+		s.Notes = append(s.Notes, r.Path+" has no trial that reached a verdict")
 	case r.Verdict == judge.Skipped.String():
 		s.Notes = append(s.Notes, verdict)
 	case r.Verdict == judge.Unknown.String() && !r.Hung: // a rare deadlock is always in the minority
@@ -193,16 +195,16 @@ func (s *Search) judge() {
 		if r.isInconclusive() || failedWithoutFinding {
 			s.Problems = append(s.Problems, fmt.Sprintf("the saved plan %s could not be replayed: the shards' output says why", name))
 		} else if r.Is(judge.Skipped) {
-			s.owe(owed.Plan.Unmet((&corpus.Entry{Path: name}).Name(), "every shard skipped this saved plan"))
+			s.owe(owed.Plan.Unmet((&corpus.Entry{Path: name}).Name(), owed.Machine, "every shard skipped this saved plan"))
 		}
 	}
 	if s.hasSubsearch && !s.Begun {
 		s.owe(searched)
 	}
-	if items := s.Totals.Items(); s.Findings == nil && s.passed > 0 {
+	if items := s.Totals.Items(); s.Findings == nil {
 		s.owe(items...)
-	} else { // whatever has kept it from passing may explain the rest
-		s.owe(items.OutsideSearch().Optional()...)
+	} else {
+		s.owe(items.OfFailedRun()...)
 	}
 	if s.Findings == nil && s.unproven > s.passed {
 		s.Problems = append(s.Problems, fmt.Sprintf("only %d of %s passed with evidence", s.passed, plural.Of(s.Shards, "shard")))

@@ -51,5 +51,5 @@ func readRoster(f io.Reader) (*Roster, error) {
 
 // Skipped returns the gap of a search that was skipped.
 func Skipped(reason string) owed.Item {
-	return owed.Search.Unmet("", "the search was skipped: "+reason)
+	return owed.Search.Unmet("", owed.Machine, "the search was skipped: "+reason)
 }

@@ -100,6 +100,8 @@ func TestMergeAccountsForWhatIsOwed(t *testing.T) {
 		tagged   = withRoster(t.TempDir(), `"owed":{"TestX":[{"kind":"search","why":"needs a tag"}]}`)
 		unbegun  = withRoster(t.TempDir(), `"planned":["TestX"]`)
 		noFUSE   = result("C", `"hits"`, `"owed":[{"kind":"fault","subject":"power-off","why":"no FUSE"}],"hits"`)
+		missed   = result("E", `"hits"`, `"owed":[{"kind":"hit","subject":"cut","cause":"chance","why":"never hit"}],"hits"`)
+		busy     = result("F", `"passed":2`, `"unknown":2`)
 		withFUSE = result("D", `"hits"`, `"owed":[{"kind":"fault","subject":"power-off","met":true}],"hits"`)
 	)
 	for name, test := range map[string]struct {
@@ -107,7 +109,7 @@ func TestMergeAccountsForWhatIsOwed(t *testing.T) {
 		want string // the beginning of the only line
 	}{
 		"complete":             {[]string{withRoster(result("A"), `"planned":["TestX"]`)}, ""},
-		"never begun":          {[]string{unbegun, result("A")}, "not checked: TestX: it has not been searched in " + unbegun},
+		"never begun":          {[]string{unbegun, result("A")}, "not checked: TestX: start: it has not been searched in " + unbegun},
 		"skipped":              {[]string{skipped}, "not covered: TestX: the search was skipped: no server"},
 		"skipped on one shard": {[]string{skipped, result("A")}, ""},
 		"tagged":               {[]string{tagged, result("A", "TestX", "TestXY")}, "not covered: TestX: needs a tag"},
@@ -116,8 +118,12 @@ func TestMergeAccountsForWhatIsOwed(t *testing.T) {
 		"a fault left out":     {[]string{noFUSE}, "not covered: TestX: power-off: no FUSE"},
 		"a fault on one shard": {[]string{noFUSE, withFUSE}, ""},
 		"an earlier release":   {[]string{result("A", `"hits"`, `"left_out":{"cut: why":true},"hits"`)}, "not covered: TestX: cut: why"},
-		"most trials skipped":  {[]string{result("A", `"passed":2`, `"passed":2,"skipped":3`)}, "not covered: TestX: trials: most"},
-		"no hit":               {[]string{result("A", `"kill":3`, `"kill":3,"cut":0`)}, "not covered: TestX: cut: never hit"},
+		"a default never hits": {[]string{result("A", `"kill":3`, `"kill":3,"cut":0`)}, ""},
+		"a named fault misses": {[]string{missed}, "not covered: TestX: cut: never hit"},
+		"it hits elsewhere":    {[]string{missed, result("A", `"kill":3`, `"cut":3`)}, ""},
+		"no fault":             {[]string{result("A", `"kill":3`, "")}, "not checked: TestX: no trial has injected a fault"},
+		"one busy shard":       {[]string{busy, result("A")}, ""},
+		"only a busy shard":    {[]string{busy}, "not covered: TestX: most trials timed out"},
 		"an assertion":         {[]string{shardWith(t)}, "not covered: TestX: compacts: never held"},
 		"a skipped plan":       {[]string{result("A", "null", `null,"replays":[{"name":"a.json","verdict":"skipped"}]`)}, "not covered: TestX: a: every shard skipped"},
 	} {
@@ -127,8 +133,7 @@ func TestMergeAccountsForWhatIsOwed(t *testing.T) {
 		}
 		var lines []string
 		for _, s := range Merge(in, func(string) string { return "c1" }) {
-			a := owed.Policy{}.Settle(s.Test, s.Owed)
-			lines = slices.Concat(lines, a.Unchecked, a.Gaps)
+			lines = append(lines, owed.Policy{}.Decide(owed.Evidence{Test: s.Test, Items: s.Owed}).Lines...)
 		}
 		if len(lines) != min(len(test.want), 1) || !strings.HasPrefix(cmp.Or(lines...), test.want) {
 			t.Errorf("%s: got %q, want %q", name, lines, test.want)

@@ -41,6 +41,7 @@ type Spec struct {
 	FileMisses map[string]int // by file pattern: how often steps have waited for it without a hit; 0 once a step has hit it
 	Points     point.Table    // the points that earlier trials have passed and hit
 	Proven     []string       // the actions that have succeeded; any other is tried on the healed cluster
+	Wanted     []string       `json:",omitempty"` // the only kinds of fault to draw, because they have yet to hit; nil for all
 }
 
 // A Phase is what a trial is doing.

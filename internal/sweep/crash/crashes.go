@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/crash/crashstate"
 )
 
@@ -48,7 +47,6 @@ func (s *sweep) crashes(ctx context.Context) error {
 		err = s.crashRecoveries(ctx, probes, most)
 	}
 	s.noteModels(func(crashstate.Model) bool { return true })
-	s.owed = append(s.owed, owed.Tear.Item("", s.byModel[crashstate.Torn]+s.byModel[crashstate.Subsector] > 0, "no write was torn"))
 	return err
 }
 

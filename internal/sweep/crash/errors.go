@@ -121,9 +121,9 @@ func (s *sweep) noteReactions(runs, kinds int, counts [reactions]int) {
 	}
 	s.owed = append(s.owed,
 		// Background work may shift a few operations.
-		owed.DiskError.Item("miss", 4*counts[missed] <= runs, fmt.Sprintf("%d of %d errors were for operations that fill did not repeat", counts[missed], runs)),
-		owed.DiskError.Item("stop", counts[gaveUp] <= counts[wentOn], fmt.Sprintf("fill returned %s, and acknowledged no write after them", plural.Of(counts[gaveUp], "error"))),
-		owed.DiskError.Item("hang", counts[hung] == 0, fmt.Sprintf("after %s, fill was given up when it had taken %v", plural.Of(counts[hung], "error"), afterError(s.fillTook).Round(time.Second))))
+		owed.DiskError.Item("miss", 4*counts[missed] <= runs, owed.Chance, fmt.Sprintf("%d of %d errors were for operations that fill did not repeat", counts[missed], runs)),
+		owed.DiskError.Item("stop", counts[gaveUp] <= counts[wentOn], owed.Always, fmt.Sprintf("fill returned %s, and acknowledged no write after them", plural.Of(counts[gaveUp], "error"))),
+		owed.DiskError.Item("hang", counts[hung] == 0, owed.Always, fmt.Sprintf("after %s, fill was given up when it had taken %v", plural.Of(counts[hung], "error"), afterError(s.fillTook).Round(time.Second))))
 }
 
 // inspect verifies probes for the sake of their recoveries. It does not report their failures, which need no further error or crash.

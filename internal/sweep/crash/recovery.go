@@ -34,7 +34,7 @@ func (s *sweep) recoveries(ctx context.Context, probes []*probe, n int) ([]*take
 		return nil, err
 	}
 	obstacle = cmp.Or(obstacle, again)
-	s.owed = append(s.owed, owed.Recovery.Item("", obstacle == "", "a recovery was not crashed: "+obstacle))
+	s.owed = append(s.owed, owed.Recovery.Item("", obstacle == "", owed.Always, "a recovery was not crashed: "+obstacle))
 	s.recovered += len(takes)
 	return takes, nil
 }

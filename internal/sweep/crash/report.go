@@ -197,7 +197,7 @@ func (s *sweep) reportAsGap(because *excuse.Excuse, kind *owed.Kind, condition s
 	s.t.Helper()
 	for i, g := range s.onlyExcused(because) {
 		if i == 0 {
-			s.owed = append(s.owed, kind.Unmet("", fmt.Sprintf("%s fails if %s (%s)", s.name(), condition, s.gist(g.example))))
+			s.owed = append(s.owed, kind.Unmet("", owed.Chance, fmt.Sprintf("%s fails if %s (%s)", s.name(), condition, s.gist(g.example))))
 		}
 		if i < maxGroups {
 			capture.Notef(s.t, "%s\n%s", s.headline(g), strings.TrimSpace(s.describe(g)))

@@ -124,7 +124,7 @@ func (s *sweep) watch(ctx context.Context, explore func(*sweep, context.Context)
 	capture.Notef(s.t, "explore: verified %s; %d failed%s", summary, s.groups.states, statistics)
 	s.report()
 	if s.filled.Acks > 1 && s.filled.OperationsAfterAck() == 0 {
-		s.owed = append(s.owed, owed.Ack.Unmet("", "fill acknowledges its writes only after its last file operation, so no earlier crash has anything to lose"))
+		s.owed = append(s.owed, owed.Ack.Unmet("", owed.Always, "fill acknowledges its writes only after its last file operation, so no earlier crash has anything to lose"))
 	}
 	account.Settle(s.t, s.owed...)
 	if s.groups.states == 0 && !s.t.Failed() {
@@ -180,7 +180,7 @@ func (s *sweep) testVerify(ctx context.Context) error {
 			return err
 		}
 	}
-	s.owed = append(s.owed, owed.Verify.Unmet("", s.name()+" passes although all that fill has written is gone"))
+	s.owed = append(s.owed, owed.Verify.Unmet("", owed.Always, s.name()+" passes although all that fill has written is gone"))
 	return nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/owed"
@@ -19,44 +18,31 @@ import (
 func (s *sweep) owed() owed.List {
 	dials := func(t target) bool { return t.way == tap.Refused && t.turn.Regular }
 	list := owed.List{
-		owed.Fault.Item(string(tap.Refused), slices.ContainsFunc(s.hit, dials) || !slices.ContainsFunc(s.missed, dials), "no dial could be refused: the request has not dialed again, or the nodes' system calls are not traced"),
-		owed.Worker.Item("", s.unproven == "" || s.sharing.CannotKill, "a node was not seen to recover, since others did its work, and "+s.unproven),
-	}
-	if s.sharing.CannotKill && (slices.Contains(s.Ways, tap.Kill) || s.unproven != "") {
-		list = append(list, owed.Shared.Unmet(string(tap.Kill), "no copy was killed, since that would not end and replace a shared client"))
+		owed.Fault.Item(string(tap.Refused), slices.ContainsFunc(s.hit, dials) || !slices.ContainsFunc(s.missed, dials), owed.Machine, "no dial could be refused: the request has not dialed again, or the nodes' system calls are not traced"),
+		owed.Worker.Item("", s.unproven == "" || s.sharing.CannotKill, owed.Chance, "a node was not seen to recover, since others did its work, and "+s.unproven),
 	}
 	list = append(list, s.owedTraffic(s.script.Blurred)...)
-	list = append(list, owed.ID.Item("", !s.script.LacksID(), "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"))
+	list = append(list, owed.ID.Item("", !s.script.LacksID(), owed.Always, "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"))
 	if s.missesRows { // a request that only reads is worth a sweep too
-		list = append(list, owed.Rows.Unmet("", "the request's writes for the id match no row, so no fault could lose or repeat a change"))
+		list = append(list, owed.Rows.Unmet("", owed.Always, "the request's writes for the id match no row, so no fault could lose or repeat a change"))
 	}
 	for _, t := range s.script.Turns {
-		if limit := t.Limit(slices.ContainsFunc(s.Ways, tap.Way.IsRefusal)); limit != "" && !s.leavesOut(t.Exchange) {
-			list = append(list, owed.Limit.Unmet(fmt.Sprint(s.numberOf(t)), fmt.Sprintf("exchange %d (%s) %s", s.numberOf(t), t.Label(), limit)))
-		}
 		isNodeRequest := !t.Pushed && !t.OfClient()
 		hasUnknownCommand := t.IsUnnamed() && t.Regular && isNodeRequest
 		if hasUnknownCommand && !s.leavesOut(t.Exchange) && slices.Contains(s.Ways, tap.ErrorReply) {
-			list = append(list, owed.Unnamed.Unmet("", fmt.Sprintf("the command of exchange %d (%s) is unknown, so no error was tried for it", s.numberOf(t), t.Label())))
+			list = append(list, owed.Opaque.Unmet(t.Group, owed.Machine, fmt.Sprintf("the command of exchange %d (%s) is unknown, so no error was tried for it", s.numberOf(t), t.Label())))
 		}
-		if isNodeRequest && !t.IsParsed() && !s.leavesOut(t.Exchange) && slices.ContainsFunc(s.Ways, tap.Way.IsRefusal) {
-			list = append(list, owed.Opaque.Unmet(t.Group, "no error reply was tried, because "+whyOpaque(t.Exchange)))
+		if isNodeRequest && t.IsEncrypted() && !s.leavesOut(t.Exchange) && slices.ContainsFunc(s.Ways, tap.Way.IsRefusal) {
+			list = append(list, owed.Opaque.Unmet(t.Group, owed.Machine, "no error reply was tried, because "+whyOpaque(t.Exchange)))
 		}
 	}
-	list = append(list, s.owedTakeover())
 	for _, t := range s.missed {
 		if t.way == tap.ErrorReply && t.turn.Regular && !slices.Contains(s.hit, t) {
-			list = append(list, owed.Fault.Unmet(string(t.way), fmt.Sprintf("exchange %d (%s) was never caught whole", s.numberOf(t.turn), t.turn.Label())))
+			list = append(list, owed.Fault.Unmet(string(t.way), owed.Chance, fmt.Sprintf("exchange %d (%s) was never caught whole", s.numberOf(t.turn), t.turn.Label())))
 		}
 	}
 	if t := s.unsettled; t != nil {
-		list = append(list, owed.Redelivery.Unmet("", fmt.Sprintf("exchange %d (%s) was lost, and its message was not delivered again before the check", s.numberOf(t), t.Label())))
-	}
-	if t := s.outlasted; t != nil {
-		list = append(list, owed.Retries.Unmet("", fmt.Sprintf("exchange %d (%s) was still being retried after %v", s.numberOf(t), t.Label(), s.limits.outage.Round(time.Millisecond))))
-	}
-	if e := s.script.Beyond; e != nil && !s.leavesOut(e) {
-		list = append(list, owed.Limit.Unmet("irregular", fmt.Sprintf("too many exchanges differ from run to run, so some were left out, such as %q", e.Label())))
+		list = append(list, owed.Redelivery.Unmet("", owed.Always, fmt.Sprintf("exchange %d (%s) was lost, and its message was not delivered again before the check", s.numberOf(t), t.Label())))
 	}
 	return append(list, s.owedOptions()...)
 }
@@ -69,15 +55,7 @@ func whyOpaque(e *tap.Exchange) string {
 }
 
 // owedOptions returns an item for each option of Exchanges that may have had no effect.
-func (s *sweep) owedOptions() owed.List {
-	var exchanges []*tap.Exchange
-	for _, t := range s.script.Turns {
-		exchanges = append(exchanges, t.Exchange)
-	}
-	if s.script.Beyond != nil {
-		exchanges = append(exchanges, s.script.Beyond)
-	}
-	list := s.owedExceptions(exchanges)
+func (s *sweep) owedOptions() (list owed.List) {
 	if s.OwedWays != nil {
 		list = append(list, s.OwedWays(func(way tap.Way) bool {
 			return slices.ContainsFunc(s.script.Turns, func(t *tap.Turn) bool { return t.Allows(way) && !s.leavesOut(t.Exchange) })
@@ -86,27 +64,17 @@ func (s *sweep) owedOptions() owed.List {
 	return list
 }
 
-// owedExceptions returns an item for each text of Except, which is met if it leaves out one of the exchanges.
-func (s *sweep) owedExceptions(exchanges []*tap.Exchange) (list owed.List) {
-	for _, text := range s.Except {
-		matches := slices.ContainsFunc(exchanges, func(e *tap.Exchange) bool { return e.LabelContains(text) })
-		list = append(list, owed.OptionItem("Except", text, matches, "no label of an exchange contains that text"))
-	}
-	return list
-}
-
 // owedTraffic returns what any sweep needs of the service's traffic.
 func (s *sweep) owedTraffic(blurred bool) owed.List {
 	list := owed.List{
-		owed.Server.Item("", s.unseen.Servers == "", s.unseen.Servers),
-		owed.Encrypted.Item("", !blurred, "some encrypted exchanges look like polls or pings, and were left out"),
-		owed.Transport.Item("", s.unseen.Others == nil, strings.Join(s.unseen.Others, "; ")),
+		owed.Server.Item("", s.unseen.Servers == "", owed.Always, s.unseen.Servers),
+		owed.Opaque.Item("", !blurred, owed.Machine, "some encrypted exchanges look like polls or pings, and were left out"),
 	}
 	for _, w := range s.uncommitted {
-		list = append(list, owed.Commit.Unmet(w.Group, s.Conceal(fmt.Sprintf("no write to %v was ever committed, so no other connection could see it", w))))
+		list = append(list, owed.Commit.Unmet(w.Group, owed.Always, s.Conceal(fmt.Sprintf("no write to %v was ever committed, so no other connection could see it", w))))
 	}
 	if e := s.late; e != nil {
-		list = append(list, owed.Late.Unmet("", fmt.Sprintf("%s sends %q for an id whose run has ended", s.nameOf(e.Link.From), e.Label())))
+		list = append(list, owed.Late.Unmet("", owed.Chance, fmt.Sprintf("%s sends %q for an id whose run has ended", s.nameOf(e.Link.From), e.Label())))
 	}
 	return list
 }
@@ -143,55 +111,23 @@ func (s *sweep) lackOfEvidence() error {
 func (v *interleaver) owedOrders() owed.List {
 	p := v.profile
 	blurred := slices.ContainsFunc(p.Background, (*tap.Exchange).IsEncrypted)
-	list := append(v.owedTraffic(blurred),
-		v.owedReplicas(),
-		owed.Order.Item("limit", v.beyond == 0, fmt.Sprintf("%d more orders are beyond the limit of %d", v.beyond, maxOrders)))
-	list = append(list, v.owedExceptions(slices.Concat(p.Exchanges, p.Strays))...)
+	list := v.owedTraffic(blurred)
 	for i, name := range requestNames {
-		list = append(list, owed.ID.Item(name, p.MayHaveID(i) || v.competes(), "no exchange of this request has the id, so the two requests may not compete for anything"))
+		list = append(list, owed.ID.Item(name, p.MayHaveID(i) || v.competes(), owed.Always, "no exchange of this request has the id, so the two requests may not compete for anything"))
 	}
 	list = append(list, v.owedConflict()...)
-	if i := slices.IndexFunc(p.Strays, func(e *tap.Exchange) bool { return !v.leavesOut(e) }); i >= 0 {
-		e := p.Strays[i]
-		list = append(list, owed.Stray.Unmet("", fmt.Sprintf("%s sends %q for the id while it serves no call, so that was not put in every order", v.nameOf(e.Link.From), e.Label())))
-	}
-	if e := p.Folded; e != nil {
-		list = append(list, owed.Order.Unmet("pipeline", fmt.Sprintf("%q %s", e.Label(), e.Limit(false))))
-	}
-	if e := p.Queued; e != nil && !v.leavesOut(e) {
-		list = append(list, owed.Limit.Unmet("parallel", fmt.Sprintf("%q shares its connection with a parallel call, and never overtakes that", e.Label())))
-	}
-	if step := v.unheld; step != nil {
-		list = append(list, owed.Limit.Unmet("repeats", fmt.Sprintf("%q occurs more often than in the serial orders, and only its first repeats were held", step.Label())))
-	}
 	if volley := v.cutShort; volley != nil {
-		list = append(list, owed.Together.Unmet("", fmt.Sprintf("%q and %q were released together in only %d of %d tries",
+		list = append(list, owed.Order.Unmet("together", owed.Chance, fmt.Sprintf("%q and %q were released together in only %d of %d tries",
 			volley.Writes[0].Label(), volley.Writes[1].Label(), volley.tries, pairTries)))
 	}
 	if volley := v.crowded; volley != nil {
-		list = append(list, owed.Overlap.Unmet("", fmt.Sprintf("%q and %q were released together while no CPU was idle, so the server may have run them one after the other",
+		list = append(list, owed.Order.Unmet("overlap", owed.Chance, fmt.Sprintf("%q and %q were released together while no CPU was idle, so the server may have run them one after the other",
 			volley.Writes[0].Label(), volley.Writes[1].Label())))
 	}
-	list = append(list, owed.Together.Item("limit", v.pairsBeyond == 0, fmt.Sprintf("%d more pairs of writes are beyond the limit of %d", v.pairsBeyond, maxPairs)))
 	if v.untried != nil {
-		list = append(list, owed.Order.Unmet("", fmt.Sprintf("%s could not be forced, such as one that holds %q", plural.Of(len(v.untried), "order"), v.untried[0].At.Label())))
+		list = append(list, owed.Order.Unmet("", owed.Chance, fmt.Sprintf("%s could not be forced, such as one that holds %q", plural.Of(len(v.untried), "order"), v.untried[0].At.Label())))
 	}
 	return list
-}
-
-// owedReplicas returns the item that is met if the two requests have run apart from each other.
-func (v *interleaver) owedReplicas() owed.Item {
-	switch isShared := v.sharing.Servers != nil; {
-	case isShared && len(v.Members()) == 1:
-		return owed.Shared.Unmet("", "both requests ran in one process, so fewer orders can be forced, and a race that only replicas have passes")
-	case isShared:
-		return owed.Shared.Unmet("", "the exchanges with "+strings.Join(v.sharing.Servers, " and ")+" have no known sender, so fewer orders can be forced")
-	case len(v.Members()) == 1:
-		return owed.Sender.Unmet("", "both requests go to one node, so fewer orders can be forced, and a lock in its memory passes")
-	case v.ComparesWithOne && v.waitsInMemory != nil:
-		return owed.Shared.Unmet("lock", requestNames[v.waitsInMemory.Request]+" waits for the other request without asking a server, as for a global mutex, so a race that only replicas have passes")
-	}
-	return owed.Sender.Item("", true, "")
 }
 
 // owedConflict returns the reasons to doubt that the two requests could have got in each other's way.
@@ -200,13 +136,11 @@ func (v *interleaver) owedConflict() (list owed.List) {
 		return nil
 	}
 	if !v.profile.ChangesData() {
-		list = append(list, owed.Conflict.Unmet("", "neither request changes any data for the id: each only reads, or its writes match no row"))
-	} else if !v.profile.SharesData() {
-		list = append(list, owed.Conflict.Unmet("", "neither request changes a server or a table that the other uses"))
+		list = append(list, owed.Conflict.Unmet("", owed.Always, "neither request changes any data for the id: each only reads, or its writes match no row"))
 	}
 	for _, e := range v.profile.Exchanges {
 		if e.IsEncrypted() {
-			list = append(list, owed.Opaque.Unmet(e.Group, "nothing shows that the requests use the same data, and commit it, because "+whyOpaque(e)))
+			list = append(list, owed.Opaque.Unmet(e.Group, owed.Machine, "nothing shows that the requests use the same data, and commit it, because "+whyOpaque(e)))
 		}
 	}
 	return list

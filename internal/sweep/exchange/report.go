@@ -16,7 +16,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
@@ -271,12 +270,6 @@ func (s *sweep) summary(targets int) string {
 // notes returns the last lines of a summary, for a scenario with these exchanges.
 func (s *sweep) notes(exchanges []*tap.Exchange) string {
 	var b strings.Builder
-	var leftOut owed.List
-	for _, e := range exchanges {
-		if s.leavesOut(e) {
-			leftOut = append(leftOut, owed.Exchange.Unmet(e.Label(), "it is left alone"))
-		}
-	}
 	if s.assertions.blind {
 		b.WriteString("\nnote:   the test had failed before this sweep, so a call of t.Error is not counted")
 	}
@@ -287,9 +280,6 @@ func (s *sweep) notes(exchanges []*tap.Exchange) string {
 	}
 	if s.standbys != nil {
 		fmt.Fprintf(&b, "\nnote:   other nodes stood in for %s, which cannot serve alone", strings.Join(s.standbys, " and "))
-	}
-	for _, line := range (owed.Policy{Accept: []string{owed.Exchange.Name}}).Settle("", leftOut).Accepted {
-		b.WriteString("\n" + line)
 	}
 	if s.excused != nil {
 		fmt.Fprintf(&b, "\nnote:   %s, such as: %s", excuse.Deprived.Line(len(s.excused)), excerpt.FirstLine(s.excused[0].Error()))

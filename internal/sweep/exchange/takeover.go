@@ -1,10 +1,8 @@
 package exchange
 
 import (
-	"fmt"
 	"slices"
 
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
@@ -62,17 +60,4 @@ func (r *run) isUnfinished() bool {
 func (r *run) performers(t *tap.Turn, skip func(*tap.Exchange) bool) []int {
 	rest := slices.DeleteFunc(slices.Clone(r.recording.Exchanges), func(e *tap.Exchange) bool { return e.Refused || skip(e) })
 	return r.s.script.Performers(t, &tap.Recording{Exchanges: rest})
-}
-
-func (s *sweep) owedTakeover() owed.Item {
-	unmet := func(r *run, what string) owed.Item {
-		return owed.Takeover.Unmet("", fmt.Sprintf("after %s at exchange %d (%s), %s, so a single replica might lose it", r.way, s.numberOf(r.turn), r.label(), what))
-	}
-	if r := s.takeovers.relieved; r != nil {
-		return unmet(r, "another worker did the job of "+s.nameOf(r.caught.Link.From))
-	}
-	if r := s.takeovers.unfinished; r != nil && s.unseen.CheckHasWorker {
-		return unmet(r, "the worker of the copy for checks may have done the job")
-	}
-	return owed.Takeover.Item("", true, "")
 }

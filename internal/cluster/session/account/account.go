@@ -1,4 +1,4 @@
-// Package account tells a test what it has not covered. It acts on what package owed decides.
+// Package account passes, fails or skips a test for its evidence. It acts on what package owed decides.
 package account
 
 import (
@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/finding"
@@ -17,52 +18,63 @@ import (
 	"github.com/distkit/dist/internal/sys/inputs"
 )
 
-// Settle accounts for the items of a workload, a sweep or a lease that has ended. Pass the met items too.
+func init() { scope.NotCovered = leaselog.ReportAlone } // until a session begins
+
+// Settle accounts for the items of a workload, a sweep or a lease that has ended. Pass the met items too. It always returns: a test
+// is skipped only at its end, since the rest of it may still fail.
 //
-// In a trial it only adds them to the trial's result, since another trial may meet them, and so it may be called at any time
-// and repeatedly. In an ordinary test it calls [Report].
+// In a trial it only adds the items to the trial's result, since another trial may meet them, and so it may be called at any time
+// and repeatedly.
 func Settle(t testing.TB, items ...owed.Item) {
 	t.Helper()
 	if s := scope.Of(t); s.Isolated {
 		s.Tally.Owe(items...)
 		return
 	}
-	Report(t, owed.List(items).OutsideSearch())
+	Act(t, t.Name(), Decide(owed.Evidence{Test: t.Name(), Failed: t.Failed(), Items: items}))
 }
 
-// Report prints the gaps of a test, with or without -v, and fails the test for an unmet item that is required or, under
-// DIST_STRICT, for a gap. A test that has already failed only logs its gaps: the failure may be why it has missed the rest.
-func Report(t testing.TB, l owed.List) {
-	t.Helper()
-	a := settle(t.Name(), l)
-	failures := a.Unchecked
-	if a.GapsFail {
-		failures = append(failures, "dist: "+owed.StrictFailure)
+// Decide applies the configured policy.
+func Decide(e owed.Evidence) owed.Verdict {
+	if len(e.Items.Unmet()) == 0 { // no policy matters
+		return owed.Policy{}.Decide(e)
 	}
-	for _, line := range a.Accepted {
+	c, err := config.Load(scope.ConfigDir)
+	if err != nil {
+		return owed.Verdict{Outcome: owed.Fail, Lines: []string{"not checked: cannot tell which gaps are allowed: " + err.Error()}}
+	}
+	return owed.PolicyOf(c).Decide(e)
+}
+
+// Act logs the verdict on a test, and fails t or has it skipped at its end. If t has already failed, it only logs the verdict. test
+// is the name of t, or of the test that t is a part of.
+func Act(t testing.TB, test string, v owed.Verdict) {
+	t.Helper()
+	for _, line := range v.Notes {
 		capture.Notef(t, "%s", line)
 	}
-	for _, line := range a.Gaps {
-		if failures != nil {
-			capture.Notef(t, "%s", line)
-		} else {
-			Show(t, line)
-		}
+	if v.Lines == nil {
+		return
 	}
-	if failures != nil && !t.Failed() {
-		capture.Errorf(t, "%v", finding.New(finding.Unknown, "not checked").Text(strings.Join(failures, "\n")))
+	scope.NotCovered(test, v.Lines)
+	if v.Outcome == owed.Fail && !t.Failed() {
+		capture.Errorf(t, "%v", finding.New(finding.Unknown, "not checked").Text(strings.Join(v.Lines, "\n")))
+		return
+	}
+	for _, line := range v.Lines {
+		Show(t, line)
+	}
+	if v.Outcome == owed.Skip {
+		inputs.Uncache() // the next run may have the evidence
+		SkipAtEnd(t)
 	}
 }
 
-// Show logs a line that qualifies a pass, and prints it too if the log would stay hidden.
+// Show logs a line about a test that may not fail, and prints it too if the log would stay hidden.
 func Show(t testing.TB, line string) {
 	t.Helper()
 	capture.Notef(t, "%s", line)
-	// Ginkgo hides the log of a spec that passes, even with -v.
-	_, embedsT := t.(interface {
-		Run(string, func(*testing.T)) bool
-	})
-	shown := t.Failed() || (testing.Verbose() && (scope.IsStandard(t) || embedsT))
+	shown := t.Failed() || testing.Verbose() && isOfTesting(t) // Ginkgo hides the log of a spec that passes, even with -v
 	if !shown {
 		fmt.Fprintln(os.Stderr, line)
 	}
@@ -78,31 +90,12 @@ func Relay(gaps map[string][]string, failed bool) {
 	}
 }
 
-// ReportAfterTests is [Report] for gaps that show only when all tests have run. It reports whether they fail the run.
-func ReportAfterTests(test string, gaps ...owed.Item) (fails bool) {
-	a := settle(test, gaps)
-	for _, line := range a.Gaps {
-		fmt.Fprintln(os.Stderr, line)
+// SettleAfterTests is [Settle] for items that show only when all tests have run. It reports whether they fail the run.
+func SettleAfterTests(test string, items ...owed.Item) (fails bool) {
+	v := Decide(owed.Evidence{Test: test, Items: items})
+	if v.Lines != nil {
+		scope.NotCovered(test, v.Lines)
+		fmt.Fprintln(os.Stderr, strings.Join(v.Lines, "\n"))
 	}
-	if a.GapsFail {
-		fmt.Fprintln(os.Stderr, "dist:", owed.StrictFailure)
-	}
-	return a.GapsFail
-}
-
-// settle applies the configured policy, and passes the gaps on to the report and to distkit test.
-func settle(test string, l owed.List) (a owed.Account) {
-	if len(l.Unmet()) == 0 {
-		return a
-	}
-	c, err := config.Load(scope.ConfigDir)
-	if err != nil {
-		return owed.Account{Unchecked: []string{"not checked: cannot tell which gaps are allowed: " + err.Error()}}
-	}
-	a = owed.PolicyOf(c).Settle(test, l)
-	if a.Gaps != nil {
-		scope.NotCovered(test, a.Gaps)
-		inputs.Uncache() // a cached pass would have none
-	}
-	return a
+	return v.Outcome == owed.Fail
 }

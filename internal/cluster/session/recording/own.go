@@ -44,7 +44,7 @@ func EndOwn(s *scope.Scope, keep bool, files string) (dir string) {
 	if r.keep.Store(keep); keep {
 		// Only now is the verdict known: the release of the lease, or a cleanup after it, may have changed it.
 		r.recordSaid("", capture.Trial(s, r.events))
-		r.NotCovered(s.Name, r.policy.Settle(s.Name, s.Tally.Counts().Owed.OutsideSearch()).Gaps)
+		r.NotCovered(s.Name, r.policy.Decide(owed.Evidence{Test: s.Name, Items: s.Tally.Counts().Owed.OfFailedRun()}).Lines)
 		if r.open(); files != "" {
 			r.store.CopyDir(filepath.Base(files), files) // an error must not change the verdict
 		}

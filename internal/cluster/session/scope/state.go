@@ -30,3 +30,22 @@ func field(t testing.TB, name string) (value, known bool) {
 	}
 	return false, false
 }
+
+// Subtests returns the names of all subtests that the test binary has begun, given any of its tests, which may be nil. No test may be
+// running. ok is false in a Go whose package testing keeps them elsewhere.
+func Subtests(t *testing.T) (names []string, ok bool) {
+	v := reflect.ValueOf(t)
+	for _, name := range []string{"tstate", "match", "subNames"} {
+		if v.Kind() != reflect.Pointer || v.IsNil() {
+			return nil, false
+		}
+		v = v.Elem().FieldByName(name)
+	}
+	if v.Kind() != reflect.Map {
+		return nil, false
+	}
+	for _, key := range v.MapKeys() {
+		names = append(names, key.String())
+	}
+	return names, true
+}

@@ -69,10 +69,9 @@ type Fallback int
 
 // The fallbacks.
 const (
-	Fail       Fallback = iota
-	RunAndList          // on real processes
-	RunWithGap          // likewise
-	SkipWithGap
+	Fail Fallback = iota
+	Run           // on real processes
+	Skip
 )
 
 // Fallback returns the fallback of a test that has a word.
@@ -81,14 +80,12 @@ func (m Mode) Fallback(w Word) Fallback {
 	case m == On, m == Twice:
 		return Fail
 	case w == Only:
-		return SkipWithGap
-	case w == Simulate:
-		return RunWithGap
+		return Skip
 	}
-	return RunAndList
+	return Run
 }
 
-// Listing returns the line for a test whose fallback is RunAndList.
+// Listing returns the line for a test whose fallback is Run.
 func Listing(test, reason string) string {
 	return "dist: " + test + " is not simulated, and runs on real processes: " + reason
 }

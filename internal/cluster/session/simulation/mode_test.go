@@ -4,8 +4,8 @@ import "testing"
 
 func TestFallback(t *testing.T) {
 	for mode, want := range map[Mode][3]Fallback{
-		All:      {NoWord: RunAndList, Simulate: RunWithGap, Only: SkipWithGap},
-		AllTwice: {NoWord: RunAndList, Simulate: RunWithGap, Only: SkipWithGap},
+		All:      {NoWord: Run, Simulate: Run, Only: Skip},
+		AllTwice: {NoWord: Run, Simulate: Run, Only: Skip},
 		On:       {Fail, Fail, Fail},
 		Twice:    {Fail, Fail, Fail},
 	} {

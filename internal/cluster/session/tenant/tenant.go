@@ -27,11 +27,20 @@ type Tenant struct {
 	// are then those of a later run, and would only push the result off the screen.
 	FailedInSweep atomic.Bool
 
+	// Probed says that the test has ended, and dist has added faults of its own to see whether the test's could have hit.
+	Probed bool
+
 	uses sync.Map // of *Use, by the node's name
 }
 
 // Current is the tenant of a scope. It is set in each scope that has a lease.
 var Current scope.Key[*Tenant]
+
+// MaySkip reports whether the user has allowed the test to be skipped for something that the machine lacks.
+func (h *Tenant) MaySkip() bool {
+	policy, _ := h.Request.Config.Unavailable()
+	return h.Request.Requirement.Optional || policy == "skip"
+}
 
 // Admits returns an error if a second Require by the same test cannot use the test's existing cluster.
 func (h *Tenant) Admits(o requirement.Requirement) error {

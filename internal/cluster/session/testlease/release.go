@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/inert"
@@ -52,6 +53,10 @@ func (h *Held) release() {
 			t.Logf("dist: %s", inert.Text(remedy))
 		}
 	}
+	var items owed.List
+	if !failed && !t.Skipped() {
+		items = session.OwedHits(ctx, h.Tenant)
+	}
 	for _, m := range session.Current.Release(ctx, h.Tenant, failed, t.Failed) {
 		fmt.Fprintln(&evidence, m.Body)
 		failed = failed || m.Fails
@@ -70,11 +75,11 @@ func (h *Held) release() {
 		}
 	}
 
-	switch items := session.Owed(h.Tenant); {
-	case t.Skipped():
-	case scope.IsForeign(t) && !failed:
+	switch {
+	case failed:
+	case scope.IsForeign(t):
 		defer account.Settle(t, items...) // last, as above
-	case !scope.IsForeign(t):
+	default:
 		account.Settle(t, items...)
 	}
 
@@ -82,7 +87,7 @@ func (h *Held) release() {
 	outcome := events.Passed
 	if failed {
 		outcome = events.Failed
-	} else if t.Skipped() {
+	} else if t.Skipped() || account.WillSkip(t) {
 		outcome = events.Skipped
 	}
 	if kept := session.Current.Finish(h.Tenant, outcome, failed && !t.Failed()); kept && (failed || !isQuiet(t)) {

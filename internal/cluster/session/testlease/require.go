@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine/process"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/session"
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/deadlock"
 	"github.com/distkit/dist/internal/cluster/session/scope"
@@ -80,6 +81,8 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	h := &Held{Tenant: leased, t: t, request: r, parallel: scope.IsParallel(t)}
 	held.Store(h)
 	holder.Set(r.Scope, h)
+
+	account.Open(t)
 
 	// Tie the lease to the test. Nodes may write to t.TempDir until they exit, so its removal,
 	// which the first call registers, has to be registered before the release.

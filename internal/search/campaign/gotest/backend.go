@@ -13,7 +13,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/directive/needs"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/harness"
@@ -42,18 +41,21 @@ func (s subject) wantsSimulation() bool {
 }
 
 // chooseBackend begins the campaign of a search: in a simulation if the test asks for one and can have it.
-func (s subject) chooseBackend(trials harness.Test, plans corpus.Corpus) (*run, fallback, error) {
+func (s subject) chooseBackend(trials harness.Test, plans corpus.Corpus) (*run, error) {
 	real := campaign.Backend{Run: trials.Run, Parallel: s.settings.parallel, Adaptive: s.settings.adaptive, Overloaded: load.Overloaded}
 	if !s.wantsSimulation() || s.isSwitchedOff() {
-		return s.newRun(real, plans), fallback{}, nil
+		return s.newRun(real, plans), nil
 	}
 	r, err := s.simulateSearch(real, plans)
 	if err != nil {
-		f, err := s.fallBack(err)
-		return s.newRun(real, plans), f, err
+		listing, err := s.fallBack(err)
+		if err == nil {
+			s.list(listing)
+		}
+		return s.newRun(real, plans), err
 	}
 	theSession.Report.Simulated(s.t.Name(), leaselog.Report{})
-	return r, fallback{}, nil
+	return r, nil
 }
 
 func (s subject) simulateSearch(real campaign.Backend, plans corpus.Corpus) (*run, error) {
@@ -70,7 +72,7 @@ func (s subject) simulateSearch(real campaign.Backend, plans corpus.Corpus) (*ru
 
 // mayGiveUp reports whether the test is simulated only because all are.
 func (s subject) mayGiveUp() bool {
-	return s.settings.simulate.Fallback(s.word) == simulation.RunAndList
+	return s.word == simulation.NoWord && s.settings.simulate.Fallback(s.word) == simulation.Run
 }
 
 // probe runs the first seed. The error is for a test that may give up, and needs something that the simulation lacks.
@@ -108,39 +110,26 @@ func (s subject) skipUnsimulated(reason string) {
 	s.t.Skip("dist: " + inert.Text(reason))
 }
 
-// A fallback says why a test runs on real processes although it was to be simulated. It is zero for any other test.
-type fallback struct {
-	gaps    owed.List // if its directive has asked for simulation
-	listing string    // if it was only to be simulated because all were
-}
-
-// fallBack acts on the error of a simulation that could not begin. It returns nil if the test is to run on real processes.
-func (s subject) fallBack(err error) (f fallback, _ error) {
+// fallBack acts on the error of a simulation that could not begin. If the test is to run on real processes, it returns the line that
+// says so.
+func (s subject) fallBack(err error) (listing string, _ error) {
 	if !errors.As(err, new(sim.Unavailable)) {
-		return f, err
+		return "", err
 	}
 	switch mode := s.settings.simulate; mode.Fallback(s.word) {
 	case simulation.Fail:
-		return f, fmt.Errorf("%s=%s, but %w", simulation.Env, mode, err)
-	case simulation.SkipWithGap:
-		account.Report(s.t, owed.List{owed.Simulation.Unmet("", "it was skipped: "+err.Error())})
+		return "", fmt.Errorf("%s=%s, but %w", simulation.Env, mode, err)
+	case simulation.Skip:
 		s.skipUnsimulated(err.Error())
-	case simulation.RunWithGap:
-		f.gaps = owed.List{owed.Simulation.Unmet("", "it ran on real processes: "+err.Error())}
-	case simulation.RunAndList:
-		f.listing = simulation.Listing(s.t.Name(), inert.Line(err.Error()))
 	}
-	return f, nil
+	return simulation.Listing(s.t.Name(), inert.Line(err.Error())), nil
 }
 
-// report reports the fallback, together with the test's other gaps.
-func (f fallback) report(t testing.TB, others owed.List) {
-	t.Helper()
-	if f.listing != "" {
-		account.Show(t, f.listing)
-		scope.NotCovered(t.Name(), []string{f.listing})
-	}
-	account.Report(t, others.With(f.gaps...))
+// list shows a line of fallBack, and passes it on to distkit test.
+func (s subject) list(listing string) {
+	s.t.Helper()
+	account.Show(s.t, listing)
+	scope.NotCovered(s.t.Name(), []string{listing})
 }
 
 // buildSimulator builds the simulation of the test.

@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/prebuilt"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -106,14 +107,14 @@ func (s subject) beginOrdinary(needs requirement.Requirement) (r *run, first tri
 
 // runsOnReal acts on the error of beginOrdinary.
 func (s subject) runsOnReal(err error) bool {
-	f, err := s.fallBack(err)
+	listing, err := s.fallBack(err)
 	if err != nil {
 		s.t.Errorf("dist: %v", err)
 		return false
 	}
 	s.t.Cleanup(func() {
 		if _, isSearch := searched.Load(s.id.Top); !isSearch { // which has a fallback of its own
-			f.report(s.t, nil)
+			s.list(listing)
 		}
 	})
 	return true
@@ -130,6 +131,11 @@ func (r *run) runSeeds(t *testing.T) {
 			return
 		}
 	}
+	if err := fakedIn(result); err != nil && r.word != simulation.Only { // the seeds have passed, and real processes have the last word
+		r.list(simulation.Listing(t.Name(), inert.Line(err.Error())))
+		r.playReal(ctx, t)
+		return
+	}
 	if result.Failure != nil {
 		play(t, result.Failure.Trial)
 	} else if result.Shown != nil && result.Verdict != judge.Unusable {
@@ -143,9 +149,17 @@ func (r *run) runSeeds(t *testing.T) {
 		}
 		t.SkipNow()
 	}
-	if result.Failure == nil {
-		account.Report(r.t, result.Tally.Items())
+	account.Act(r.t, t.Name(), result.Account)
+}
+
+// fakedIn returns an error if a test has passed, but has asked for something that a simulation fakes.
+func fakedIn(r campaign.Result) error {
+	for _, o := range r.Passes {
+		if faked := o.Simulation.Faked; r.Verdict == judge.Passed && faked != nil {
+			return errors.New("a simulation fakes " + faked[0])
+		}
 	}
+	return nil
 }
 
 // playReal runs the test on real processes, after a later seed has met a limit. That needs another process, since t may be parallel

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"testing"
 
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/scope"
@@ -31,12 +33,36 @@ func reportOrphans() (fails bool) {
 		if o.testIsGone {
 			fmt.Fprintf(os.Stderr, "explore: no test replays the plans in %s, because the package has no %s: move them to the directory of the renamed test, or delete them\n", o.dir, o.test)
 			fails = fails || whole
-		} else if whole && testflag.Value("short") == "" {
-			gap := owed.Plan.Unmet("", "the plans in "+o.dir+" were not replayed: their test was skipped or not built, or its subtest was renamed")
-			fails = account.ReportAfterTests(o.test, gap) || fails
+		} else if whole && testflag.Value("short") == "" && subtestsRun.lacks(o.dir) { // otherwise the plans are skipped with their test
+			gap := owed.Plan.Unmet("", owed.Always, "no subtest replays the plans in "+o.dir+", as after a rename")
+			fails = account.SettleAfterTests(o.test, gap) || fails
 		}
 	}
 	return fails
+}
+
+// subtestsRun knows the subtests that have run, once some test has called explore.Run.
+var subtestsRun roll
+
+// A roll reads the names of subtests from package testing, which has no API for that.
+type roll struct{ any atomic.Pointer[testing.T] }
+
+func (r *roll) watch(t testing.TB) {
+	if t, ok := t.(*testing.T); ok {
+		r.any.Store(t)
+	}
+}
+
+// lacks reports whether a directory of plans belongs to no subtest, although its parent has run others that search. Call it after the
+// tests.
+func (r *roll) lacks(dir string) bool {
+	hasSibling := false
+	for other := range replayed.Range {
+		hasSibling = hasSibling || path.Dir(other.(string)) == path.Dir(dir)
+	}
+	isTop := path.Dir(dir) == filepath.ToSlash(corpus.Root)
+	names, ok := scope.Subtests(r.any.Load())
+	return ok && hasSibling && !isTop && !slices.ContainsFunc(names, func(name string) bool { return filepath.ToSlash(corpus.Dir(name)) == dir })
 }
 
 // An orphan is a directory of plans that was not replayed.

@@ -57,6 +57,6 @@ func (s subject) prebuild(trials harness.Test, plans corpus.Corpus) error {
 	if _, err := builder.BuildAll(t.Context(), r); err != nil {
 		return clustererr.Diagnose(clustererr.Of(err, diagnostics.Failure{Phase: diagnostics.PhasePrepare, Op: "build programs for the pods"}))
 	}
-	_, _, err = s.chooseBackend(trials, plans) // which builds the simulation
+	_, err = s.chooseBackend(trials, plans) // which builds the simulation
 	return err
 }

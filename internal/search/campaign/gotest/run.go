@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/campaign/output"
 	"github.com/distkit/dist/internal/search/corpus"
+	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/rerun"
 )
@@ -43,7 +44,7 @@ func (s subject) newRun(b campaign.Backend, plans corpus.Corpus) *run {
 		Print: func(text string) { r.live(r.current, text) },
 	}
 	r.campaign = campaign.New(campaign.Test{
-		Ordinary: s.ordinary, Corpus: plans,
+		Name: s.t.Name(), Policy: s.settings.policy, IsShard: os.Getenv(shard.EnvShard) != "", Ordinary: s.ordinary, Corpus: plans,
 		Seed: r.seed, For: s.settings.search, Shrink: s.settings.shrink, Keep: s.settings.keep, Verbose: testing.Verbose(),
 		WantsSimulation: s.wantsSimulation(), SkipBy: s.settings.skipBy,
 		Observe: r.observe, Interruptible: untilInterrupt,

@@ -48,11 +48,11 @@ func Search(t testing.TB, at string, body func(*harness.Trial)) {
 	unused.Failures.Use()
 	s.useVariables()
 	searched.Store(s.id.Top, true)
+	subtestsRun.watch(t)
 	if s.settings.search > 0 {
 		inputs.Uncache() // a search runs new trials each time, even with the same seed
 	}
 	if interrupted.Load() {
-		account.Report(t, owed.List{shard.Skipped("Ctrl-C has ended an earlier one")})
 		t.Skip("explore: interrupted")
 	}
 	call := shard.Call{Name: t.Name(), At: at}
@@ -63,11 +63,11 @@ func Search(t testing.TB, at string, body func(*harness.Trial)) {
 		}
 		t.Skip("explore: only listed")
 	}
-	r, fallback, err := s.chooseBackend(trials, plans)
+	r, err := s.chooseBackend(trials, plans)
 	if err != nil {
 		t.Fatalf("explore.Run: %v", err)
 	}
-	r.runSubtests(plans, fallback)
+	r.runSubtests(plans)
 }
 
 // prepareSearch also runs in each simulated trial, so it must do the same there for a search and for its replay.
@@ -94,10 +94,10 @@ func Trials(t testing.TB, body func(*harness.Trial)) harness.Test {
 }
 
 // runSubtests runs the campaign: a subtest for each saved plan, and then one for the search.
-func (r *run) runSubtests(saved corpus.Corpus, fallback fallback) {
+func (r *run) runSubtests(saved corpus.Corpus) {
 	t := r.t
 	t.Helper()
-	r.shard.open(r, fallback.gaps)
+	r.shard.open(r)
 	parts := subtests{t: t}
 	for _, p := range r.loadPlans(saved) {
 		parts.run(p.Name(), func(t testing.TB) { t.Helper(); r.replay(t, p) })
@@ -112,7 +112,6 @@ func (r *run) runSubtests(saved corpus.Corpus, fallback fallback) {
 	}
 	r.shard.finish()
 	parts.finish()
-	fallback.report(t, r.campaign.Gaps().Optional()) // each subtest has judged its required items
 
 	// Tools such as gotestsum rerun only the subtests that failed, and a new search may pass. So also fail the subtest
 	// that will replay each new plan.
@@ -179,6 +178,10 @@ func (r *run) conclude(ctx context.Context, t testing.TB, result campaign.Result
 	t.Helper()
 	r.report(t, result)
 	r.debug(ctx, t, result)
+	if result.Account.Outcome == owed.Skip {
+		account.SkipAtEnd(r.t) // whatever its other subtests do
+	}
+	account.Act(t, r.t.Name(), result.Account)
 	if result.SkipCause != "" {
 		scope.Skipped(t.Name(), result.SkipCause)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/search/vary"
@@ -39,8 +40,8 @@ type settings struct {
 	skipBy       string        // the setting that skips plans that the machine cannot execute; "" if such plans fail
 	keep         bool          // keep the artifacts of the single trial, even if it passes
 	shrink       time.Duration // see campaign.Test
-	strict       bool          // gaps fail the test
-	debug        bool          // DIST_DEBUG is set
+	policy       owed.Policy
+	debug        bool // DIST_DEBUG is set
 	simulate     simulation.Mode
 }
 
@@ -84,7 +85,7 @@ func readSettings() (settings, error) {
 	s.debug, errs[6] = session.IsDebugged()
 	s.keep = s.search == 0 && c != nil && c.Artifacts.Keep == "always"
 	if c != nil {
-		s.artifacts, s.strict = c.Artifacts, c.Strict
+		s.artifacts, s.policy = c.Artifacts, owed.PolicyOf(c)
 		s.instrumented = len(c.Instrument) > 0
 		for _, p := range c.Programs {
 			s.instrumented = s.instrumented || len(p.Instrument) > 0

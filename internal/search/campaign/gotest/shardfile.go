@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/artifacts"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/sys/goflags"
@@ -24,7 +23,6 @@ type shardFile struct {
 	store  artifacts.Store
 	result shard.Result
 
-	gaps     owed.List // besides those of the campaign
 	cutShort bool
 
 	began, written time.Time
@@ -50,7 +48,7 @@ var fingerprint = sync.OnceValue(func() string {
 })
 
 // open writes the initial result. It does nothing if the campaign runs only one trial, or if artifacts are never kept.
-func (s *shardFile) open(r *run, gaps owed.List) {
+func (s *shardFile) open(r *run) {
 	if r.settings.search == 0 || r.settings.artifacts.Keep == "never" {
 		return
 	}
@@ -59,7 +57,7 @@ func (s *shardFile) open(r *run, gaps owed.List) {
 	} else {
 		s.store.Of(base, "search-"+r.t.Name())
 	}
-	s.run, s.gaps, s.began = r, gaps, time.Now()
+	s.run, s.began = r, time.Now()
 	s.result = shard.Result{
 		ID: rand.Text(), Package: packagePath(), Test: r.t.Name(), Code: fingerprint(),
 	}
@@ -102,7 +100,6 @@ func (s *shardFile) write() {
 	}
 	s.written, s.result.Elapsed = time.Now(), time.Since(s.began)
 	s.run.campaign.Record(&s.result)
-	s.result.Totals.Owed = s.result.Totals.Owed.With(s.gaps...)
 	dir, err := s.store.Dir()
 	if err == nil {
 		err = s.result.Write(dir)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/facts"
@@ -28,6 +29,8 @@ func (p *Printer) Result(r campaign.Result) (short, details string) {
 		text, details = p.failure(r.Failure)
 	case r.Fails():
 		text = p.inconclusive(r)
+	case r.Account.Outcome == owed.Fail, r.Tally.With(judge.Passed) == 0 && r.Earlier == 0: // this is no pass, and the account says why
+		text.Headline = p.coverage(r)
 	default:
 		text, details = p.pass(r), p.coverage(r)
 	}

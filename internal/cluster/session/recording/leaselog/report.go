@@ -6,7 +6,9 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -109,6 +111,28 @@ type Writer struct {
 	events *os.File // nil if nobody watches
 }
 
+// ReportAlone leaves a report with the gaps of one test, in a binary that needs no cluster and so has called no Open.
+func ReportAlone(test string, gaps []string) {
+	dir := os.Getenv(EnvReport)
+	if dir == "" {
+		return
+	}
+	r := Writer{r: Report{Ended: true, Gaps: map[string][]string{test: gaps}}}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		r.r.Package = strings.TrimSuffix(info.Path, ".test")
+	}
+	r.create(dir)
+}
+
+// create writes the report to a new file. An error must not fail the tests.
+func (r *Writer) create(dir string) {
+	if f, err := os.CreateTemp(dir, "report-"); err == nil {
+		f.Close()
+		r.name = f.Name()
+		r.write()
+	}
+}
+
 // Open leaves a first report at once, so that a binary that crashes can be
 // told from one that was never run.
 func Open(plans []requirement.Plan) *Writer {
@@ -121,11 +145,7 @@ func Open(plans []requirement.Plan) *Writer {
 	if len(plans) > 0 {
 		r.r.Package = plans[0].Package
 	}
-	if f, err := os.CreateTemp(dir, "report-"); err == nil {
-		f.Close()
-		r.name = f.Name()
-		r.write()
-	}
+	r.create(dir)
 	// Not made here: that it is there says that somebody reads it.
 	if f, err := os.OpenFile(filepath.Join(dir, EventsFile), os.O_WRONLY|os.O_APPEND, 0); err == nil {
 		r.events = f

@@ -6,7 +6,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-func TestOwedHits(t *testing.T) {
+func TestInVain(t *testing.T) {
 	type hits map[string]int64
 	for _, test := range []struct {
 		hits hits
@@ -24,7 +24,7 @@ func TestOwedHits(t *testing.T) {
 		for kind, n := range test.hits {
 			applied = append(applied, fault.Applied{Op: fault.Op{Kind: kind}, Hits: n})
 		}
-		if gaps := owedHits(applied).Unmet(); (len(gaps) > 0) != test.gap {
+		if gaps := inVain(applied); (len(gaps) > 0) != test.gap {
 			t.Errorf("%+v: got %v", test, gaps)
 		}
 	}
