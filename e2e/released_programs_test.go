@@ -36,6 +36,10 @@ func TestReleasedPrograms(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	archive := txtar.Parse([]byte(readReleased(t, latest+"programs.txtar")))
+	// The order service dials the preset redis by its address, which no longer lets a client in. This is the changelog's remedy.
+	archive.Files = append(archive.Files, txtar.File{
+		Name: "guide/orders/distributed.toml", Data: []byte("[program.redis]\nlike = 'redis'\nargs = ['--requirepass', '']\n"),
+	})
 	dir := writeUserModule(t, archive)
 	inModule := func(r *e2e.Run) *e2e.Run {
 		r.Cmd.Dir = dir

@@ -110,6 +110,7 @@ func TestRedis(t *testing.T) {
 		t.Cleanup(func() { client.Close() })
 		return client
 	}
+	wantRefusal(t, func(url string) error { return dial(url).Ping(t.Context()).Err() })
 	expect.Durable(t, dist.Require(t), (*dist.Node).PowerOff,
 		func(ctx context.Context, url string) error { return dial(url).Incr(ctx, "notes").Err() },
 		func(ctx context.Context, url string) (int, error) { return dial(url).Get(ctx, "notes").Int() })

@@ -32,8 +32,12 @@ type service struct {
 type config struct{ Driver, URL, Redis string }
 
 func connect(c config) (*service, error) {
+	cache, err := redis.ParseURL(c.Redis)
+	if err != nil {
+		return nil, err
+	}
 	db, err := sql.Open(c.Driver, c.URL)
-	return &service{db, redis.NewClient(&redis.Options{Addr: c.Redis}), c.Driver == "pgx"}, err
+	return &service{db, redis.NewClient(cache), c.Driver == "pgx"}, err
 }
 
 func (s *service) Close() {

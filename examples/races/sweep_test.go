@@ -72,7 +72,7 @@ func newSuite(t *testing.T, driver string) suite {
 		t.Skip("takes minutes: pass -args -sweep")
 	}
 	c := dist.Require(t)
-	servers := config{driver, c.Group("db").URL(), c.Group("redis").Addrs("client")[0]}
+	servers := config{driver, c.Group("db").URL(), c.Group("redis").URL()}
 	s, err := connect(servers)
 	if err != nil {
 		t.Fatal(err)

@@ -19,15 +19,18 @@ import (
 //dist:nodes=1 program=redis
 func TestCharge(t *testing.T) {
 	t.Parallel()
-	dbURL, redisAddr := testServers(t)
+	dbURL, redisURL := testServers(t)
 	pay := new(provider)
 	payServer := httptest.NewServer(pay)
 	defer payServer.Close()
 
 	api := explore.InProcess(t, func(ctx context.Context, via func(string) string) (*API, error) {
+		cache, err := redis.ParseURL(via(redisURL))
+		if err != nil {
+			return nil, err
+		}
 		db, err := pgxpool.New(ctx, via(dbURL))
-		cache := redis.NewClient(&redis.Options{Addr: via(redisAddr)})
-		return &API{DB: db, Cache: cache, Provider: via(payServer.URL), Fixed: !*bug}, err
+		return &API{DB: db, Cache: redis.NewClient(cache), Provider: via(payServer.URL), Fixed: !*bug}, err
 	})
 	place := func(ctx context.Context, a *API, id string) error { return a.place(ctx, id) }
 	chargedOnce := func(ctx context.Context, a *API, id string, calls []error) error {
@@ -39,9 +42,9 @@ func TestCharge(t *testing.T) {
 	api.Exchanges(t, place, chargedOnce)
 }
 
-func testServers(t *testing.T) (dbURL, redisAddr string) {
+func testServers(t *testing.T) (dbURL, redisURL string) {
 	t.Helper()
 	c := dist.Require(t)
 	migrate(t, c.Group("postgres").URL())
-	return c.Group("postgres").URL(), c.Group("redis").Addrs("client")[0]
+	return c.Group("postgres").URL(), c.Group("redis").URL()
 }

@@ -27,8 +27,11 @@ func serveAPI(ctx context.Context, fixed bool) error {
 	if err != nil {
 		return err
 	}
-	cache := redis.NewClient(&redis.Options{Addr: self.Group("redis").Addrs("client")[0]})
-	api := &API{DB: db, Cache: cache, Provider: self.Group("pay").URL(), Fixed: fixed}
+	cache, err := redis.ParseURL(self.Group("redis").URL())
+	if err != nil {
+		return err
+	}
+	api := &API{DB: db, Cache: redis.NewClient(cache), Provider: self.Group("pay").URL(), Fixed: fixed}
 	ln, err := self.Listen("http")
 	if err != nil {
 		return err
