@@ -14,7 +14,12 @@ import (
 func assess(f *Failure, code Code, log *logTail) blame.Assessment {
 	b := assignBlame(f, code, log)
 	unexplained := f.Exit != nil && slices.Contains(plainExits, code) && !lacksSupport(f.Exit, log)
-	return blame.Assessment{Blame: b, Origin: findOrigin(f, code, log), Broken: b == blame.Crash || b == blame.Build || unexplained}
+	return blame.Assessment{Blame: b, Origin: findOrigin(f, code, log), Broken: b == blame.Crash || b == blame.Build || unexplained || outgrew(f, code, log)}
+}
+
+// outgrew reports whether a node was killed for exceeding its own memory limit, which no other machine would have spared it.
+func outgrew(f *Failure, code Code, log *logTail) bool {
+	return (code == NodeOutOfMemory || code == NodePodGone) && overOwnLimit(f, log)
 }
 
 // plainExits are the codes of an exit whose log names no error of the operating system.

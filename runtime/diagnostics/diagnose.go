@@ -81,7 +81,7 @@ func Diagnose(f Failure) *Diagnosis {
 		d.Signature = log.signature(f.Exit)
 	}
 	// A lucky retry would hide a crash. But a port or a limit may have been freed before it was measured.
-	if suspected, _ := machineCause(&f, r.code, log); blame.Of(d) == blame.Crash && !suspected {
+	if suspected, _ := machineCause(&f, r.code, log); blame.Of(d) == blame.Crash && !suspected || outgrew(&f, r.code, log) {
 		d.Retry, d.RetryAfter = false, 0
 	}
 	lines := slices.Clip(f.Log)

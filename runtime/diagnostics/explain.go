@@ -62,6 +62,9 @@ func (r *row) response() string {
 	if r.reduce {
 		parts = append(parts, "tries fewer nodes, if `min=N` in the test's directive allows that")
 	}
+	if r.code == NodeHandshakeTimeout || r.code == NodeHung || r.code == ProgramUnhealthy {
+		return "fails, unless the machine was overloaded; in that case it " + strings.Join(parts, "; then ")
+	}
 	return cmp.Or(strings.Join(append(parts, "fails"), "; then "), "fails")
 }
 

@@ -40,7 +40,8 @@
 //
 // A start that failed is tried again if its diagnosis says that the cause can pass, as
 // often as retries in [fallback] says. The pauses double, vary by a half, and are no
-// shorter than the diagnosis asks for. If the last try fails, too, there are three cases:
+// shorter than the diagnosis asks for. A node that times out has no fallback unless the machine
+// was measurably overloaded. If the last try fails, too, there are three cases:
 //
 //   - The test gets the nodes that did start, if they are enough for its min and reduce in
 //     [fallback] is on.

@@ -108,6 +108,8 @@ func (r *Request) failed(ctx context.Context, d Decision, err error, tried []Try
 		why.Reason = "other tests were holding the cluster or the machine"
 	}
 	switch skip, because := skips(r.Requirement, r.Config); {
+	case skip && isHang(err):
+		instead = append(instead, "not skipped, because nothing shows that the machine was overloaded")
 	case skip && isBroken(err):
 		instead = append(instead, "not skipped, because the code under test is broken")
 	case skip && code.Skippable() && !r.containerFailed(code):

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,11 +12,35 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/clustererr"
 	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // An attempt is one try at a lease of size nodes. It returns how many failed.
 type attempt func(ctx context.Context, r Request, d Decision, size int) (l *Lease, failed int, err error)
+
+// measured makes the attempt, and returns a hang if a node has timed out although the machine has not starved it.
+func (try attempt) measured(ctx context.Context, r Request, d Decision, size int) (*Lease, int, error) {
+	begin := time.Now()
+	watch := load.Follow(r.timeout(), func() ([]int, bool) { return nil, !isAway(r.Config) }) // it finds local nodes by itself
+	defer watch.Stop()
+	l, failed, err := try(ctx, r, d, size)
+	if err != nil && slices.Contains(timeouts, whatIs(err).Code) && watch.Judge(min(time.Since(begin), r.timeout())) != load.Starved {
+		err = hang{err}
+	}
+	return l, failed, err
+}
+
+// timeouts are the codes of a node that runs, but does not answer.
+var timeouts = []diagnostics.Code{diagnostics.NodeHandshakeTimeout, diagnostics.NodeHung, diagnostics.ProgramNotReady, diagnostics.ProgramUnhealthy}
+
+// A hang is a timeout of a start with no evidence against the machine. It may be a deadlock that only some starts have, so no
+// fallback may hide it.
+type hang struct{ error }
+
+func (h hang) Unwrap() error { return h.error }
+
+func isHang(err error) bool { return errors.As(err, new(hang)) }
 
 // A Try is a start that failed and was tried again.
 type Try struct {
@@ -37,12 +62,12 @@ func build(ctx context.Context, r Request, d Decision, try attempt) (l *Lease, t
 	size, decision := d.Nodes, d
 	for {
 		var failed int
-		l, failed, err = try(ctx, r, decision, size)
+		l, failed, err = try.measured(ctx, r, decision, size)
 		if err == nil {
 			return l, tried, nil
 		}
 		why := whatIs(err)
-		if ctx.Err() != nil || len(tried) >= r.Config.Fallback.Retries || !why.Retry {
+		if ctx.Err() != nil || len(tried) >= r.Config.Fallback.Retries || !why.Retry || isHang(err) {
 			// The nodes that did start may be enough, if the test says so.
 			least := r.Requirement.Min
 			if r.Requirement.Groups != nil {
@@ -75,10 +100,10 @@ func whatIs(err error) *diagnostics.Diagnosis {
 	return diagnostics.Diagnose(clustererr.Of(err, diagnostics.Failure{}))
 }
 
-// isBroken reports whether a start has failed because the system under test exits, crashes or does not compile.
+// isBroken reports whether a start has failed because the system under test exits, crashes, hangs or does not compile.
 // It measures the machine, which may be the cause of a crash.
 func isBroken(err error) bool {
-	return blame.IsBroken(whatIs(err)) && blame.IsBroken(clustererr.Diagnose(clustererr.Of(err, diagnostics.Failure{})))
+	return isHang(err) || blame.IsBroken(whatIs(err)) && blame.IsBroken(clustererr.Diagnose(clustererr.Of(err, diagnostics.Failure{})))
 }
 
 func joinPauses(tried []Try) string {

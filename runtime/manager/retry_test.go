@@ -11,6 +11,8 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -23,6 +25,9 @@ func TestBuild(t *testing.T) {
 	passes := failure(diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: 7}, Log: []string{"listen tcp :80: bind: address already in use"}})
 	stays := failure(diagnostics.Failure{Phase: diagnostics.PhasePrepare, Path: "/d", Err: syscall.ENOSPC})
 	crash := failure(diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: -1, Signal: "segmentation fault"}})
+	outgrown := failure(diagnostics.Failure{
+		Phase: diagnostics.PhaseHandshake, Exit: &diagnostics.Exit{Code: 137, Cause: diagnostics.CauseOOM}, Log: []string{blame.OverLimit},
+	})
 	type outcome struct {
 		err    error
 		failed int
@@ -41,6 +46,7 @@ func TestBuild(t *testing.T) {
 		{name: "a cause that cannot", tries: []outcome{{stays, 4}}, sizes: []int{4}, code: diagnostics.DirFull},
 		{name: "a crash has no fallback", min: 2, tries: []outcome{{crash, 1}}, sizes: []int{4}, code: diagnostics.NodeSignal},
 		{name: "nor has an exit that does not point to the machine", min: 2, tries: []outcome{{exits, 1}}, sizes: []int{4}, code: diagnostics.NodeExitEarly},
+		{name: "nor has a container that exceeds its own memory limit", min: 2, tries: []outcome{{outgrown, 1}}, sizes: []int{4}, code: diagnostics.NodeOutOfMemory},
 		{name: "too often", tries: slices.Repeat([]outcome{{passes, 1}}, 9), sizes: []int{4, 4, 4}, code: diagnostics.AddrInUse, tried: 2},
 		{name: "never", set: func(c *config.Config) { c.Fallback.Retries = 0 }, tries: []outcome{{passes, 1}}, sizes: []int{4}, code: diagnostics.AddrInUse},
 		{name: "first one cause, then another", tries: []outcome{{passes, 1}, {stays, 1}}, sizes: []int{4, 4}, code: diagnostics.DirFull, tried: 1},
@@ -84,6 +90,40 @@ func TestBuild(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A node that times out in one start of several may have a deadlock, so only an overloaded machine excuses it.
+func TestTimeoutNeedsOverload(t *testing.T) {
+	defer func(before load.State) { load.Assumed = before }(load.Assumed)
+	for _, code := range timeouts {
+		timeout := diagnostics.Diagnose(diagnostics.Failure{Code: code, Phase: diagnostics.PhaseHandshake, Err: context.DeadlineExceeded})
+		timeout.RetryAfter = 0
+		for state, excused := range map[load.State]bool{load.Starved: true, load.Calm: false, load.Unmeasured: false} {
+			load.Assumed = state
+			for name, test := range map[string]struct {
+				requirement.Requirement
+				retries int
+			}{
+				"retry":    {retries: 1},
+				"min":      {Requirement: requirement.Requirement{Min: 1}},
+				"optional": {Requirement: requirement.Requirement{Optional: true}},
+			} {
+				r := Request{Config: config.Default(), Requirement: test.Requirement}
+				r.Config.Fallback.Retries, r.Config.Fallback.Backoff = test.retries, time.Millisecond
+				starts := 0
+				_, _, err := build(t.Context(), r, Decision{Nodes: 2}, func(context.Context, Request, Decision, int) (*Lease, int, error) {
+					if starts++; starts == 1 {
+						return nil, 1, timeout
+					}
+					return new(Lease), 0, nil
+				})
+				got := err == nil || r.failed(t.Context(), Decision{}, err, nil, time.Now()).Skip()
+				if want := excused && (name != "retry" || timeout.Retry); got != want {
+					t.Errorf("%s with %s and the load %d: excused is %v, want %v", code, name, state, got, want)
+				}
+			}
+		}
 	}
 }
 
