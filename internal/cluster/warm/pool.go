@@ -144,11 +144,12 @@ func (p *Pool) publish(taker *quota.Grant) {
 	}
 }
 
-// prune discards the processes that have died, or that have another environment. p.mu is held.
+// prune discards the processes that have died, or that have another environment. It keeps the broken ones, so that a test gets
+// their error: to replace them would be a retry that hides a crash. p.mu is held.
 func (p *Pool) prune(env []string) {
 	want := Fingerprint(env)
 	stale := func(proc *Process) bool {
-		if proc.env == want && !proc.dead() {
+		if proc.env == want && (!proc.dead() || proc.broken()) {
 			return false
 		}
 		p.discard(proc)
@@ -195,8 +196,8 @@ func (p *Pool) Clean() int {
 	return len(p.clean)
 }
 
-// Take returns n processes with the current environment. It prefers used processes if used is true, then ready processes, then
-// starting processes, and starts new ones for the rest. grant is the quota of their cluster, or nil.
+// Take returns n processes with the current environment. It takes broken processes first, then used processes if used is true,
+// then ready processes, then starting processes, and starts new ones for the rest. grant is the quota of their cluster, or nil.
 func (p *Pool) Take(n int, used bool, timeout time.Duration, grant *quota.Grant) (taken []*Process) {
 	env := p.env()
 	p.mu.Lock()
@@ -211,6 +212,7 @@ func (p *Pool) Take(n int, used bool, timeout time.Duration, grant *quota.Grant)
 			return true
 		})
 	}
+	takeFrom(&p.fresh, (*Process).broken)
 	takeFrom(&p.clean, func(*Process) bool { return used })
 	takeFrom(&p.fresh, (*Process).Ready)
 	takeFrom(&p.fresh, func(*Process) bool { return true })

@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine/process"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/wire"
+	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -121,6 +122,19 @@ func (p *Process) Took() time.Duration {
 
 // dead reports whether the process has failed, has exited, or is about to.
 func (p *Process) dead() bool { return closed(p.ready) && (p.err != nil || !engine.IsFit(p.node)) }
+
+// broken reports whether the process has exited during its start, and nothing points to the machine or to a kill from outside.
+func (p *Process) broken() bool {
+	if !closed(p.ready) {
+		return false
+	}
+	e, ok := errors.AsType[*engine.Error](p.err)
+	if !ok || e.Exit == nil {
+		return false
+	}
+	d := diagnostics.Diagnose(e.Failure)
+	return blame.IsBroken(d) && (e.Exit.Signal == "" || blame.Of(d) == blame.Crash)
+}
 
 // Assign makes the process a node, and returns when it is ready. spawned is called as soon as it
 // exists, and h answers its requests from then on.
