@@ -54,7 +54,8 @@ func (s *Store) CopyLog(name, log string) (string, error) {
 
 // CopyDir adds the regular files of a directory to the run, and returns the name
 // of the copy; "" if there are none. What would be too much is left out, and is an
-// error besides; so is what cannot be read. Names are changed as the package's documentation says.
+// error besides; so is what cannot be read. Names are changed as the package's documentation says,
+// and known secrets are overwritten.
 func (s *Store) CopyDir(name, dir string) (_ string, err error) {
 	base, err := s.Dir()
 	if err != nil {
@@ -126,13 +127,7 @@ func copyFile(to string, r io.Reader, most int64) (int64, error) {
 	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
 		return 0, err
 	}
-	w, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return 0, err
-	}
-	n, err := io.Copy(w, io.LimitReader(r, most))
-	if e := w.Close(); err == nil {
-		err = e
-	}
-	return n, err
+	data, err := io.ReadAll(io.LimitReader(r, most))
+	secret.Overwrite(data) // a server's configuration file may have its password
+	return int64(len(data)), cmp.Or(os.WriteFile(to, data, 0o600), err)
 }

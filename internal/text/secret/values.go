@@ -91,6 +91,21 @@ func Known() []string {
 	return current()
 }
 
+// Overwrite replaces each byte of the [Known] values in data with an asterisk. It is for files of any format, in which lengths and
+// offsets have to stay as they are.
+func Overwrite(data []byte) {
+	var spans []span // found first, since values may overlap
+	text := string(data)
+	for _, v := range Known() {
+		for at := range indexes(text, v) {
+			spans = append(spans, span{at, at + len(v)})
+		}
+	}
+	for _, s := range spans {
+		copy(data[s.from:s.to], strings.Repeat("*", s.to-s.from))
+	}
+}
+
 func current() []string {
 	if list := known.Load(); list != nil {
 		return *list
