@@ -25,6 +25,7 @@ import (
 	"github.com/distkit/dist/internal/config/preset"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/inputs"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/workdir"
@@ -220,6 +221,9 @@ func (s *Session) configuration(programs []string) (*config.Config, error) {
 	if s.configFor != print {
 		s.config, s.configErr = config.Load(s.configDir, config.Expect(s.plans.ConfigFile()), config.Presets(s.presets...))
 		s.configFor = print
+		if s.configErr == nil && os.Getenv("DIST_CONFIG") != "" && !simulated.On {
+			inputs.Touch(s.config.File) // to read a file outside the module is not enough for Go's test cache
+		}
 	}
 	return s.config, s.configErr
 }
