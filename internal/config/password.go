@@ -2,6 +2,7 @@ package config
 
 import (
 	"crypto/rand"
+	"slices"
 	"sync"
 
 	"github.com/distkit/dist/internal/text/secret"
@@ -15,3 +16,11 @@ var password = sync.OnceValue(func() string {
 	secret.Add(p)
 	return p
 })
+
+// LearnSecrets has the secrets in the program's variables and arguments masked from now on.
+func (p *Program) LearnSecrets() {
+	for name, value := range p.Env {
+		secret.Learn(name + "=" + value)
+	}
+	secret.LearnArguments(slices.Concat(p.Command, p.Args)...)
+}

@@ -79,10 +79,7 @@ func learnSecrets(r Request) {
 		secret.LearnArguments(g.Args...)
 	}
 	for _, p := range r.Config.Programs { // a node may be restarted as any of them
-		for name, value := range p.Env {
-			secret.Learn(name + "=" + value)
-		}
-		secret.LearnArguments(slices.Concat(p.Command, p.Args)...)
+		p.LearnSecrets()
 	}
 }
 

@@ -15,13 +15,14 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/remote"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 const logsHelp = `usage: go tool distkit logs [-f] [-n N] [-json] [cluster] [node]
 
 Prints the logs of the nodes of a cluster that is up. Each line begins with the
 node's name. Name the cluster by its id or by its program. If only one cluster is
-up, you can omit the name.
+up, you can omit the name. Passwords and tokens are masked.
 
   -f       follow the logs until the cluster stops
   -n N     begin with the last N lines of each node; -1, the default, is all
@@ -57,18 +58,21 @@ func setupLogs(flags *flag.FlagSet) action {
 		}
 		var logs []*nodeLog
 		width := 0
+		secret.Add(c.Secrets...)
 		for _, n := range nodes {
+			secret.Learn("=" + n.URL)
 			logs = append(logs, &nodeLog{cluster: c.ID, node: n.Name, file: n.Log})
 			width = max(width, len(n.Name))
 		}
 		out := bufio.NewWriter(s.out)
 		print := func(l *nodeLog, line []byte) {
+			text := secret.Mask(string(line))
 			if *asJSON {
-				b, _ := json.Marshal(logLine{l.cluster, l.node, string(line)}) // strings: cannot fail
+				b, _ := json.Marshal(logLine{l.cluster, l.node, text}) // strings: cannot fail
 				out.Write(append(b, '\n'))
 				return
 			}
-			fmt.Fprintf(out, "%-*s | %s\n", width, l.node, line)
+			fmt.Fprintf(out, "%-*s | %s\n", width, l.node, text)
 		}
 		for _, l := range logs {
 			if err := l.begin(*last, *follow, print); err != nil {

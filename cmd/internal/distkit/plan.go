@@ -1,6 +1,7 @@
 package distkit
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"flag"
@@ -17,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/generator"
 	buildprogress "github.com/distkit/dist/internal/text/progress"
+	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/runtime/manager"
 )
 
@@ -132,8 +134,18 @@ func showConfig(asJSON bool, s streams) error {
 	if err != nil {
 		return err
 	}
+	for _, p := range cfg.Programs {
+		p.LearnSecrets()
+	}
 	if asJSON {
-		return printJSON(s.out, cfg)
+		var b bytes.Buffer
+		if err := printJSON(&b, cfg); err != nil {
+			return err
+		}
+		if _, err := s.out.Write(secret.MaskFields(b.Bytes(), "value")); err != nil {
+			return fmt.Errorf("print the configuration: %w", err)
+		}
+		return nil
 	}
 	for _, w := range cfg.Warnings {
 		fmt.Fprintf(s.err, "distkit plan: %s\n", w)
@@ -149,7 +161,7 @@ func showConfig(asJSON bool, s streams) error {
 		if isUnsetList(k) {
 			k.Value = "(not set)"
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%s\n", k.Key, k.Value, k.Source)
+		fmt.Fprintf(tw, "%s\t%s\t%s\n", k.Key, secret.Mask(k.Value), k.Source)
 	}
 	if err := tw.Flush(); err != nil {
 		return fmt.Errorf("print the configuration: %w", err)

@@ -19,6 +19,7 @@ type Info struct {
 	Started time.Time  `json:"started"`
 	Leases  []Holder   `json:"leases"`
 	Waiting []string   `json:"waiting,omitempty"` // the queued requests, in order
+	Secrets []string   `json:"-" cbor:"secrets"`  // what its owner masks, so that others can mask its logs; see secret.Known
 	Over    int        `json:"-" cbor:"over"`     // by how many nodes it exceeds the machine's quota
 }
 

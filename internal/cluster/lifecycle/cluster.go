@@ -26,6 +26,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/witness"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // A Spec describes a cluster to be created.
@@ -60,6 +61,12 @@ type Cluster struct {
 // New creates and places a cluster, but starts no node. The caller must Remove it.
 func New(ctx context.Context, s Spec) (*Cluster, error) {
 	r := s.Request
+	secret.Learn(r.Env...) // the request may come from another process
+	for _, g := range r.Groups {
+		if g.Program != nil {
+			g.Program.LearnSecrets()
+		}
+	}
 	var reserved []*warm.Process
 	if n := r.Warm(); n > 0 { // take them first: they keep starting while the cluster is placed
 		reserved = s.Warm.Take(n, r.Binary.Used, binaryGroup(r).Start, s.Grant)
@@ -275,7 +282,7 @@ func (c *Cluster) Damaged() bool { return c.damaged.Load() }
 
 // Describe returns the cluster's programs and nodes as they are now.
 func (c *Cluster) Describe() lease.Info {
-	info := lease.Info{ID: c.spec.ID, Program: c.spec.Request.Programs(), Build: lease.BuildID(c.spec.Built)}
+	info := lease.Info{ID: c.spec.ID, Program: c.spec.Request.Programs(), Build: lease.BuildID(c.spec.Built), Secrets: secret.Known()}
 	for _, x := range c.spec.Built {
 		if x != nil {
 			info.Inputs = append(info.Inputs, x.Inputs...)

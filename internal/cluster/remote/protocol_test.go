@@ -40,7 +40,7 @@ var protocols = map[int]string{
 	16: "fc82eb63cd16de74", // inputs, and ready.server_name
 	17: "c8602a816a392766", // path, install, url, in_turn and ready.mongodb
 	18: "daa9867f718759f6", // the environment of an offer
-	19: "55adaa3fb1823039", // noticed problems, recovered panics in every lease, and pass_env as a plain list
+	19: "fdeb2144dc2cd7ca", // noticed problems, recovered panics in every lease, pass_env as a plain list, and secrets to mask
 }
 
 func TestProtocol(t *testing.T) {
