@@ -138,7 +138,7 @@ func TestFallbacks(t *testing.T) {
 		status int
 		want   []string
 	}{
-		// Spares that are dead before they are asked for are replaced without a
+		// Spares that have found their port in use are replaced without a
 		// word: more have to fail than there are.
 		{"tried again", "first:4", "", []string{"-test.run=TestThree", "-test.v"}, 0, []string{
 			`(?s)cluster \S+: started .*a start failed: .*\[DIST-ADDR-IN-USE\], retried after \d+ms.*PASS: TestThree`}},
