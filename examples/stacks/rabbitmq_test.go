@@ -79,6 +79,9 @@ func TestRabbitMQ(t *testing.T) {
 //dist:nodes=1 program=rabbitmq
 func TestRabbitMQIsDurable(t *testing.T) {
 	c := dist.Require(t)
+	if conn, err := amqp.Dial("amqp://guest:guest@" + c.Node(0).Addr("client")); !errors.Is(err, amqp.ErrCredentials) {
+		t.Errorf("log in with RabbitMQ's default password: got %v, %v, want a refusal", conn, err)
+	}
 	openQueue(t, c.URL())
 	c.Node(0).Stop(t.Context()) // RabbitMQ does not sync the name of a new quorum queue, but the preset does at a start
 	c.Node(0).Restart(t.Context())

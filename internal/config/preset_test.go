@@ -65,7 +65,9 @@ nodes = [{ client = "a:1" }]
 func TestPresetsHavePasswords(t *testing.T) {
 	addr := map[string]string{"client": "127.0.0.1:1"}
 	view := config.View{Nodes: []config.NodeView{{Name: "node-1", Dir: t.TempDir(), Listen: addr, Addr: addr}}}
-	for name, variable := range map[string]string{"postgres": "PGPASSWORD", "mariadb": "MYSQL_PWD", "redis": "REDISCLI_AUTH", "nats": "NATS_PASSWORD"} {
+	for name, variable := range map[string]string{
+		"postgres": "PGPASSWORD", "mariadb": "MYSQL_PWD", "redis": "REDISCLI_AUTH", "nats": "NATS_PASSWORD", "rabbitmq": "RABBITMQ_DEFAULT_PASS",
+	} {
 		x, err := loadWithPresets(t, "[program.db]\nlike = '"+name+"'\nenv = { TZ = 'UTC' }").Programs["db"].Expand(view)
 		if err != nil {
 			t.Fatal(err)
