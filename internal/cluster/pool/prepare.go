@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/lifecycle"
+	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -135,6 +136,8 @@ func (p *preparation) reuse(ctx context.Context, c *lifecycle.Cluster) (replace 
 	switch {
 	case err == nil, ctx.Err() != nil, s.occupant.hung.Load(), p.hasCompany():
 		return false, err
+	case p.startsOver() && isProgramsFault(err): // it was a start like the first, so a new cluster would be a retry without evidence
+		return false, err
 	case hasCode(err, diagnostics.ProgramReset):
 		// If the nodes are healthy the command is at fault, and a new cluster would only hide that.
 		probing, cancel := context.WithTimeout(limited, recoveryTimeout)
@@ -149,6 +152,12 @@ func (p *preparation) reuse(ctx context.Context, c *lifecycle.Cluster) (replace 
 // blockedByData reports whether a node failed to become ready on old data. It may succeed on an empty directory.
 func (p *preparation) blockedByData(err error) bool {
 	return hasCode(err, diagnostics.ProgramNotReady) && !p.startsOver()
+}
+
+// isProgramsFault reports whether a node has not become ready, or has exited with nothing that points to the machine.
+func isProgramsFault(err error) bool {
+	e, ok := errors.AsType[*engine.Error](err)
+	return ok && (e.Code == diagnostics.ProgramNotReady || blame.IsBroken(diagnostics.Diagnose(e.Failure)))
 }
 
 func hasCode(err error, code diagnostics.Code) bool {
