@@ -59,7 +59,7 @@ func TestGuide(t *testing.T) {
 			s := &session{t: t, dir: filepath.Join(home, "src"), replace: strings.NewReplacer(
 				"/path/to/dist", root, "go mod tidy", tidy,
 				"DIST_EXPLORE=2m ", "DIST_EXPLORE=2m DIST_EXPLORE_SHRINK=3s DIST_SEED=1 ",
-				"DIST_EXPLORE=10s ", "DIST_EXPLORE=1s DIST_STRICT=0 DIST_SEED=1 ", // too short to close its gaps
+				"DIST_EXPLORE=10s ", "DIST_EXPLORE=1s DIST_SEED=1 ",
 			)}
 			s.env = append(os.Environ(), "HOME="+home, "XDG_CACHE_HOME=", "TMPDIR="+home, "CI=", "GITHUB_ACTIONS=")
 			s.env = append(append(s.env, script.Offline...), caches...)

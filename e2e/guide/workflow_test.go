@@ -75,7 +75,7 @@ func TestWorkflow(t *testing.T) {
 			t.Errorf("no step with -race has reported the gap %q of real processes", gap)
 		}
 	}
-	if strings.Contains(race, "[simulation") {
+	if strings.Contains(race, "is not simulated") {
 		t.Error("the step with -race has tried to simulate")
 	}
 }

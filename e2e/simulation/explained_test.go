@@ -101,7 +101,7 @@ func TestLeaseOfHours(t *testing.T) {
 		t.Errorf("the clients have not rested:\n%s", out)
 	}
 	p.run("TestLongLease", "DIST_SIMULATE=off", 0, `not covered: .*no outage has outlasted the lease of 20h`)
-	p.run("TestLongLease", "WAY=clocks DIST_SEED=1", 0, `not covered: .*no outage has outlasted`)
+	p.run("TestLongLease", "WAY=clocks DIST_SEED=1", 1, `not checked: .*no outage has outlasted`)
 	p.run("TestLongLease", seed+" WAY=expire", 1, `the lease has expired`)
 	p.run("TestLongLease", "DIST_SIMULATE=off", 0, `not covered: .*take too long for real processes`, `!the saved plan fails`)
 }

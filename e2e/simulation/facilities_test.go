@@ -29,14 +29,15 @@ func TestManyGoroutinesAreCheap(t *testing.T) {
 func TestFakedFacilitiesAreNamed(t *testing.T) {
 	p := newProject(t, searches)
 	const asker = `asked for by the test at facilities_test.go:\d+`
+	const onReal = `runs on real processes: a simulation fakes .*`
 	for way, want := range map[string][]string{
-		"allocations": {`not covered: TestFacility: the count of allocations: .*` + asker, `!memory statistics`},
-		"benchmark":   {`\[faked:the results of benchmarks\]`},
-		"measures":    {`faked:memory statistics`, `faked:the metrics`, `faked:profiles`, `faked:finalizers`, `faked:the clearing of weak`, `faked:CPU time`},
-		"computes":    {`faked:the time that computing takes`},
-		"collects":    {`faked:garbage collection`},
-		"library":     {`!not covered`},
-		"procs":       {`!not covered`},
+		"allocations": {onReal + `the count of allocations, ` + asker, `!memory statistics`},
+		"benchmark":   {onReal + `the results of benchmarks`},
+		"measures":    {onReal, `memory statistics`, `the metrics`, `profiles`, `finalizers`, `the clearing of weak`, `CPU time`},
+		"computes":    {onReal + `the time that computing takes`},
+		"collects":    {onReal + `garbage collection`},
+		"library":     {`!real processes`},
+		"procs":       {`!real processes`},
 	} {
 		p.run("TestFacility", "DIST_SEED=1 DIST_STRICT=1 WAY="+way, 0, want...)
 	}

@@ -54,6 +54,7 @@ func (p project) command(pattern, env string) *exec.Cmd {
 	cmd.Dir, cmd.Env = p.dir, slices.Concat(os.Environ(), []string{
 		"DIST_CONFIG=" + filepath.Join(p.binary.Dir(), "distributed.toml"), "DIST_ARTIFACTS_DIR=" + filepath.Join(p.dir, "artifacts"),
 		"DIST_SIMULATE=", "DIST_SEED=", "DIST_EXPLORE=", "DIST_STRICT=", "REAL_DIR=" + p.dir,
+		"DIST_ACCEPT_GAPS=faultless", // many searches test only the simulation itself
 	}, strings.Fields(env))
 	return cmd
 }

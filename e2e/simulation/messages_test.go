@@ -47,21 +47,19 @@ func TestEventOfAWatchIsLate(t *testing.T) {
 	}
 }
 
-func TestRenamedMessageIsAGap(t *testing.T) {
+func TestRenamedMessageFailsItsPlan(t *testing.T) {
 	p := newProject(t, searches)
 	all := []faultplan.Target{faultplan.All}
 	p.give("TestLateInstall",
 		faultplan.Step{Kind: fault.Pause, Nodes: all},
 		faultplan.Step{Kind: fault.LostMessage, Nodes: all, Args: fault.Args{Message: "POST /heart from ctl to store"}})
-	p.run("TestLateInstall/given", "DIST_STRICT=1", 1, `not covered: .*step 2.*nearest message was "POST /heartbeat from ctl to store"`)
+	p.run("TestLateInstall/given", "", 1, `not checked: .*step 2.*nearest message was "POST /heartbeat from ctl to store"`)
 }
 
-func TestSearchWithoutMessageFaultsIsAGap(t *testing.T) {
+func TestNamedFaultOfMessagesGetsATrial(t *testing.T) {
 	p := newProject(t, searches)
-	const oneTrial, gap = "FIXED=1 DIST_SEED=1 DIST_EXPLORE=1ns DIST_EXPLORE_PARALLEL=1 ", `not covered: [^\n]*late-message, lost-message[^\n]*: never tried`
-	p.run("TestLateInstall", oneTrial+`DIST_STRICT=1 DIST_ACCEPT_GAPS=["disk","hit"]`, 0, gap)
-	p.run("TestLateInstall", oneTrial+`DIST_STRICT=all DIST_ACCEPT_GAPS=["disk","hit"]`, 1, gap, `allows no gaps`)
-	p.run("TestLateInstall", oneTrial+"DIST_SIMULATE=off", 0, gap)
+	p.run("TestLateInstall", "FIXED=1 DIST_SEED=1", 0, `--- PASS: TestLateInstall `, ` 1 trial, `, `!hits:.*-message`)
+	p.run("TestLateInstall", "FIXED=1 DIST_SEED=1 ONLY=reset,late-message", 0, `--- PASS: TestLateInstall `, `hits: late-message \d+, reset`)
 }
 
 func TestOnlyLeavesMessagesAlone(t *testing.T) {

@@ -37,14 +37,12 @@ func TestOrdinaryTestsThatPass(t *testing.T) {
 	p.run("TestAnHour", "DIST_SEED=7", 0, `1 trial in`, `DIST_SEED=7: 1h0m\S+ of virtual time`)
 	p.run("TestAnHour", "DIST_SIMULATE=off DIST_STRICT=1", 0, `--- SKIP`, `!not covered`)
 	p.run("TestWay", "WAY=skip", 0, `--- SKIP`, `not today`)
-	p.run("TestWay", "WAY=skip-later", 0, `5 trials \(4 skipped\)`, `not covered: .*most of them skipped`)
+	p.run("TestWay", "WAY=skip-later", 0, `5 trials \(4 skipped\)`, `--- PASS`)
 	p.run("TestSubtests/mistyped", "", 0, `--- SKIP`, `\ntesting: warning: no tests to run\n`)
 	p.run("TestSubtests/mistyped|TestAnHour", "", 0, `!\ntesting: warning`)
 	p.run("TestWay", "WAY=search", 0, `--- PASS: TestWay/search`, `5 trials`)
 	p.run("TestBesideBubble", "DIST_SIMULATE=twice DIST_STRICT=1", 0, `5 trials`)
-	p.run("TestWay", "WAY=gap", 0, `not covered: TestWay: .*\[idle\]`)
-	p.run("TestWay", "WAY=advisory-gap DIST_STRICT=1", 0, `not covered: TestWay: .*\[option:Lasting\]`)
-	p.run("TestWay", "WAY=advisory-gap DIST_STRICT=all", 1, `\[option:Lasting\]`, `allows no gaps`, `replay: DIST_SEED=1 DIST_STRICT=all `)
+	p.run("TestWay", "WAY=gap DIST_ACCEPT_GAPS=idle", 0, `accepted gap: TestWay: .*\[idle\]`, `--- PASS`)
 }
 
 func TestCountTriesNewSeeds(t *testing.T) {
@@ -77,7 +75,7 @@ func TestOrdinaryTestsThatFail(t *testing.T) {
 	for way, want := range map[string][]string{
 		"yield":    {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all .*DIST_SEED=\d+ DIST_SEED_SHRUNK=`, `report: `, `!/simulation/artifacts`},
 		"date":     {`failed 0 of 3 times\s+the two modes differ`, `the simulated date is`},
-		"gap":      {`allows no gaps`, `replay: DIST_SEED=1 DIST_STRICT=1 `, `!real processes`},
+		"gap":      {`not checked: .*\[idle\]`, `replay: DIST_SEED=1 DIST_STRICT=1 `, `!real processes`},
 		"panic":    {`panic: in the test`, `on real processes it failed 3 of 3 times`},
 		"exit":     {`ended with exit status 0 during TestWay`},
 		"hang":     {`the test hangs.* within \dh.*\s+it is at ordinary_test.go:\d+`, `simulation.tick sleeps at`, `report: `},
@@ -103,10 +101,10 @@ func TestBootstrapThatTakesATestForASearch(t *testing.T) {
 	cmd := p.command("TestFormerSearch", "DIST_STRICT=1")
 	cmd.Dir = searches.Dir() // which has the directive
 	out, err := cmd.CombinedOutput()
-	if err == nil {
-		t.Error("the test has passed")
+	if err != nil {
+		t.Error(err)
 	}
-	wantText(t, out, `not covered: TestFormerSearch: .*run go generate`)
+	wantText(t, out, `TestFormerSearch is not simulated, and runs on real processes: .*run go generate`)
 }
 
 func TestTimeoutShowsTheLineOfOrdinaryTest(t *testing.T) {

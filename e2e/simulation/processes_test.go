@@ -75,12 +75,10 @@ func TestFallback(t *testing.T) {
 	p := newProject(t, searches)
 	p.run("TestCommand", "DIST_SIMULATE=on", 1, `DIST_SIMULATE=on, but program shell cannot be simulated, because it is a command`)
 	const withInit = `DIST_PROGRAM_SERVER_INIT=[["true"]]`
-	p.run("TestOwnProcess", withInit, 0, `not covered: .*it ran on real processes: program server .* has init commands`)
-	p.run("TestOwnProcess", withInit+" DIST_STRICT=1", 1, `it ran on real processes`)
-	p.run("TestEitherMode", withInit, 0, `--- PASS`, `not covered: .*it ran on real processes`)
-	p.run("TestEitherMode", withInit+" DIST_STRICT=1", 1, `allows no gaps`)
-	p.run("TestNeverReal", withInit, 0, `--- SKIP`, `not covered: .*it was skipped`, `!started`)
-	p.run("TestNeverReal", withInit+" DIST_STRICT=1", 1, `allows no gaps`, `!started`)
+	const strict = withInit + " DIST_STRICT=all"
+	p.run("TestOwnProcess", strict, 0, `runs on real processes: program server .* has init commands`)
+	p.run("TestEitherMode", strict, 0, `--- PASS`, `runs on real processes`)
+	p.run("TestNeverReal", strict, 0, `--- SKIP`, `the test has simulate=only, but`, `!started`)
 }
 
 func TestNoFallbackForAFailedBuild(t *testing.T) {

@@ -29,7 +29,7 @@ func TestStuckGoroutinesAreReported(t *testing.T) {
 			p.run(test, env+" WAY=leak", 0, `!deadlocked`,
 				`leaked`+on+`: simulation.askWithTimeout.func1 waits to send on a channel at stuck_test.go:\d+ \(2 goroutines, started at`,
 				`leaked`+on+`: simulation.drain\S+ waits to receive`)
-			p.run(test, env+" DIST_ACCEPT_GAPS=faked WAY=idle", 0, `!leaked`, `!deadlocked`)
+			p.run(test, env+" WAY=idle", 0, `!leaked`, `!deadlocked`)
 		}
 	}
 }

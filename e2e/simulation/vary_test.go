@@ -96,7 +96,7 @@ func TestMainModuleIsInstrumented(t *testing.T) {
 	p.run("TestDefaultSites", search+"DIST_EXPLORE_SHRINK=1ns", 1, `a stale term`, `preempt`)
 	const replay = "TestDefaultSites/^[0-9a-f]+$"
 	p.run(replay, "", 1, `the saved plan fails, after 1 try`)
-	p.run(replay, "DIST_SIMULATE=off DIST_STRICT=1", 0, `SKIP`, `outside a simulation the node is not instrumented`, `!not covered`)
+	p.run(replay, "DIST_SIMULATE=off DIST_STRICT=1", 0, `SKIP`, `outside a simulation the node is not instrumented`)
 	p.run(replay, "DIST_CLUSTER_INSTRUMENT=[]", 1, `has no instrumented code`, `!a stale term`)
 }
 
@@ -104,10 +104,9 @@ func TestDefaultSitesAreDroppedIfTheyDoNotBuild(t *testing.T) {
 	newProject(t, searches).run("TestWithoutSites", "DIST_STRICT=1", 0, `5 trials.*simulated`, `!preempt`)
 }
 
-func TestPassOfAFragilePlanIsAGap(t *testing.T) {
+func TestFragilePlanGetsMoreSchedules(t *testing.T) {
 	p := newProject(t, searches)
-	const gap = `not covered: .*its pass proves little.*\[schedule:plan\]`
-	for repeats, want := range map[string]string{"0 of 50": gap, "20 of 50": "!" + gap} {
+	for repeats, want := range map[string]string{"0 of 50": "passed 100 tries", "20 of 50": "passed 20 tries"} {
 		p.putPlan("TestVary", faultplan.File{Plan: faultplan.Plan{Seed: 1, Fingerprint: "other"}, Repeats: repeats, Tries: 20})
 		p.run("TestVary/plan", "WAY=yield DIST_STRICT=1", 0, want, `has taken another course`)
 	}

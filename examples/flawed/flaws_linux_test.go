@@ -69,7 +69,7 @@ var ofSearch = map[flaw]result{
 }
 
 var ofStore = map[flaw]result{
-	noTraffic: fails("not checked"),
+	noTraffic: fails("made no file operation"),
 	blind:     fails(`\[verify\]`),
 	crash:     fails("nil pointer"),
 	noFUSE:    fails("fuse"),

@@ -48,6 +48,9 @@ func (c *coverage) cover(o Outcome) {
 	}
 	c.adapted.set(r.Adapted...)
 	c.Limits.set(r.Limits...)
+	for _, request := range r.Simulation.Faked {
+		c.Limits.set("a simulation fakes " + request)
+	}
 }
 
 // flags records, for each name, whether a condition has held at least once.

@@ -108,10 +108,6 @@ func TestWay(t *testing.T) {
 		c.Node(0).Do(ctx, meetLimit)
 	case "gap":
 		c.Isolate(c.Node(0))
-	case "advisory-gap":
-		atOnce := func(context.Context) error { return nil }
-		o := nemesis.Options{Rounds: 1, During: atOnce, After: atOnce, Lasting: [2]time.Duration{0, time.Second}}
-		nemesis.Run(t, c, o, nemesis.Pause(nemesis.Any))
 	case "skip":
 		t.Skip("not today")
 	case "skip-later":

@@ -7,6 +7,7 @@ import (
 	"os"
 	"reflect"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/distkit/dist/internal/cluster/session/account"
@@ -156,7 +157,7 @@ func (r *run) runSeeds(t *testing.T) {
 func fakedIn(r campaign.Result) error {
 	for _, o := range r.Passes {
 		if faked := o.Simulation.Faked; r.Verdict == judge.Passed && faked != nil {
-			return errors.New("a simulation fakes " + faked[0])
+			return errors.New("a simulation fakes " + strings.Join(faked, "; "))
 		}
 	}
 	return nil
