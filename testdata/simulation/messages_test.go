@@ -82,7 +82,7 @@ func TestLateInstall(t *testing.T) {
 		// Each of these could let a request overtake another, too.
 		kinds := explore.Without("cut", "delay", "pause", "preempt", "kill", "power-off")
 		if only := os.Getenv("ONLY"); only != "" {
-			kinds = explore.Only(only)
+			kinds = explore.Only(strings.Split(only, ",")...)
 		}
 		t.Faults(c, kinds)
 		if must(dist.Call(t.Context(), c.Group("store").Node(0), hasNoticed, "rollback")) {

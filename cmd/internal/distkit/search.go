@@ -226,7 +226,7 @@ func (c *searchCommand) goTest(ctx context.Context, p *searchedPackage, share ti
 		args = append(args, "-parallel=1") // searches would only starve each other
 	}
 	status, err := runGo(s, append(os.Environ(), shard.Environment(share, c.failures, dir)...), args, inOwnGroup)
-	if err != nil || status == exitOK || ctx.Err() != nil {
+	if err = errors.Join(err, shard.MaskCrashes(dir)); err != nil || status == exitOK || ctx.Err() != nil {
 		return err
 	}
 	in, _ := shard.Load(dir) // the merge reports any problems with the results

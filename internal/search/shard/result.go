@@ -34,6 +34,20 @@ func SetProblem(dir, text string) error {
 	return os.WriteFile(filepath.Join(dir, ProblemName), []byte(secret.Mask(text)), 0o600)
 }
 
+// MaskCrashes masks the ProblemName files of the results in dir. The Go runtime writes the last words of a test binary to them as
+// they are.
+func MaskCrashes(dir string) error {
+	names, err := fs.Glob(os.DirFS(dir), "*/"+ProblemName)
+	for _, name := range names {
+		text, readErr := os.ReadFile(filepath.Join(dir, name))
+		if readErr == nil {
+			readErr = SetProblem(filepath.Join(dir, filepath.Dir(name)), string(text))
+		}
+		err = errors.Join(err, readErr)
+	}
+	return err
+}
+
 // Version is the version of the format that this release writes, and the newest that it reads.
 const Version = 1
 
@@ -49,7 +63,7 @@ const (
 //
 // Seed is the search's first seed, and Elapsed its time so far. Verdict is "passed", "failed", "unknown", "skipped" or "unusable".
 // Totals has the figures of the summary: verdicts, operations, outage, hits, uncounted, points, sometimes, reached, limits and
-// excused. Its field owed lists what the search had to exercise, each item with kind, subject, met and why.
+// excused. Its field owed lists what the search had to exercise, each item with kind, subject, met, cause and why.
 type Result struct {
 	Version  int    `json:"version"`
 	ID       string `json:"id"`       // random

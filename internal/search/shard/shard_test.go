@@ -140,3 +140,17 @@ func TestMergeAccountsForWhatIsOwed(t *testing.T) {
 		}
 	}
 }
+
+func TestCrashOutputIsMasked(t *testing.T) {
+	dir := shardWith(t)
+	file := filepath.Join(dir, ProblemName)
+	if err := os.WriteFile(file, []byte("panic: dial postgres://app:hunter2hunter2@db/app\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := MaskCrashes(filepath.Dir(dir)); err != nil {
+		t.Fatal(err)
+	}
+	if text, _ := os.ReadFile(file); !strings.HasPrefix(string(text), "panic: dial postgres://app:***@db") {
+		t.Errorf("got %q", text)
+	}
+}
