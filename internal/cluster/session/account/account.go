@@ -24,14 +24,16 @@ func init() { scope.NotCovered = leaselog.ReportAlone } // until a session begin
 // is skipped only at its end, since the rest of it may still fail.
 //
 // In a trial it only adds the items to the trial's result, since another trial may meet them, and so it may be called at any time
-// and repeatedly.
-func Settle(t testing.TB, items ...owed.Item) {
+// and repeatedly. The outcome is then always a pass.
+func Settle(t testing.TB, items ...owed.Item) owed.Outcome {
 	t.Helper()
 	if s := scope.Of(t); s.Isolated {
 		s.Tally.Owe(items...)
-		return
+		return owed.Pass
 	}
-	Act(t, t.Name(), Decide(owed.Evidence{Test: t.Name(), Failed: t.Failed(), Items: items}))
+	v := Decide(owed.Evidence{Test: t.Name(), Failed: t.Failed(), Items: items})
+	Act(t, t.Name(), v)
+	return v.Outcome
 }
 
 // Decide applies the configured policy.
