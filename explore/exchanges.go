@@ -37,8 +37,9 @@ import (
 // until the request succeeds. Then it calls check, and sends a new request to confirm that the node has recovered.
 //
 // It calls t.Errorf once for each symptom, with the list of exchanges and a command that replays the failing
-// exchange. It also fails the test if the scenario fails without a fault, if the group dials no node, if a recorded
-// exchange does not recur, or if there are more than 200 exchanges.
+// exchange. It also fails the test if the scenario fails without a fault, if there are more than 200 exchanges, or if the
+// sweep could not have failed, as when the group dials a server that is not a node, or a way that [Only] names applies to no
+// exchange. If a busy machine keeps it from a verdict, the test is skipped at its end.
 //
 // The options are [Lease], [AllowErrors], [Before], [Except], [Started], and [Only] with the names above. Exchanges needs
 // Linux, but neither root nor FUSE; [InProcess] needs no nodes. docs/services.md has an example, and docs/reference/exchanges.md the rules.
@@ -71,8 +72,8 @@ func Before(f func(ctx context.Context, n *dist.Node, id string) error) Option {
 }
 
 // Except makes [Exchanges] or [Interleavings] leave out each exchange whose label contains one of the texts, such as
-// "POST /metrics". They are logged as accepted gaps, and a text that no label contains is reported as not covered. The output
-// of go test -v has the labels.
+// "POST /metrics". The output of go test -v has the labels. It also allows the service to use a server that the sweep cannot
+// see, if the server's IP address and port contain one of the texts, such as ":9090".
 func Except(labels ...string) Option {
 	return func(o *options) {
 		if o.except = append(o.except, labels...); slices.Contains(labels, "") {

@@ -162,7 +162,7 @@ func TestExchangesWithoutEvidence(t *testing.T) {
 		}},
 		{"idle", `fails without any fault, in run 1: [a-z][a-z0-9]{11} counts 0`, func(*shop) {}},
 		{"idle", `dials nothing`, func(s *shop) { s.check = anything }},
-		{"blind", `dials nothing.*also dials \[` + stub.Listener.Addr().String(), func(s *shop) { s.check, s.counters = anything, stub.URL }},
+		{"blind", `dials nothing.*also dials ` + stub.Listener.Addr().String(), func(s *shop) { s.check, s.counters = anything, stub.URL }},
 		{"blind", `several groups`, func(s *shop) { s.group = c }},
 		{"blind", `is nil`, func(s *shop) { s.check = nil }},
 		{"blind", `-timeout is about to expire`, func(s *shop) { s.deadline = time.Now() }},

@@ -110,7 +110,7 @@ func TestExchangesWithStub(t *testing.T) {
 		{purchase{Habit: "ignores a short body", HTTP2: true}, "partial-reply", "", []string{"refunded"}},
 		{purchase{Habit: "skips a server that is down"}, "refused", "", []string{"not charged"}},
 		{purchase{Habit: "exits"}, "error-reply", "giving up", nil},
-		{purchase{Habit: "never gives up"}, "repeated-error", "[retries]", nil},
+		{purchase{Habit: "never gives up"}, "repeated-error", "no failure found", nil},
 		{purchase{Habit: "declines"}, "repeated-error", "", []string{"not charged.*AllowErrors"}},
 		{purchase{Habit: "declines"}, "error-reply", "", []string{"not charged.*AllowErrors"}},
 		{purchase{Habit: "declines, and refunds"}, "error-reply", "", []string{"refunded"}},

@@ -13,22 +13,14 @@ import (
 
 //dist:nodes=1 group=db ports=http,https
 //dist:nodes=2 group=api ports=http
-func TestServerThatIsNoNodeIsAGap(t *testing.T) {
+func TestServerThatIsNoNodeIsNotChecked(t *testing.T) {
 	testenv.NeedExtended(t)
-	t.Setenv("DIST_STRICT", "1")
 	//dist:ignore outsideserver the sweep has to notice it
 	stub := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("1")) }))
 	defer stub.Close()
 	s := newShop(t, dist.Require(t), "idempotent")
-	s.sweep(explore.Only("eof")).want()
-
-	useless := []explore.Option{explore.Only("eof", "deadlock"), explore.Except("/metrics")}
-	s.sweep(useless...).want()
-	s.wantLog("[option:Only(deadlock)]")
-	s.wantLog("[option:Except(/metrics)]")
-	t.Setenv("DIST_STRICT", "all")
-	s.sweep(useless...).want("allows no gaps")
-	t.Setenv("DIST_STRICT", "1")
+	s.sweep(explore.Only("eof"), explore.Except("/metrics")).want()
+	s.sweep(explore.Only("eof", "deadlock")).want(`^not checked: .*\[hit:deadlock\]`)
 
 	order := s.request
 	s.request = func(ctx context.Context, n *dist.Node, id string) error {
@@ -37,6 +29,7 @@ func TestServerThatIsNoNodeIsAGap(t *testing.T) {
 		}
 		return order(ctx, n, id)
 	}
-	s.sweep(explore.Only("eof")).want("allows no gaps")
-	s.wantLog("also dials [" + stub.Listener.Addr().String() + "], which is not a node")
+	addr := stub.Listener.Addr().String()
+	s.sweep(explore.Only("eof")).want(`^not checked: .*also dials ` + addr + `, which is not a node.*\[server\]`)
+	s.sweep(explore.Only("eof"), explore.Except(addr)).want()
 }

@@ -42,8 +42,9 @@ type Service[C any] struct {
 // open for all sweeps of the service, until t ends. Parallel sweeps that share a client fail, and say so.
 //
 // via returns its argument with the address of a proxy in it, through which dist sees, holds and breaks the copy's exchanges. It
-// takes a URL, a DSN of libpq or MySQL, host:port, or the path of a Unix socket. Call it for each server. An address that it cannot
-// read or reach fails the sweep. So does one that drivers take for different servers, or whose host would lose its name for TLS.
+// takes a URL, a DSN of libpq or MySQL, host:port, or the path of a Unix socket. Call it for each server, or name that in [Except].
+// An address that it cannot read or reach fails the sweep. So does one that drivers take for different servers, or whose host
+// would lose its name for TLS.
 //
 // dist touches only the connections that it carries: it never stops or configures a server, and the rows that the requests write
 // stay there. InProcess needs nothing of Linux. docs/services.md has an example, and docs/reference/in-process.md the rules.
@@ -105,7 +106,8 @@ func (s Service[C]) Interleavings(t testing.TB,
 }
 
 // Exchanges is like the function [Exchanges]: it breaks each exchange of request in turn, retries the request with the same id, and
-// calls check. To kill a copy, it cuts all its connections for good, and opens a new one.
+// calls check. To kill a copy, it cuts all its connections for good, and opens a new one. If the worker of another copy may have
+// done the job of a broken run, that run is repeated with only one copy.
 //
 // The options are [Lease], [AllowErrors], [Except], [Only] and [Without].
 func (s Service[C]) Exchanges(t testing.TB,
@@ -130,7 +132,7 @@ func (s Service[C]) bind(t testing.TB, check func(context.Context, C, string, []
 		case o.started != nil:
 			return exchange.Scenario{}, fmt.Errorf(needsNode, "Started", "do that work in the function given to InProcess")
 		}
-		set := s.source.Set(abort, nodes.HasLinks(t))
+		set := s.source.Set(t, abort, nodes.HasLinks(t))
 		scenario := exchange.Scenario{Subject: set, Opener: set, Check: set.BindCheck(check), Before: set.BindBefore(s.before), ComparesWithOne: true}
 		for _, request := range requests {
 			scenario.Requests = append(scenario.Requests, set.Bind(request))

@@ -127,7 +127,7 @@ func TestInProcessRacesInOneProcess(t *testing.T) {
 				testenv.NeedExtended(t)
 				r := transcribe(t)
 				service.Interleavings(r, locked(onDB(getAndPut)), locked(onDB(getAndPut)), dbHas(2))
-				r.want(false, `(?s)a race that only replicas have passes.*\[shared\].*no failure found: \d+ orders of the two requests, in one process`)
+				r.want(false, `(?s)`+sweptAsOne+`.*no failure found: \d+ orders of the two requests, in one process`)
 			})
 			t.Run("replay", func(t *testing.T) {
 				testenv.NeedExtended(t)
@@ -198,10 +198,10 @@ func TestInProcessSharesSomeClients(t *testing.T) {
 			r.want(true, `(?s)share their client of `+test.shared+`, so dist cannot tell which.*the tally is 1\n +first, on copy-1 +second, on copy-2\n`)
 			r = transcribe(t)
 			service.Interleavings(r, cached(addOne), cached(addOne), dbHas(2), explore.Except("PUT"))
-			r.want(false, `the exchanges with `+test.shared+` have no known sender.*\[shared\]`)
+			r.want(false, `(?s)share their client of `+test.shared+`.*no failure found`)
 			r = transcribe(t)
 			service.Exchanges(r, cached(addOne), dbHas(1), explore.Only("lost-reply", "kill"))
-			r.want(true, `(?s)exchange 1 \(POST /<id>\) fails if its reply is lost.*\[shared:kill\]`)
+			r.want(true, `(?s)no copy was killed.*exchange 1 \(POST /<id>\) fails if its reply is lost`)
 		})
 	}
 }
@@ -220,8 +220,11 @@ func TestInProcessKillsOneProcess(t *testing.T) {
 
 	for _, db := range []variable{setOnce(), setOnFirstUse()} {
 		r := transcribe(t)
-		appService(t, url, url, db, field()).Exchanges(r, onDB(setToOne), dbHas(1), only)
-		r.want(false, `(?s)no copy was killed.*\[shared:kill\].*1 exchange broken in 1 run`)
+		kept := appService(t, url, url, db, field())
+		kept.Exchanges(r, onDB(setToOne), dbHas(1), explore.Without("held", "late", "outage", "reply-outage", "repeated-error", "refused"))
+		r.want(false, `(?s)note: +no copy was killed.*no failure found`)
+		kept.Exchanges(r, onDB(setToOne), dbHas(1), only)
+		r.want(true, `not checked: .*no copy was killed.*\[hit:kill\]`)
 	}
 }
 
@@ -322,7 +325,7 @@ func TestInProcessNoticesAGlobalMutex(t *testing.T) {
 	}
 	r := transcribe(t)
 	tallyService(t, startTallies(t)).Interleavings(r, request, request, tallyIs(2))
-	r.want(false, `(?s)without asking a server, as for a global mutex.*\[shared:lock\].*on two replicas`)
+	r.want(false, `(?s)without asking a server, as for a global mutex.*on two replicas`)
 }
 
 // Between two polls, a request also waits without an exchange.
@@ -342,7 +345,7 @@ func TestInProcessTellsAPolledLockFromAMutex(t *testing.T) {
 	}
 	r := transcribe(t)
 	tallyService(t, startTallies(t)).Interleavings(r, request, request, tallyIs(2), explore.Except("lock"))
-	if r.want(false, `[1-9]\d* prevented by a lock`); strings.Contains(r.log.String(), "[shared") {
-		t.Errorf("the lock in the server is a gap:\n%s", &r.log)
+	if r.want(false, `[1-9]\d* prevented by a lock`); strings.Contains(r.log.String(), "global mutex") {
+		t.Errorf("the lock in the server is taken for a mutex:\n%s", &r.log)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -164,6 +165,7 @@ func (r *transcript) want(fails bool, pattern string) []string {
 func transcribe(t *testing.T) *transcript {
 	t.Setenv("DIST_ARTIFACTS_DIR", t.TempDir())
 	t.Setenv("DIST_STRICT", "0")
+	t.Setenv("DIST_ACCEPT_GAPS", "order:overlap") // it depends on the machine's load
 	return &transcript{TB: t}
 }
 
@@ -186,7 +188,11 @@ func TestInProcessFindsARace(t *testing.T) {
 		tallyService(t, startTallies(t)).Interleavings(r, getAndPut, getAndPut, tallyIs(2))
 		r.want(true, `(?s)explore: 1 order in .*the tally is 1`)
 	})
-	t.Run("fix", func(t *testing.T) { tallyService(t, url).Interleavings(t, addOne, addOne, tallyIs(2)) })
+	t.Run("fix", func(t *testing.T) {
+		r := transcribe(t)
+		tallyService(t, url).Interleavings(r, addOne, addOne, tallyIs(2))
+		r.want(false, "no failure found")
+	})
 }
 
 func TestInProcessKillsACopy(t *testing.T) {
@@ -342,6 +348,13 @@ func TestInProcessBlamesAPanic(t *testing.T) {
 	r.want(true, `(?s)fails if the server refuses it.*copy-1 panicked in .*inprocess_test.go:\d+\): oops.*replay: `)
 }
 
+// To refuse retries that never come would be the same run as error-reply.
+func TestInProcessOwesNoRepeatedErrorWithoutARetry(t *testing.T) {
+	r := transcribe(t)
+	tallyService(t, startTallies(t)).Exchanges(r, setToOne, tallyIs(1), explore.Only("error-reply", "repeated-error"))
+	r.want(false, "no failure found")
+}
+
 func TestInProcessSkips(t *testing.T) {
 	var skipped *testing.T
 	t.Run("without a server", func(t *testing.T) {
@@ -375,12 +388,13 @@ func TestInProcessNoticesAServerWithoutVia(t *testing.T) {
 	for name, c := range map[string]struct {
 		transport *http.Transport
 		server    string
+		fails     bool
 	}{
-		"in a pool":         {new(http.Transport), strings.TrimPrefix(direct.url, "http://")},
-		"dialed for a call": {&http.Transport{DisableKeepAlives: true}, strings.TrimPrefix(direct.url, "http://")},
+		"in a pool":         {new(http.Transport), strings.TrimPrefix(direct.url, "http://"), true},
+		"dialed for a call": {&http.Transport{DisableKeepAlives: true}, strings.TrimPrefix(direct.url, "http://"), true},
 		"on a Unix socket": {&http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
 			return net.Dial("unix", socket.Addr().String())
-		}}, socket.Addr().String()},
+		}}, socket.Addr().String(), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bypass := newTallyClient(t.Context(), direct.url)
@@ -391,9 +405,45 @@ func TestInProcessNoticesAServerWithoutVia(t *testing.T) {
 			}
 			r := transcribe(t)
 			tallyService(t, url).Interleavings(r, both, both, tallyIs(1))
-			r.want(false, `also talks to `+c.server+` without via.*\[transport\]`)
+			r.want(c.fails, `also talks to `+c.server+` without via`)
 		})
 	}
+	// thenCalls returns a request that also uses a client without via.
+	thenCalls := func(other func(*tallyClient) *tallyClient) func(context.Context, *tallyClient, string) error {
+		return func(ctx context.Context, c *tallyClient, id string) error {
+			return errors.Join(setToOne(ctx, c, id), setToOne(ctx, other(c), id))
+		}
+	}
+	bypasses, only := thenCalls(func(*tallyClient) *tallyClient { return direct }), explore.Only("lost-reply")
+	t.Run("left out", func(t *testing.T) {
+		r := transcribe(t)
+		tallyService(t, url).Exchanges(r, bypasses, tallyIs(1), only, explore.Except(strings.TrimPrefix(direct.url, "http://")))
+		r.want(false, "no failure found")
+	})
+	t.Run("the test's own client", func(t *testing.T) {
+		r := transcribe(t)
+		tallyService(t, direct.url).Exchanges(r, bypasses, tallyIs(1), only)
+		r.want(false, "no failure found")
+	})
+	t.Run("the copy's own listener", func(t *testing.T) {
+		var fronts sync.Map // by copy
+		r := transcribe(t)
+		explore.InProcess(t, func(ctx context.Context, via func(string) string) (*tallyClient, error) {
+			c := newTallyClient(ctx, via(url))
+			fronts.Store(c, newTallyClient(ctx, startTallies(t)))
+			return c, nil
+		}).Exchanges(r, thenCalls(func(c *tallyClient) *tallyClient {
+			front, _ := fronts.Load(c)
+			return front.(*tallyClient)
+		}), tallyIs(1), only)
+		r.want(false, "no failure found")
+	})
+	t.Run("below a parallel test", func(t *testing.T) {
+		t.Run("parent", func(t *testing.T) {
+			t.Parallel()
+			t.Run("sweep", func(t *testing.T) { tallyService(t, url).Exchanges(t, bypasses, tallyIs(1), only) })
+		})
+	})
 	t.Run("of another client", func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		var busy sync.WaitGroup
@@ -405,8 +455,8 @@ func TestInProcessNoticesAServerWithoutVia(t *testing.T) {
 		})
 		r := transcribe(t)
 		tallyService(t, url).Interleavings(r, setToOne, setToOne, tallyIs(1))
-		if r.want(false, "no failure found"); strings.Contains(r.log.String(), "[transport]") {
-			t.Errorf("the other client is a gap:\n%s", &r.log)
+		if r.want(false, "no failure found"); strings.Contains(r.log.String(), "without via") {
+			t.Errorf("the other client is reported:\n%s", &r.log)
 		}
 	})
 }
@@ -419,16 +469,34 @@ func TestInProcessUnderTLSHasAGap(t *testing.T) {
 		c.Transport = server.Client().Transport.(*http.Transport).Clone()
 		return c, nil
 	})
-	r := transcribe(t)
-	service.Exchanges(r, setToOne, tallyIs(1), explore.Only("lost-request", "error-reply"))
-	r.want(false, `no error reply was tried, because the connection uses TLS.*\[opaque:https?-1\]`)
+	for name, test := range map[string]struct {
+		option explore.Option
+		fails  bool
+		want   string
+	}{
+		"named":    {explore.Only("lost-request", "error-reply"), true, `not checked: .*\[hit:error-reply\]`},
+		"left out": {explore.Only("lost-request"), false, "no failure found"},
+		"by default": {explore.Without("outage", "reply-outage", "refused", "held", "late"), false,
+			`not covered: .*no error reply was tried, because the connection uses TLS.*\[opaque:https?-1\]\n$`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := transcribe(t)
+			service.Exchanges(skipless{r}, setToOne, tallyIs(1), test.option)
+			r.want(test.fails, test.want)
+		})
+	}
 	t.Run("two requests", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		r := transcribe(t)
-		service.Interleavings(r, setToOne, setToOne, tallyIs(1))
-		r.want(false, `nothing shows that the requests use the same data.*\[opaque:https?-1\]`)
+		service.Interleavings(skipless{r}, setToOne, setToOne, tallyIs(1))
+		r.want(false, `not covered: .*nothing shows that the requests use the same data.*\[opaque:https?-1\]`)
 	})
 }
+
+// skipless keeps a sweep that is skipped from hiding the result of the real test.
+type skipless struct{ testing.TB }
+
+func (skipless) SkipNow() {}
 
 func TestInProcessNoticesRequestsThatCannotConflict(t *testing.T) {
 	testenv.NeedExtended(t)
@@ -438,16 +506,48 @@ func TestInProcessNoticesRequestsThatCannotConflict(t *testing.T) {
 	}
 	r := transcribe(t)
 	tallyService(t, startTallies(t)).Interleavings(r, reads, reads, anything)
-	r.want(false, `neither request changes any data.*\[conflict\]`)
-
-	r = transcribe(t)
-	explore.InProcess(t, func(ctx context.Context, via func(string) string) (*tallyClient, error) {
-		return newTallyClient(ctx, via(startTallies(t))), nil
-	}).Interleavings(r, getAndPut, getAndPut, anything)
-	r.want(false, `neither request changes a server or a table that the other uses.*\[conflict\]`)
+	r.want(true, `not checked: .*neither request changes any data.*\[conflict\]`)
 }
 
-func TestInProcessWithoutASweepIsAGap(t *testing.T) {
+// Only the worker that was told of a job knows of it, and it does not try again. With two copies, the other one does the job.
+func TestInProcessRepeatsATakeoverWithOneCopy(t *testing.T) {
+	testenv.NeedExtended(t)
+	var latest atomic.Value // the reply to each request names the one before, as a queue would
+	counts := &tallies{values: make(map[string]int)}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Job", fmt.Sprint(latest.Swap(r.URL.Path)))
+		counts.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	sweep := func(t *testing.T, tries int) *transcript {
+		var copies []*tallyClient
+		r := transcribe(t)
+		explore.InProcess(t, func(ctx context.Context, via func(string) string) (*tallyClient, error) {
+			copies = append(copies, newTallyClient(ctx, via(server.URL)))
+			return copies[len(copies)-1], nil
+		}).Exchanges(r, func(ctx context.Context, c *tallyClient, id string) error {
+			for _, worker := range slices.DeleteFunc(slices.Clone(copies), func(c *tallyClient) bool { return c.closed.Load() }) {
+				c.send(ctx, "GET", id)
+				worker.send(ctx, "GET", "job")
+				for try := 0; try < tries && setToOne(ctx, worker, id) != nil; try++ {
+				}
+			}
+			return nil
+		}, tallyIs(1), explore.Only("lost-request"), explore.Except("GET"))
+		return r
+	}
+	var replay []string
+	t.Run("loses the job", func(t *testing.T) {
+		replay = sweep(t, 1).want(true, `(?s)the tally is 0.*this run had one copy.*replay: DIST_EXCHANGE=(\S+)`)
+	})
+	t.Run("retries", func(t *testing.T) { sweep(t, 2).want(false, `no failure found: .*, and in 1 more with one copy`) })
+	t.Run("replay", func(t *testing.T) {
+		t.Setenv("DIST_EXCHANGE", replay[1])
+		sweep(t, 1).want(true, "the tally is 0")
+	})
+}
+
+func TestInProcessWithoutASweepIsNotChecked(t *testing.T) {
 	if strings.Contains(testflag.Value("run"), "/") || testflag.Value("skip") != "" {
 		t.Skip("the sweep could be in a subtest that the flags leave out")
 	}
@@ -467,8 +567,8 @@ func TestInProcessWithoutASweepIsAGap(t *testing.T) {
 			r = transcribe(t)
 			test.use(r, tallyService(r, url))
 		})
-		if r.Failed() || strings.Contains(r.log.String(), "[unswept]") != test.gap {
-			t.Errorf("%s: failed: %v; want a pass, and a gap: %v:\n%s", name, r.Failed(), test.gap, &r.log)
+		if r.Failed() != test.gap || strings.Contains(r.log.String(), "[faultless]") != test.gap {
+			t.Errorf("%s: failed: %v; want a gap: %v:\n%s", name, r.Failed(), test.gap, &r.log)
 		}
 	}
 }

@@ -24,8 +24,9 @@ import (
 // a correct service may refuse the loser: check decides.
 //
 // Interleavings calls t.Errorf once for each symptom, with the simplest order that shows it, and a command that replays that. It
-// also fails the test if nothing could be interleaved, or if a request has more than 200 exchanges. Beyond 2,000 orders, the rest
-// are a gap.
+// also fails the test if nothing could be interleaved, if neither request changes any data, or if a request has more than 200
+// exchanges. It tries up to 2,000 orders. If it cannot force one, or no CPU is idle for the writes that it releases together, the
+// test is skipped at its end.
 //
 // The options are [Before], [Lease] and [Except]. Interleavings needs Linux, but no root; [InProcess] needs no nodes.
 // docs/services.md has an example, and

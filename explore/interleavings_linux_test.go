@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/distkit/dist"
@@ -43,6 +42,7 @@ func (c claim) interleave(t *testing.T, cluster *dist.Cluster) *result {
 //dist:nodes=2 group=api ports=http
 func TestInterleavings(t *testing.T) {
 	testenv.NeedExtended(t)
+	t.Setenv("DIST_ACCEPT_GAPS", "order:overlap") // it depends on the machine's load
 	c := dist.Require(t)
 	for scheme, want := range map[string]string{
 		"http":  `counts 2\n.*\n +1  POST /get/<id>\n +2 {10,}POST /get/<id>\n +3 {10,}POST /add/<id>\n +4  POST /add/<id>\n`,
@@ -52,12 +52,7 @@ func TestInterleavings(t *testing.T) {
 			t.Run("correct", func(t *testing.T) {
 				r := claim{Scheme: scheme, Write: "set"}.interleave(t, c)
 				r.want()
-				for _, line := range r.logs {
-					dependsOnLoad := strings.HasSuffix(line, "[overlap]")
-					if strings.Contains(line, "not covered") && !dependsOnLoad {
-						t.Errorf("the sweep has a gap:\n%s", r.logs)
-					}
-				}
+				r.wantLog("no failure found")
 			})
 			var replay string
 			racy := claim{Scheme: scheme, Write: "add"}
@@ -100,7 +95,7 @@ func connectOtherwise(ctx context.Context, dir string) error {
 //dist:nodes=1 group=worker
 func TestInterleavingsReportWhatTheyCannotOrder(t *testing.T) {
 	testenv.NeedExtended(t)
-	t.Setenv("DIST_STRICT", "0")
+	t.Setenv("DIST_ACCEPT_GAPS", "order:overlap")
 	c := dist.Require(t)
 	set, add := claim{Scheme: "http", Write: "set"}, claim{Scheme: "http", Write: "add"}
 	t.Run("a worker", func(t *testing.T) {
@@ -110,7 +105,7 @@ func TestInterleavingsReportWhatTheyCannotOrder(t *testing.T) {
 		}
 		explore.Interleavings(s.result, s.group, viaWorker, add.send, s.check)
 		s.want(`(?s)counts 2.*POST /add/<id> \(by worker-1\)`)
-		s.wantLog("[stray]")
+		s.wantLog("while it serves no call")
 	})
 	t.Run("other transports", func(t *testing.T) {
 		dir := must(os.MkdirTemp("/tmp", "dist-test-")) // that of t may be too long for a socket
@@ -121,7 +116,7 @@ func TestInterleavingsReportWhatTheyCannotOrder(t *testing.T) {
 		defer must(l.Accept()).Close()
 		r := set.interleave(t, c)
 		r.want()
-		for _, text := range []string{"Unix socket " + dir, "share the file " + dir, "datagrams to " + c.Group("db").Addrs("http")[0], "[transport]"} {
+		for _, text := range []string{"Unix socket " + dir, "share the file " + dir, "datagrams to " + c.Group("db").Addrs("http")[0], "no failure found"} {
 			r.wantLog(text)
 		}
 	})

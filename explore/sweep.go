@@ -8,7 +8,6 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/campaign/gotest"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/sweep/exchange"
@@ -78,8 +77,8 @@ func configure(s *exchange.Scenario, o options) error {
 		return leaseError(o.lease)
 	}
 	s.Ways, s.Lease, s.AllowErrors, s.Except = ways, o.lease, o.allowErrors, o.except
-	s.OwedWays = func(applies func(tap.Way) bool) owed.List {
-		return owedWays(o, applies, "that way applies to none of the exchanges")
+	if o.only != nil {
+		s.Named = ways
 	}
 	return o.err
 }

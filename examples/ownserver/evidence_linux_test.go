@@ -42,19 +42,23 @@ func (r *transcript) Errorf(format string, args ...any) {
 	r.failed = true
 }
 
-// wantGaps runs a sweep, which has to pass with exactly these kinds of gap. The gap overlap depends on the machine, and is ignored.
+// SkipNow keeps a sweep that is skipped from hiding the result of the real test.
+func (r *transcript) SkipNow() {}
+
+// wantGaps runs a sweep, which has to lack exactly these kinds of evidence. It has to be skipped for opaque, and to fail for any
+// other. The kind order depends on the machine's load, and is ignored.
 func wantGaps(t *testing.T, want string, sweep func(testing.TB)) {
 	t.Helper()
 	r := &transcript{TB: t}
 	sweep(r)
 	var got []string
-	for _, m := range regexp.MustCompile(`(?m)^not covered: .* \[(\w+).*\]$`).FindAllStringSubmatch(r.text, -1) {
-		if m[1] != "overlap" {
+	for _, m := range regexp.MustCompile(`(?m)^not (?:covered|checked): .* \[(\w+).*\]$`).FindAllStringSubmatch(r.text, -1) {
+		if m[1] != "order" {
 			got = append(got, m[1])
 		}
 	}
-	if t.Log(r.text); r.failed || strings.Join(got, " ") != want {
-		t.Errorf("failed: %v, with the gaps %q; want a pass with %q", r.failed, got, want)
+	if t.Log(r.text); r.failed != (want != "" && want != "opaque") || strings.Join(got, " ") != want {
+		t.Errorf("failed: %v, with the gaps %q; want %q", r.failed, got, want)
 	}
 }
 
@@ -226,7 +230,7 @@ func TestWorkerOfAnotherCopyDoesTheJob(t *testing.T) {
 	}
 	only := explore.Only("lost-reply", "lost-request")
 	t.Run("replicas", func(t *testing.T) {
-		wantGaps(t, "takeover", func(t testing.TB) { explore.InProcess(t, open).Exchanges(t, enqueue, isDone, only) })
+		expect.Failure(t, "(?s)the job is lost.*had one copy", func(t testing.TB) { explore.InProcess(t, open).Exchanges(t, enqueue, isDone, only) })
 	})
 	t.Run("the copy for checks", func(t *testing.T) {
 		carelessly := func(ctx context.Context, db *pgxpool.Pool, id string) error {
@@ -234,7 +238,7 @@ func TestWorkerOfAnotherCopyDoesTheJob(t *testing.T) {
 			db.Exec(ctx, `SELECT pg_notify($2, $1)`, id, jobs)
 			return err
 		}
-		wantGaps(t, "takeover", func(t testing.TB) {
+		expect.Failure(t, "(?s)the job is lost.*had one copy", func(t testing.TB) {
 			explore.InProcess(t, open).Exchanges(t, carelessly, isDone, explore.Only("lost-request"))
 		})
 	})
@@ -270,12 +274,16 @@ func TestRetryOfAWriteThatMatchesNoRow(t *testing.T) {
 		_, err := c.(sqlClient).query(ctx, booked, id)
 		return err
 	}
+	readAndTidy := func(ctx context.Context, c client, id string) error {
+		return errors.Join(read(ctx, c, id), c.(sqlClient).exec(ctx, `DELETE FROM bookings WHERE id = $1`, "expired"))
+	}
 	for driver, s := range drivers {
 		t.Run(driver, func(t *testing.T) {
 			service, only := s.admin.service(t, s), explore.Only("lost-reply")
 			wantGaps(t, "rows", func(t testing.TB) { service.Exchanges(t, request, bookedAtMostOnce, only) })
 			wantGaps(t, "", func(t testing.TB) { service.Before(setToZero).Exchanges(t, request, countIs(1), only) })
 			wantGaps(t, "", func(t testing.TB) { service.Exchanges(t, read, bookedAtMostOnce, only) })
+			wantGaps(t, "", func(t testing.TB) { service.Exchanges(t, readAndTidy, bookedAtMostOnce, only) })
 		})
 	}
 }
@@ -307,19 +315,14 @@ func TestWriteOfALoginIsNoEvidence(t *testing.T) {
 	}
 }
 
+// A trigger or a view may link two tables, so their names do not show that the requests cannot compete.
 func TestRequestsWithoutACommonTable(t *testing.T) {
 	needSweep(t)
 	count := statement{sql: guarded}.run
-	lookAndCount := func(ctx context.Context, c client, id string) error {
-		_, err := c.(sqlClient).query(ctx, booked, id)
-		return errors.Join(err, count(ctx, c, id))
-	}
 	for driver, s := range drivers {
 		t.Run(driver, func(t *testing.T) {
 			service := s.admin.service(t, s).Before(setToZero)
-			wantGaps(t, "conflict", func(t testing.TB) { service.Interleavings(t, bookUnlessBooked, count, bookedAtMostOnce) })
-			wantGaps(t, "", func(t testing.TB) { service.Interleavings(t, bookUnlessBooked, lookAndCount, bookedAtMostOnce) })
-			wantGaps(t, "", func(t testing.TB) { service.Interleavings(t, lookAndCount, bookUnlessBooked, bookedAtMostOnce) })
+			wantGaps(t, "", func(t testing.TB) { service.Interleavings(t, bookUnlessBooked, count, bookedAtMostOnce) })
 		})
 	}
 }

@@ -84,23 +84,24 @@ func TestErrorsOfNoSerialOrderAreListed(t *testing.T) {
 	})
 }
 
+// about returns a handler whose exchanges name a key instead of the id.
+func about(key func(*order) string, handle func(*order) error) func(*order) error {
+	return func(o *order) error {
+		keyed := *o
+		keyed.id = key(o)
+		return handle(&keyed)
+	}
+}
+
+func fixed(*order) string { return "row" }
+
 //dist:nodes=2 reuse
 func TestRequestsThatCompeteNeedNoID(t *testing.T) {
 	c := dist.Require(t)
-	// about returns a handler whose exchanges name a key instead of the id.
-	about := func(key func(*order) string, handle func(*order) error) func(*order) error {
-		return func(o *order) error {
-			keyed := *o
-			keyed.id = key(o)
-			return handle(&keyed)
-		}
-	}
-	fixed := func(*order) string { return "row" }
 	for name, test := range map[string]struct {
 		handle func(*order) error
-		gap    bool
+		doubt  bool
 	}{
-		"nothing shows it": {about(fixed, sends("GET", "ADD")), true},
 		"each has its key": {about(func(o *order) string { return fmt.Sprint(o.run, "/", o.node) }, sends("GET", "ADD")), true},
 		"a serial key":     {about(func(o *order) string { return fmt.Sprint(o.run) }, sends("GET", "ADD")), false},
 		"a token":          {about(func(o *order) string { return fmt.Sprintf("%08d/%d", o.run, o.node) }, sends("GET", "ADD")), false},
@@ -116,8 +117,8 @@ func TestRequestsThatCompeteNeedNoID(t *testing.T) {
 	} {
 		simulateOrders(t, c, name, test.handle, func(t *testing.T, s *service) {
 			r := s.interleaveWith(anything)
-			if r.wantFailures(); strings.Contains(r.summary, "may not compete") != test.gap {
-				t.Errorf("want a gap: %v\n%s", test.gap, r.summary)
+			if r.wantPass(); strings.Contains(r.summary, "may not compete") != test.doubt {
+				t.Errorf("want a note: %v\n%s", test.doubt, r.summary)
 			}
 		})
 	}
@@ -150,25 +151,6 @@ func TestNodesOfOtherGroups(t *testing.T) {
 		r.wantFailures()
 		r.wantNoGap()
 	})
-}
-
-//dist:nodes=2 reuse
-func TestWorkOutOfReachIsAGap(t *testing.T) {
-	c := dist.Require(t)
-	simulateOrders(t, c, "late", func(o *order) error {
-		time.AfterFunc(150*time.Millisecond, func() { o.query("FILL") })
-		return sends("GET", "ADD")(o)
-	}, func(t *testing.T, s *service) { s.interleaveWith(anything).wantSummary("[late]") })
-	simulateOrders(t, c, "repeats", func(o *order) error {
-		if !o.lock(0, time.Nanosecond) {
-			for item := range 8 {
-				o.exchange(o.ctx, fault.Target{From: o.node, To: database}, "UNDO", fmt.Sprint(o.id, "/", item), func() {})
-			}
-			return nil
-		}
-		o.unlock(0)
-		return nil
-	}, func(t *testing.T, s *service) { s.interleaveWith(anything).wantSummary("[limit:repeats]") })
 }
 
 //dist:nodes=2 reuse

@@ -38,8 +38,11 @@ const (
 	// onlyPairTries replaces it for two requests of one statement. On a busy machine, a narrow window can stay shut for more than
 	// pairTries in a row, however the writes are timed. Such a sweep is short, and has no other evidence.
 	onlyPairTries = 250
-	maxPairs      = maxOrders / pairTries
-	minStall      = 500 * time.Millisecond // half of PostgreSQL's default deadlock_timeout
+	// maxPairTries bounds the tries of a replay, and those of a pair of which too few have counted.
+	maxPairTries = 500
+	burstTries   = 10 // for which the machine's load is measured at once; it divides the numbers above
+	maxPairs     = maxOrders / pairTries
+	minStall     = 500 * time.Millisecond // half of PostgreSQL's default deadlock_timeout
 )
 
 // limitsFor returns the limits for a scenario whose usual duration is given.

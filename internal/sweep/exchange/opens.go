@@ -25,6 +25,8 @@ type Opener interface {
 	CanOpenSpares() bool
 	// WithSpares calls f, during which a copy is opened only when f calls open. Such a copy serves nothing.
 	WithSpares(ctx context.Context, f func(open func() error) error) error
+	// KeepOne replaces all copies, which share no client, by one that is the only member, and serves the checks too.
+	KeepOne(ctx context.Context) error
 }
 
 // ErrSetUp begins each error which says that the test's set-up has spoiled the current run.

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/sweep/exchange/order"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -29,9 +28,8 @@ type interleaver struct {
 	timeouts  int  // those in which a call has timed out
 	overlap   bool // one of them was neither serial nor a pair
 	untried   []order.Candidate
-	beyond    int         // the orders that maxOrders has cut off
-	unheld    *order.Step // see order.Trace.Unheld
-	doubtful  *run        // has failed, but passes once dist no longer takes a slow query for a wait; nil if there is none
+	beyond    int  // the orders that maxOrders has cut off
+	doubtful  *run // has failed, but passes once dist no longer takes a slow query for a wait; nil if there is none
 	errors    callErrors
 
 	waitsInMemory *order.Slice // has ended in a confirmed wait that no server explains; nil if there is none
@@ -42,6 +40,10 @@ type interleaver struct {
 	pairsBeyond int     // those that maxPairs has cut off
 	cutShort    *volley // one that has passed with too few tries; nil if there is none
 	crowded     *volley // one that has passed on a busy machine; nil if there is none
+	stalled     *volley // one that has passed, and was too slow for all tries; nil if there is none
+
+	spare   time.Duration // what is left of maxSpare
+	wasBusy bool          // the machine had no idle CPU when an order or a pair could not be forced
 }
 
 // requestNames are those of the parameters of explore.Interleavings.
@@ -55,7 +57,7 @@ func Interleave(ctx context.Context, t testing.TB, scenario Scenario) error {
 		if chosen.isReplay() {
 			return errOtherSweep
 		}
-		v := &interleaver{sweep: s}
+		v := &interleaver{sweep: s, spare: spareFor(t)}
 		if err := v.recordSerial(ctx); err != nil {
 			return err
 		}
@@ -70,11 +72,10 @@ func Interleave(ctx context.Context, t testing.TB, scenario Scenario) error {
 		}
 		err = cmp.Or(err, s.findUnseen())
 		v.reportOrders(ctx, chosen)
-		account.Settle(t, v.owedOrders()...)
 		if err := cmp.Or(err, v.lackOfOrders()); err != nil {
 			return err
 		}
-		s.pass(chosen, plural.Of(v.ran, "order")+" of the two requests, "+v.setting(), "break the exchanges of each request with explore.Exchanges")
+		s.settle(chosen, v.owedOrders(), plural.Of(v.ran, "order")+" of the two requests, "+v.setting(), "break the exchanges of each request with explore.Exchanges")
 		return nil
 	})
 }
@@ -106,9 +107,14 @@ func (v *interleaver) recordSerial(ctx context.Context) error {
 
 // serial performs a serial order, which has to pass.
 func (v *interleaver) serial(ctx context.Context, r *run, leader int) error {
-	if err := v.force(ctx, r, order.Config{Order: order.Order{Leader: leader}, Patience: v.profile.Patience()}); err != nil || r.failure == nil {
-		v.errors.expect(r)
+	switch err := v.force(ctx, r, order.Config{Order: order.Order{Leader: leader}, Patience: v.profile.Patience()}); {
+	case err != nil:
 		return err
+	case r.failure == nil && r.starved: // the check accepts a timeout, but that says nothing about the requests
+		return overloaded(context.DeadlineExceeded)
+	case r.failure == nil:
+		v.errors.expect(r)
+		return nil
 	}
 	what := fmt.Sprintf("the scenario fails without any interleaving, when %s runs after %s", requestNames[1-leader], requestNames[leader])
 	return fmt.Errorf("%w%s", r.unprovoked(what), strings.Join(append([]string{""}, r.outcomes()...), "\n"))
@@ -117,10 +123,15 @@ func (v *interleaver) serial(ctx context.Context, r *run, leader int) error {
 // bothSerial performs the two serial orders.
 func (v *interleaver) bothSerial(ctx context.Context) (runs []*run, err error) {
 	for leader := range requestNames {
-		runs = append(runs, v.newRun())
-		if err := v.serial(ctx, runs[leader], leader); err != nil {
+		var r *run
+		err := v.despiteLoad(func() error {
+			r = v.newRun()
+			return v.serial(ctx, r, leader)
+		})
+		if err != nil {
 			return nil, err
 		}
+		runs = append(runs, r)
 	}
 	return runs, checkSuccess(runs)
 }
@@ -213,7 +224,6 @@ func (v *interleaver) tryLevel(ctx context.Context, earlier []*order.Trace, chos
 	var level []order.Candidate
 	for _, t := range earlier {
 		level = append(level, v.successors(t)...)
-		v.unheld = cmp.Or(v.unheld, t.Unheld())
 	}
 	if level = slices.DeleteFunc(level, v.locks.Prevent); len(level) == 0 || v.shouldStop(chosen) {
 		return nil, nil
@@ -230,7 +240,7 @@ func (v *interleaver) tryLevel(ctx context.Context, earlier []*order.Trace, chos
 			break
 		}
 		v.progress.Store(new(fmt.Sprintf("%d of %d orders with %s, %d failed", i, len(level), plural.Either(len(c.Preemptions), "forced switch", "forced switches"), len(v.failures))))
-		r, err := v.try(ctx, c)
+		r, err := v.tryHard(ctx, c)
 		switch {
 		case err != nil:
 		case r == nil && !c.Optional:
@@ -273,10 +283,32 @@ func (v *interleaver) checkHealth(ctx context.Context) error {
 	return err
 }
 
+// tryHard is like try. It gives more rounds to an order that alone would have the sweep skipped.
+func (v *interleaver) tryHard(ctx context.Context, c order.Candidate) (*run, error) {
+	for round := 0; ; round++ {
+		idle := measureIdle()
+		r, err := v.try(ctx, c)
+		if err != nil || r != nil || c.Optional {
+			return r, err
+		}
+		if round == extraRounds || v.hasGap() || v.failures != nil || v.isStopped() {
+			v.wasBusy = v.wasBusy || isBelow(idle, minIdleCPUs) || v.isStarved()
+			return nil, nil
+		}
+	}
+}
+
+// hasGap reports whether an order or a pair has been given up, so that no further effort can make the sweep pass.
+func (v *interleaver) hasGap() bool { return v.untried != nil || v.cutShort != nil || v.crowded != nil }
+
 // try adds an order to the results, and returns the run that has decided it; nil if it could not be forced.
 func (v *interleaver) try(ctx context.Context, c order.Candidate) (decided *run, _ error) {
 	for range ambiguousRuns {
-		r, err := v.insist(ctx, c)
+		var r *run
+		err := v.despiteLoad(func() (err error) {
+			r, err = v.insist(ctx, c)
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}

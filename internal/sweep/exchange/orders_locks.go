@@ -37,7 +37,7 @@ func (v *interleaver) verifyLocks(ctx context.Context, traces []*order.Trace) (l
 			return false, err
 		}
 		switch {
-		case r.trace == nil:
+		case r.trace == nil && !r.starved:
 			return false, r.unprovoked("after " + plural.Of(v.ran, "order"))
 		case r.failure != nil && !r.starved:
 			v.count(r)

@@ -171,21 +171,5 @@ func (v *interleaver) summaryOfOrders() string {
 	if v.stopped != "" {
 		text += "; " + v.stopped
 	}
-	if v.pairs > 0 {
-		text += fmt.Sprintf("\nnote:   in %s, two writes were released together, up to %d times each", plural.Of(v.pairs, "order"), max(v.mostTries, pairTries))
-	}
-	for _, e := range v.errors.unexpected[:min(len(v.errors.unexpected), maxGroups)] {
-		text += fmt.Sprintf("\nnote:   a call has failed in %s as in no serial order: %s", plural.Of(e.orders, "order"), e.text)
-	}
-	if v.timeouts > 0 {
-		text += fmt.Sprintf("\nnote:   a call has timed out in %s: to forbid that, have check reject context.DeadlineExceeded", plural.Of(v.timeouts, "order"))
-	}
-	if background := v.profile.Background; background != nil {
-		var labels []string
-		for _, e := range background[:min(len(background), maxGroups)] {
-			labels = append(labels, e.Label())
-		}
-		text += fmt.Sprintf("\nnote:   background traffic without the id was not held, such as %q", labels)
-	}
-	return text + v.notes(slices.Concat(v.profile.Exchanges, v.profile.Strays))
+	return text + v.notesOnOrders().String()
 }

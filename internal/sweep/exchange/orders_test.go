@@ -370,7 +370,7 @@ func TestOrdersWithoutVerdict(t *testing.T) {
 		s.Except = []string{"GET", "PUT"}
 		r := s.interleave()
 		r.wantError(finding.Unknown, "nothing could be interleaved: explore.Except")
-		r.wantSummary("exchange:PUT <id>")
+		r.wantSummary(`explore.Except has left out exchanges such as ["GET <id>" "PUT <id>"]`)
 	})
 	simulateOrders(t, c, "Before fails later", twoSteps, func(t *testing.T, s *service) {
 		var runs atomic.Int32
@@ -385,36 +385,30 @@ func TestOrdersWithoutVerdict(t *testing.T) {
 }
 
 //dist:nodes=2 reuse
-func TestGapsOfOrders(t *testing.T) {
+func TestNotesOnOrders(t *testing.T) {
 	c := dist.Require(t)
-	for gap, handle := range map[string]func(*order) error{
-		"order:limit": sends(slices.Repeat([]string{"GET"}, 33)...),
-		"order": func(o *order) error {
-			if o.run > serialRuns {
-				return sends("GET", "ADD")(o)
-			}
-			return sends("GET", "ADD", "COMMIT")(o)
-		},
-		"id:second": func(o *order) error {
+	for note, handle := range map[string]func(*order) error{
+		"beyond the limit": sends(append(slices.Repeat([]string{"GET"}, 32), "ADD")...),
+		"no exchange of second has the id": func(o *order) error {
 			elsewhere := *o
 			if o.node == 1 {
 				elsewhere.id = "other"
 			}
 			return increments(&elsewhere)
 		},
-		"stray": func(o *order) error {
+		"while it serves no call": func(o *order) error {
 			peer := *o
 			peer.node = 1 - o.node
 			return errors.Join(sends("GET", "SET")(o), increments(&peer))
 		},
 	} {
-		simulateOrders(t, c, gap, handle, func(t *testing.T, s *service) {
-			if gap == "order:limit" {
+		simulateOrders(t, c, note, handle, func(t *testing.T, s *service) {
+			if note == "beyond the limit" {
 				testenv.NeedExtended(t)
 			}
 			r := s.interleaveWith(anything)
-			r.wantFailures()
-			r.wantSummary("[" + gap + "]") // without the brackets, the name of the subtest would match
+			r.wantPass()
+			r.wantSummary(note)
 		})
 	}
 }
@@ -425,7 +419,7 @@ func TestOrdersOnOneNode(t *testing.T) {
 	simulateOrders(t, c, "a race", increments, func(t *testing.T, s *service) { s.interleave().wantFailures("the counter is 1") })
 	simulateOrders(t, c, "a lock", incrementsUnderLock, func(t *testing.T, s *service) {
 		r := s.interleave()
-		r.wantFailures()
-		r.wantSummary("[sender]")
+		r.wantPass()
+		r.wantSummary("of the two requests, in one process")
 	})
 }

@@ -12,54 +12,80 @@ import (
 	"github.com/distkit/dist/internal/text/plural"
 )
 
-// This file says what a sweep has not tested.
+// This file says what keeps a sweep without failures from passing. What only limits a pass is in notes.go.
 
 // owed returns what the sweep had to exercise, beyond what lackOfEvidence requires.
-func (s *sweep) owed() owed.List {
-	dials := func(t target) bool { return t.way == tap.Refused && t.turn.Regular }
-	list := owed.List{
-		owed.Fault.Item(string(tap.Refused), slices.ContainsFunc(s.hit, dials) || !slices.ContainsFunc(s.missed, dials), owed.Machine, "no dial could be refused: the request has not dialed again, or the nodes' system calls are not traced"),
+func (s *sweep) owed(chosen selection) owed.List {
+	list := append(s.owedTraffic(s.script.Blurred),
 		owed.Worker.Item("", s.unproven == "" || s.sharing.CannotKill, owed.Chance, "a node was not seen to recover, since others did its work, and "+s.unproven),
+		owed.ID.Item("", !s.repeatsItself, owed.Always, "each run sends the same bytes, so only the path of a duplicate was tested"),
+		// A request that only reads is worth a sweep too.
+		owed.Rows.Item("", !s.missesRows, owed.Always, "the request's writes for the id match no row, so no fault could lose or repeat a change"))
+	if u := s.unsettled; u != nil {
+		list = append(list, owed.Redelivery.Unmet("", u.cause, s.mention(u.turn)+" was lost, and its message was not delivered again"))
 	}
-	list = append(list, s.owedTraffic(s.script.Blurred)...)
-	list = append(list, owed.ID.Item("", !s.script.LacksID(), owed.Always, "no exchange has the id: unless each run makes a new request, only the path of a duplicate was tested"))
-	if s.missesRows { // a request that only reads is worth a sweep too
-		list = append(list, owed.Rows.Unmet("", owed.Always, "the request's writes for the id match no row, so no fault could lose or repeat a change"))
+	list = append(list, s.owedRefusals()...)
+	if !chosen.isReplay() {
+		list = append(list, s.owedWays()...)
 	}
-	for _, t := range s.script.Turns {
-		isNodeRequest := !t.Pushed && !t.OfClient()
-		hasUnknownCommand := t.IsUnnamed() && t.Regular && isNodeRequest
-		if hasUnknownCommand && !s.leavesOut(t.Exchange) && slices.Contains(s.Ways, tap.ErrorReply) {
-			list = append(list, owed.Opaque.Unmet(t.Group, owed.Machine, fmt.Sprintf("the command of exchange %d (%s) is unknown, so no error was tried for it", s.numberOf(t), t.Label())))
+	return list
+}
+
+// owedRefusals returns an item for each reason why a server could not refuse a request.
+func (s *sweep) owedRefusals() (list owed.List) {
+	for _, t := range s.nodeRequests() {
+		if t.IsUnnamed() && t.Regular && slices.Contains(s.Ways, tap.ErrorReply) {
+			list = append(list, owed.Opaque.Unmet(t.Group, owed.Machine, "the command of "+s.mention(t)+" is unknown, so no error was tried for it"))
 		}
-		if isNodeRequest && t.IsEncrypted() && !s.leavesOut(t.Exchange) && slices.ContainsFunc(s.Ways, tap.Way.IsRefusal) {
-			list = append(list, owed.Opaque.Unmet(t.Group, owed.Machine, "no error reply was tried, because "+whyOpaque(t.Exchange)))
+		if t.IsEncrypted() && slices.ContainsFunc(s.Ways, tap.Way.IsRefusal) {
+			list = append(list, owed.Opaque.Unmet(t.Group, owed.Machine, "no error reply was tried, because the connection uses TLS"))
 		}
 	}
+	if t := s.uncaught(); t != nil {
+		list = append(list, owed.Fault.Unmet(string(tap.ErrorReply), owed.Chance, s.mention(t)+" was never caught whole"))
+	}
+	return list
+}
+
+// nodeRequests returns the turns that a node begins, and that the test has not left out.
+func (s *sweep) nodeRequests() []*tap.Turn {
+	return slices.DeleteFunc(slices.Clone(s.script.Turns), func(t *tap.Turn) bool { return t.Pushed || t.OfClient() || s.leavesOut(t.Exchange) })
+}
+
+// owesHit reports whether the sweep cannot pass if it misses a target. Only a request that comes in one piece can be refused.
+func (t target) owesHit() bool { return t.way == tap.ErrorReply && t.turn.Regular }
+
+// uncaught returns the turn of a target that owes a hit, and has had none; nil if there is none.
+func (s *sweep) uncaught() *tap.Turn {
 	for _, t := range s.missed {
-		if t.way == tap.ErrorReply && t.turn.Regular && !slices.Contains(s.hit, t) {
-			list = append(list, owed.Fault.Unmet(string(t.way), owed.Chance, fmt.Sprintf("exchange %d (%s) was never caught whole", s.numberOf(t.turn), t.turn.Label())))
+		if t.owesHit() && !slices.Contains(s.hit, t) {
+			return t.turn
 		}
 	}
-	if t := s.unsettled; t != nil {
-		list = append(list, owed.Redelivery.Unmet("", owed.Always, fmt.Sprintf("exchange %d (%s) was lost, and its message was not delivered again before the check", s.numberOf(t), t.Label())))
-	}
-	return append(list, s.owedOptions()...)
+	return nil
 }
 
-func whyOpaque(e *tap.Exchange) string {
-	if e.IsEncrypted() {
-		return "the connection uses TLS"
-	}
-	return "dist does not know the protocol"
-}
-
-// owedOptions returns an item for each option of Exchanges that may have had no effect.
-func (s *sweep) owedOptions() (list owed.List) {
-	if s.OwedWays != nil {
-		list = append(list, s.OwedWays(func(way tap.Way) bool {
-			return slices.ContainsFunc(s.script.Turns, func(t *tap.Turn) bool { return t.Allows(way) && !s.leavesOut(t.Exchange) })
-		})...)
+// owedWays returns an item for each way that the test has named and not got, and for one that the machine lacks.
+func (s *sweep) owedWays() (list owed.List) {
+	for _, way := range s.Ways {
+		isOfWay := func(t target) bool { return t.way == way }
+		named, missed := slices.Contains(s.Named, way), slices.ContainsFunc(s.missed, isOfWay)
+		switch name := string(way); {
+		case slices.ContainsFunc(s.hit, isOfWay), way == tap.RepeatedError && s.neverRetried != nil: // without a retry, it is error-reply
+		case way == tap.Refused && missed && s.tap.CannotRefuse():
+			cause := owed.Machine
+			if named {
+				cause = owed.Always
+			}
+			list = append(list, owed.Fault.Unmet(name, cause, "no dial could be refused, because the nodes' system calls are not traced"))
+		case !named:
+		case missed:
+			list = append(list, owed.Hit.Unmet(name, owed.Chance, "no run had an exchange to which that way applies"))
+		case way == tap.Kill && s.sharing.CannotKill:
+			list = append(list, owed.Hit.Unmet(name, owed.Always, noKill))
+		default:
+			list = append(list, owed.Hit.Unmet(name, owed.Always, "that way applies to none of the exchanges"))
+		}
 	}
 	return list
 }
@@ -67,7 +93,7 @@ func (s *sweep) owedOptions() (list owed.List) {
 // owedTraffic returns what any sweep needs of the service's traffic.
 func (s *sweep) owedTraffic(blurred bool) owed.List {
 	list := owed.List{
-		owed.Server.Item("", s.unseen.Servers == "", owed.Always, s.unseen.Servers),
+		owed.Server.Item("", len(s.bypassed) == 0, owed.Always, strings.Join(s.describe(s.bypassed), "; ")+", so those exchanges were not swept"),
 		owed.Opaque.Item("", !blurred, owed.Machine, "some encrypted exchanges look like polls or pings, and were left out"),
 	}
 	for _, w := range s.uncommitted {
@@ -77,15 +103,6 @@ func (s *sweep) owedTraffic(blurred bool) owed.List {
 		list = append(list, owed.Late.Unmet("", owed.Chance, fmt.Sprintf("%s sends %q for an id whose run has ended", s.nameOf(e.Link.From), e.Label())))
 	}
 	return list
-}
-
-// howToSee ends an error about a request that has no exchanges.
-func (s *sweep) howToSee() string {
-	lines := []string{s.unseen.Advice}
-	if s.unseen.Servers != "" {
-		lines = append(lines, s.unseen.Servers)
-	}
-	return strings.Join(append(lines, s.unseen.Others...), "\nnote:   ")
 }
 
 // lackOfEvidence returns an error if a sweep without failures has tested too little to count as a pass.
@@ -98,10 +115,10 @@ func (s *sweep) lackOfEvidence() error {
 		return unknown.Mark(err)
 	}
 	if t := s.vanished; t != nil {
-		return unknown.Mark(fmt.Errorf("not checked: exchange %d (%s) was recorded, and then missing from %d runs: the request has to do the same for each new id; if a node only backs off, pass explore.Lease",
-			s.numberOf(t), t.Label(), regularTries))
+		return unknown.Mark(fmt.Errorf("not checked: %s was recorded, and then missing from %d runs: the request has to do the same for each new id; if a node only backs off, pass explore.Lease",
+			s.mention(t), regularTries))
 	}
-	if s.hit == nil {
+	if s.hit == nil && s.Named == nil && !s.isRepeat { // owedWays says more about those that are named
 		return unknown.Mark(errors.New("not checked: no exchange was broken in the ways that were asked for"))
 	}
 	return nil
@@ -109,20 +126,13 @@ func (s *sweep) lackOfEvidence() error {
 
 // owedOrders is like owed, for two requests.
 func (v *interleaver) owedOrders() owed.List {
-	p := v.profile
-	blurred := slices.ContainsFunc(p.Background, (*tap.Exchange).IsEncrypted)
-	list := v.owedTraffic(blurred)
-	for i, name := range requestNames {
-		list = append(list, owed.ID.Item(name, p.MayHaveID(i) || v.competes(), owed.Always, "no exchange of this request has the id, so the two requests may not compete for anything"))
-	}
+	list := v.owedTraffic(slices.ContainsFunc(v.profile.Background, (*tap.Exchange).IsEncrypted))
 	list = append(list, v.owedConflict()...)
 	if volley := v.cutShort; volley != nil {
-		list = append(list, owed.Order.Unmet("together", owed.Chance, fmt.Sprintf("%q and %q were released together in only %d of %d tries",
-			volley.Writes[0].Label(), volley.Writes[1].Label(), volley.tries, pairTries)))
+		list = append(list, owed.Order.Unmet("together", owed.Chance, fmt.Sprintf("%v were released together in only %d of %d tries", volley, volley.tries, pairTries)))
 	}
 	if volley := v.crowded; volley != nil {
-		list = append(list, owed.Order.Unmet("overlap", owed.Chance, fmt.Sprintf("%q and %q were released together while no CPU was idle, so the server may have run them one after the other",
-			volley.Writes[0].Label(), volley.Writes[1].Label())))
+		list = append(list, owedOverlap(fmt.Sprintf("%v were released together while no CPU was idle, so the server may have run them one after the other", volley)))
 	}
 	if v.untried != nil {
 		list = append(list, owed.Order.Unmet("", owed.Chance, fmt.Sprintf("%s could not be forced, such as one that holds %q", plural.Of(len(v.untried), "order"), v.untried[0].At.Label())))
@@ -130,24 +140,24 @@ func (v *interleaver) owedOrders() owed.List {
 	return list
 }
 
+func owedOverlap(why string) owed.Item { return owed.Order.Unmet("overlap", owed.Chance, why) }
+
 // owedConflict returns the reasons to doubt that the two requests could have got in each other's way.
 func (v *interleaver) owedConflict() (list owed.List) {
 	if v.hasClashed() {
 		return nil
 	}
-	if !v.profile.ChangesData() {
-		list = append(list, owed.Conflict.Unmet("", owed.Always, "neither request changes any data for the id: each only reads, or its writes match no row"))
+	list = owed.List{
+		owed.ID.Item("", !v.repeatsItself, owed.Always, "each run sends the same bytes, so the two requests never compete for anything new"),
+		owed.Conflict.Item("", v.profile.ChangesData(), owed.Always, "neither request changes any data for the id: each only reads, or its writes match no row"),
 	}
 	for _, e := range v.profile.Exchanges {
 		if e.IsEncrypted() {
-			list = append(list, owed.Opaque.Unmet(e.Group, owed.Machine, "nothing shows that the requests use the same data, and commit it, because "+whyOpaque(e)))
+			list = append(list, owed.Opaque.Unmet(e.Group, owed.Machine, "nothing shows that the requests use the same data, and commit it, because the connection uses TLS"))
 		}
 	}
 	return list
 }
-
-// competes reports whether the sweep has seen the two requests use the same data.
-func (v *interleaver) competes() bool { return v.profile.SharesKey || v.hasClashed() }
 
 // hasClashed reports whether one request has had an effect on the other. Each of them succeeds in some order, so one that fails has
 // lost to the other.
@@ -177,7 +187,9 @@ func (v *interleaver) lackOfOrders() error {
 		return nil
 	case v.prevented > 0 && v.profile.ChangesData(): // a lock keeps two single writes apart, and the orders have shown that
 		return nil
-	case v.untried != nil:
+	case v.wasBusy: // owedOrders has what was missed
+		return nil
+	case v.untried != nil, v.cutShort != nil:
 		return nothingInterleaved("no order could be forced: each request has to do the same for each new id")
 	case slices.ContainsFunc(v.profile.Exchanges, v.leavesOut):
 		return nothingInterleaved("explore.Except leaves no exchange to hold after a request's first: leave out fewer")

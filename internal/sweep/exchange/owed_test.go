@@ -9,11 +9,11 @@ import (
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
-func TestDoubtsOfTheScriptAreGaps(t *testing.T) {
-	for blurred, want := range map[bool][]string{false: {"id"}, true: {"encrypted", "id"}} {
+func TestBlurredScriptIsAGap(t *testing.T) {
+	for blurred, want := range map[bool][]string{false: nil, true: {"opaque"}} {
 		s := &sweep{script: &tap.Script{Blurred: blurred}}
 		var got []string
-		for _, item := range s.owed().Unmet() {
+		for _, item := range s.owed(selection{}).Unmet() {
 			got = append(got, item.Name())
 		}
 		if !slices.Equal(got, want) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/owed"
@@ -22,9 +21,11 @@ type rehearsal func(*run) error
 func (s *sweep) rehearse(ctx context.Context, warmUps, toRecord []rehearsal) (recorded []*run, usual time.Duration, err error) {
 	s.limits = limits{patience: firstPatience}
 	var checks []time.Duration
-	perform := func(f rehearsal) (*run, error) {
-		r := s.newRun()
-		err := f(r)
+	perform := func(f rehearsal) (r *run, err error) {
+		err = s.despiteLoad(func() error {
+			r = s.newRun()
+			return f(r)
+		})
 		checks = append(checks, r.checkTook)
 		return r, err
 	}
@@ -54,22 +55,47 @@ func (s *sweep) rehearse(ctx context.Context, warmUps, toRecord []rehearsal) (re
 	// cold nodes.
 	checks = checks[len(checks)-len(warmUps):]
 	s.limits.linger = min(minLinger+2*slices.Max(checks[1:]), maxLinger)
-	var slowest time.Duration
-	for discarded := 0; len(recorded) < len(toRecord); {
-		r, err := perform(toRecord[len(recorded)])
-		if err != nil {
-			return nil, 0, err
+	recordAll := func() (runs []*run, _ error) {
+		for discarded := 0; len(runs) < len(toRecord); {
+			r, err := perform(toRecord[len(runs)])
+			if err != nil {
+				return nil, err
+			}
+			if r.checkTook > 2*slices.Min(checks)+minLinger/2 && discarded < recordings {
+				s.limits.linger = min(s.limits.linger+2*r.checkTook, maxLinger)
+				discarded++
+				continue
+			}
+			runs = append(runs, r)
 		}
-		if r.checkTook > 2*slices.Min(checks)+minLinger/2 && discarded < recordings {
-			s.limits.linger = min(s.limits.linger+2*r.checkTook, maxLinger)
-			discarded++
-			continue
-		}
-		recorded = append(recorded, r)
-		slowest = max(slowest, r.took())
+		return runs, nil
 	}
-	s.late, s.uncommitted = s.lateWork(recorded), s.tap.NeverCommitted()
-	return recorded, slowest + slices.Max(checks[1:]), nil
+	if recorded, err = s.recordWithLateWork(ctx, recordAll); err != nil {
+		return nil, 0, err
+	}
+	s.examine(recorded)
+	for _, r := range recorded {
+		usual = max(usual, r.took())
+	}
+	return recorded, usual + slices.Max(checks[1:]), nil
+}
+
+// examine notes the signs that the recorded runs have changed nothing.
+func (s *sweep) examine(runs []*run) {
+	recorded := recordingsOf(runs)
+	s.missesRows = tap.MissesRows(recorded)
+	s.repeatsItself = s.Before == nil && tap.RepeatsItself(recorded) // Before may renew the data under a fixed key
+	s.uncommitted = slices.DeleteFunc(s.tap.NeverCommitted(), func(w tap.Write) bool {
+		// The call of a function may only take a lock for the work on another server.
+		return w.Tables == "" && tap.WritesBeside(w.Group, recorded)
+	})
+}
+
+func recordingsOf(runs []*run) (all []*tap.Recording) {
+	for _, r := range runs {
+		all = append(all, r.recording)
+	}
+	return all
 }
 
 // warmUp calls runs, and finds out what the members share. If they do, the subject has changed, and is warmed up again.
@@ -94,24 +120,6 @@ func (s *sweep) withCause(err error) error {
 	return err
 }
 
-// lateWork returns an exchange that belongs to an earlier run than its own, if several runs have one; otherwise nil.
-func (s *sweep) lateWork(runs []*run) *tap.Exchange {
-	var late []*tap.Exchange
-	for i, r := range runs {
-		at := slices.IndexFunc(r.recording.Exchanges, func(e *tap.Exchange) bool {
-			return e.IsWork() && !e.SendsID() && !s.leavesOut(e) &&
-				slices.ContainsFunc(runs[:i], func(earlier *run) bool { return strings.Contains(e.Text(), earlier.id) })
-		})
-		if at >= 0 {
-			late = append(late, r.recording.Exchanges[at])
-		}
-	}
-	if len(late) < 2 {
-		return nil
-	}
-	return late[0]
-}
-
 // record warms the nodes up, and makes the script.
 func (s *sweep) record(ctx context.Context) error {
 	s.opens.plain = func(r *run) error { return r.once(ctx, s.first()) }
@@ -130,14 +138,11 @@ func (s *sweep) record(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var recorded []*tap.Recording
-	for _, r := range runs {
-		recorded = append(recorded, r.recording)
-	}
+	recorded := recordingsOf(runs)
 	if s.script, err = tap.NewScript(recorded); err != nil {
 		return err
 	}
-	s.latest, s.missesRows = recorded[0], tap.MissesRows(recorded)
+	s.latest = recorded[0]
 	s.limits = limitsFor(usual, s.Lease, s.script.Linger)
 	if err := s.findUnseen(); err != nil {
 		return err
@@ -147,9 +152,4 @@ func (s *sweep) record(ctx context.Context) error {
 			s.nameOf(s.first()), s.howToSee())
 	}
 	return nil
-}
-
-func (s *sweep) findUnseen() (err error) {
-	s.unseen, err = s.Unseen()
-	return err
 }

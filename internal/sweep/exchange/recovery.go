@@ -72,7 +72,7 @@ func (r *run) blameFor(ctx context.Context, next *run) error {
 			}
 		}
 		if err != nil || !control.isPrompt() {
-			return cmp.Or(err, fmt.Errorf("%w: %v", errOverloaded, cmp.Or(r.failure, next.failure)))
+			return cmp.Or(err, overloaded(cmp.Or(r.failure, next.failure)))
 		}
 	}
 	s.stopped, r.lasting = "the scenario has since failed without a fault", r.failure == nil
@@ -93,7 +93,7 @@ func (r *run) recheck(ctx context.Context, next *run) error {
 		err = r.check(ctx)
 	}
 	if err == nil && r.starved && !next.isPrompt() {
-		return fmt.Errorf("%w: %v", errOverloaded, r.failure)
+		return overloaded(r.failure)
 	}
 	return cmp.Or(context.Cause(ctx), err)
 }
@@ -163,11 +163,12 @@ func (r *run) alone(ctx context.Context, member int, rounds time.Duration) (fail
 	for _, other := range others {
 		err = cmp.Or(err, r.kill(ctx, other))
 	}
+	starved := false
 	for end := time.Now().Add(s.Lease + rounds*s.limits.patience); err == nil && time.Now().Before(end); sleep.For(ctx, maxBackoff) {
 		solo := s.newRun()
 		solo.after = r
 		err = solo.once(ctx, member)
-		if failure = solo.failure; failure == nil {
+		if failure, starved = solo.failure, solo.starved; failure == nil {
 			break
 		}
 	}
@@ -184,6 +185,9 @@ func (r *run) alone(ctx context.Context, member int, rounds time.Duration) (fail
 	}
 	if err == nil && next.failure != nil {
 		err = next.unprovoked("the scenario fails after all nodes but " + s.nameOf(member) + " were restarted; if it needs longer, pass explore.Lease")
+	}
+	if err == nil && starved {
+		err = overloaded(failure)
 	}
 	return failure, err
 }

@@ -3,7 +3,6 @@ package exchange_test
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -98,18 +97,29 @@ func TestRedelivery(t *testing.T) {
 			s.sweep().wantFailures(want...)
 		})
 	}
-	for lease, isGap := range map[time.Duration]bool{0: true, lease: false} {
-		simulate(t, c, "a lease of "+lease.String(), func(o *order) error {
+	for name, test := range map[string]struct {
+		lease, redelivery time.Duration
+		gap               string
+	}{
+		"no lease":              {redelivery: lease, gap: "redelivery"},
+		"a lease":               {lease: lease, redelivery: lease},
+		"a broker that is slow": {redelivery: time.Second},
+	} {
+		simulate(t, c, name, func(o *order) error {
 			const xack = "*2\r\n$4\r\nXACK\r\n$13\r\n" // and the id, between a space and a line break
-			err := idempotent(o)
-			o.exchange(o.ctx, fault.Target{From: o.node, To: database}, xack, o.id+"\r", func() {})
-			return err
-		}, func(t *testing.T, s *service) {
-			s.Ways, s.Lease = []tap.Way{tap.LostRequest}, lease
-			r := s.sweep()
-			if r.wantFailures(); strings.Contains(r.summary, "[redelivery]") != isGap {
-				t.Errorf("want a gap: %v; got:\n%s", isGap, r.summary)
+			ack := func() error {
+				return o.exchange(o.ctx, fault.Target{From: o.node, To: database}, xack, o.id+"\r", func() {})
 			}
+			if err := idempotent(o); err != nil {
+				return err
+			}
+			if ack() != nil {
+				time.AfterFunc(test.redelivery, func() { ack() })
+			}
+			return nil
+		}, func(t *testing.T, s *service) {
+			s.Ways, s.Lease = []tap.Way{tap.LostRequest}, test.lease
+			s.sweep().wantPassOr(test.gap)
 		})
 	}
 }
@@ -147,7 +157,7 @@ func TestBeforeAndExcept(t *testing.T) {
 		s.Except = []string{"LOG"}
 		r := s.sweep()
 		r.wantFailures()
-		r.wantSummary("accepted gap: LOG <id>")
+		r.wantSummary(passLine + ": 2 exchanges broken")
 		s.wantBroken("ORDER SET")
 	})
 	simulate(t, c, "all are left out", idempotent, func(t *testing.T, s *service) {

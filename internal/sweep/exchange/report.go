@@ -11,11 +11,12 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
-	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
@@ -24,23 +25,33 @@ import (
 
 // results are what a sweep has found so far.
 type results struct {
-	tried       int // targets
-	hit, missed []target
-	hung        []target  // targets whose first or last call timed out
-	vanished    *tap.Turn // the first turn that was missed although it should have occurred; nil if there is none
-	unsettled   *tap.Turn // an acknowledgment whose loss had no consequence in time; nil if there is none
-	outlasted   *tap.Turn // one whose retries have gone on for longer than they were refused; nil if there is none
-	takeovers   takeovers
-	uncommitted []tap.Write // by the rehearsals
-	missesRows  bool        // see tap.MissesRows
-	standbys    []string    // the nodes that cannot serve alone
-	unproven    string      // why no node can be made to serve alone; "" if nothing is known to prevent that
-	failures    []*run
-	excused     []error // exits
-	unseen      Unseen
-	late        *tap.Exchange // has the id of an earlier rehearsal; nil if that is not usual
-	reported    []string      // the messages of the failures
-	stopped     string        // why the sweep stopped with targets left; "" if it did not
+	tried        int // targets
+	hit, missed  []target
+	hung         []target   // targets whose first or last call timed out
+	vanished     *tap.Turn  // the first turn that was missed although it should have occurred; nil if there is none
+	unsettled    *unsettled // nil if there is none
+	takeovers    []takeover
+	neverRetried []*tap.Turn // the service has taken their first refusal for final
+	standbys     []string    // the nodes that cannot serve alone
+	unproven     string      // why no node can be made to serve alone; "" if nothing is known to prevent that
+	failures     []*run
+	excused      []error // exits
+	unseen       Unseen
+	reported     []string // the messages of the failures
+	stopped      string   // why the sweep stopped with targets left; "" if it did not
+
+	// These are about the recordings.
+	bypassed      []string // the addresses of the unseen servers that the request may use
+	uncommitted   []tap.Write
+	missesRows    bool          // see tap.MissesRows
+	repeatsItself bool          // see tap.RepeatsItself
+	late          *tap.Exchange // has the id of an earlier rehearsal; nil if that is not usual
+}
+
+// An unsettled is an acknowledgment whose loss had no consequence in time.
+type unsettled struct {
+	turn  *tap.Turn
+	cause owed.Cause
 }
 
 // How much is shown.
@@ -126,10 +137,10 @@ func (s *sweep) fail(r *run, what string, text result.Text, replay string) {
 	capture.Errorf(s.t, "%v", finding.New(finding.Violation, what+": "+r.symptom()).Text(message))
 }
 
-// pass logs the result of a sweep that has tested enough, unless something has failed.
-func (s *sweep) pass(chosen selection, work, more string) {
+// settle gives its verdict to a sweep that has ended without an error, unless that has reported a failure.
+func (s *sweep) settle(chosen selection, items owed.List, work, more string) {
 	s.t.Helper()
-	if s.failures != nil || s.t.Failed() {
+	if s.failures != nil || account.Settle(s.t, items...) != owed.Pass {
 		return
 	}
 	if chosen.isReplay() || chosen.order != nil {
@@ -139,6 +150,11 @@ func (s *sweep) pass(chosen selection, work, more string) {
 }
 
 func (s *sweep) numberOf(t *tap.Turn) int { return slices.Index(s.script.Turns, t) + 1 }
+
+// mention names a turn in a sentence.
+func (s *sweep) mention(t *tap.Turn) string {
+	return fmt.Sprintf("exchange %d (%s)", s.numberOf(t), t.Label())
+}
 
 // label returns that of the broken exchange, which may know a statement that was prepared too long before the recordings.
 func (r *run) label() string {
@@ -233,10 +249,12 @@ func (r *run) hints() []string {
 		return []string{"if a node may exit when it is fenced, pass explore.Lease"}
 	case r.lasting:
 		return []string{"if the replay passes, the damage has built up over several faults, as when each leaks a connection"}
-	case stuck:
+	case stuck && !s.isRepeat:
 		return []string{"if the service needs longer, pass explore.Lease; if it may refuse the retry, explore.AllowErrors"}
 	case r.mayBeFinal() && !r.succeeded() && !r.crashed && !s.AllowErrors:
 		return []string{"no call has succeeded: if the service may give up after an error reply, pass explore.AllowErrors, and have check look at calls"}
+	case s.isRepeat:
+		return []string{"this run had one copy, and passes if the worker of another can do the job; if this one only takes longer, pass explore.Lease"}
 	case r.turn.Trails > 0:
 		return []string{"request had returned by then: if the service finishes its work later, wait for that"}
 	}
@@ -260,29 +278,5 @@ func (s *sweep) summary(targets int) string {
 	if announced := testing.Verbose() && s.missed == nil && s.hung == nil; s.failures == nil && !announced {
 		b.WriteString("\n" + s.table(nil))
 	}
-	var exchanges []*tap.Exchange
-	for _, t := range s.script.Turns {
-		exchanges = append(exchanges, t.Exchange)
-	}
-	return b.String() + s.notes(exchanges)
-}
-
-// notes returns the last lines of a summary, for a scenario with these exchanges.
-func (s *sweep) notes(exchanges []*tap.Exchange) string {
-	var b strings.Builder
-	if s.assertions.blind {
-		b.WriteString("\nnote:   the test had failed before this sweep, so a call of t.Error is not counted")
-	}
-	if servers := strings.Join(s.sharing.Servers, " and "); servers != "" && len(s.Members()) == 1 {
-		fmt.Fprintf(&b, "\nnote:   the copies share their client of %s, so they were swept as one process", servers)
-	} else if servers != "" {
-		fmt.Fprintf(&b, "\nnote:   the copies share their client of %s, so dist cannot tell which of them has sent an exchange with it", servers)
-	}
-	if s.standbys != nil {
-		fmt.Fprintf(&b, "\nnote:   other nodes stood in for %s, which cannot serve alone", strings.Join(s.standbys, " and "))
-	}
-	if s.excused != nil {
-		fmt.Fprintf(&b, "\nnote:   %s, such as: %s", excuse.Deprived.Line(len(s.excused)), excerpt.FirstLine(s.excused[0].Error()))
-	}
-	return b.String()
+	return b.String() + s.notesOnExchanges().String()
 }

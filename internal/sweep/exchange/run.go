@@ -3,18 +3,16 @@ package exchange
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/misuse"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/exchange/order"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
-	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/sys/sleep"
 )
 
@@ -79,7 +77,7 @@ func (r *run) crash(err error) {
 // unprovoked returns the error that ends the sweep when a run without a fault has failed.
 func (r *run) unprovoked(what string) error {
 	if r.starved {
-		return fmt.Errorf("%w: %v", errOverloaded, r.failure)
+		return overloaded(r.failure)
 	}
 	return fmt.Errorf("%s: %w", what, r.failure)
 }
@@ -91,6 +89,7 @@ func (r *run) once(ctx context.Context, member int) error {
 		<-c.done
 		r.notePanics() // a panic says more than the EOF that it causes
 		if c.err != nil {
+			r.starved = r.failure == nil && c.timedOut && r.s.isStarved()
 			r.fail(fmt.Errorf("the request to %s: %w", r.s.nameOf(member), c.err))
 		}
 		return nil
@@ -161,9 +160,23 @@ func (r *run) awaitAftermath(ctx context.Context, trap *tap.Trap) {
 	if r.turn.Trails > 0 || (mayRetryInBackground && !trap.Repeated()) {
 		sleep.For(ctx, s.limits.hold)
 	}
-	lostAck := r.way == tap.LostRequest && r.turn.Settles()
-	if lostAck && s.Lease == 0 && !trap.Repeated() {
-		s.unsettled = r.turn
+	if lostAck := r.way == tap.LostRequest && r.turn.Settles(); lostAck && s.Lease == 0 && s.unsettled == nil {
+		r.awaitRedelivery(ctx, trap)
+	}
+}
+
+// awaitRedelivery waits until a lost acknowledgment is sent again. Many brokers deliver its message again as soon as they notice the
+// end of the connection, and those need no lease.
+func (r *run) awaitRedelivery(ctx context.Context, trap *tap.Trap) {
+	s := r.s
+	for end := time.Now().Add(s.limits.patience); !trap.Repeated(); {
+		if sleep.For(ctx, minLinger) != nil || time.Now().After(end) {
+			s.unsettled = &unsettled{r.turn, owed.Always}
+			if s.isStarved() {
+				s.unsettled.cause = owed.Chance
+			}
+			return
+		}
 	}
 }
 
@@ -211,9 +224,6 @@ func (r *run) inject(ctx context.Context, trap *tap.Trap, first *call) error {
 			returned = nil
 		}
 		sleep.UntilClosed(ctx, returned, r.faultLimit())
-		if r.way == tap.RepeatedError && !first.isDone() {
-			s.outlasted = r.turn
-		}
 		trap.SetOutage(false)
 		r.note(s.nameOf(r.caught.Link.To), "the outage ends")
 	case tap.Held, tap.Late:
@@ -236,8 +246,6 @@ func (r *run) inject(ctx context.Context, trap *tap.Trap, first *call) error {
 // maxRounds is the multiple of its timeout that a wait may take on an overloaded machine.
 const maxRounds = 2
 
-var errOverloaded = finding.Finding{Kind: finding.Unknown}.Mark(errors.New("not checked: a timeout on an overloaded machine"))
-
 // finish retries until a call has succeeded, or leases and timeouts have run out.
 func (r *run) finish(ctx context.Context) {
 	s, began := r.s, time.Now()
@@ -259,11 +267,6 @@ func (r *run) finish(ctx context.Context) {
 
 // mayBeFinal reports whether a server has refused the request, so that the service may give it up for good.
 func (r *run) mayBeFinal() bool { return r.caught != nil && r.way.IsRefusal() }
-
-// isStarved reports whether the machine was overloaded while the last timeout ran out.
-func (s *sweep) isStarved() bool {
-	return scope.Of(s.t).Load(s.Lease+s.limits.patience) == load.Starved
-}
 
 // A stuckError says that no retry has succeeded.
 type stuckError struct {

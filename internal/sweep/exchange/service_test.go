@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sweep/exchange"
@@ -40,6 +41,7 @@ type service struct {
 	handle     func(*order) error
 	restartErr error
 	atomic     bool // the servers speak Redis's protocol, so no two of their commands race
+	untraced   bool // the tap cannot refuse a dial
 	untapped   func() ([]netip.AddrPort, error)
 
 	t     *testing.T
@@ -242,7 +244,7 @@ func (s *service) exchange(ctx context.Context, link fault.Target, command, id s
 	if s.do(func() { tap = s.tap }); tap == nil {
 		return errors.New("the sweep is over")
 	}
-	if link.From != fault.Client && tap.Refuses(link) {
+	if link.From != fault.Client && !s.untraced && tap.Refuses(link) {
 		time.Sleep(transit)
 		return errors.New("refused")
 	}
@@ -341,6 +343,9 @@ func (r *result) Errorf(format string, args ...any) {
 	r.findings = append(r.findings, finding.Classify(0, args...))
 }
 
+// SkipNow keeps a sweep that is skipped from hiding the result of the real test.
+func (r *result) SkipNow() {}
+
 func (s *service) sweep() *result {
 	r := &result{TB: s.t}
 	r.err = exchange.Run(s.t.Context(), r, s.Scenario)
@@ -375,5 +380,42 @@ func (r *result) wantSummary(text string) {
 	r.Helper()
 	if !strings.Contains(r.summary, text) {
 		r.Fatalf("the summary lacks %q:\n%s", text, r.summary)
+	}
+}
+
+const passLine = "no failure found"
+
+func (r *result) wantPass() {
+	r.Helper()
+	r.wantFailures()
+	r.wantNoGap()
+	r.wantSummary(passLine)
+}
+
+// wantSkip checks that the sweep has had its test skipped for a gap.
+func (r *result) wantSkip(gap string) {
+	r.Helper()
+	r.wantFailures()
+	if r.wantSummary("[" + gap + "]"); !account.WillSkip(r) || strings.Contains(r.summary, passLine) {
+		r.Fatalf("the sweep passes:\n%s", r.summary)
+	}
+}
+
+// wantUnchecked checks that the sweep has failed its test for nothing but a lack of evidence.
+func (r *result) wantUnchecked(gap string) {
+	r.Helper()
+	text := strings.Join(r.failures, "\n")
+	if r.err != nil || !strings.HasPrefix(text, "not checked: ") || !strings.Contains(text, "["+gap+"]") || strings.Contains(r.summary, passLine) {
+		r.Fatalf("got error %v and failures %q, want the gap %s:\n%s", r.err, r.failures, gap, r.summary)
+	}
+}
+
+// wantPassOr is wantUnchecked, or wantPass if gap is "".
+func (r *result) wantPassOr(gap string) {
+	r.Helper()
+	if gap == "" {
+		r.wantPass()
+	} else {
+		r.wantUnchecked(gap)
 	}
 }

@@ -58,9 +58,11 @@ type Exit struct {
 
 // Unseen is what a subject's members use out of a sweep's sight.
 type Unseen struct {
-	// Servers says which servers they reach by TCP; "" if there are none.
-	Servers string
-	// Others describes each socket of another kind, and each file that they share.
+	// Servers has those that they reach by TCP. It maps each address to a clause that says so, and is not nil.
+	Servers map[string]string
+	// OfRequests says that the requests are known to use those, and not just the members.
+	OfRequests bool
+	// Others describes each socket of another kind, each file that they share, and each server that only the test may be using.
 	Others []string
 	// Advice says how to bring a request's exchanges into sight.
 	Advice string

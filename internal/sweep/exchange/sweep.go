@@ -5,6 +5,7 @@ package exchange
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -38,14 +39,12 @@ type Scenario struct {
 	Started     func(ctx context.Context, member int) error // may be nil
 	Before      Request                                     // may be nil
 	Ways        []tap.Way
-	Except      []string // parts of labels
+	Named       []tap.Way // those of them that the test has asked for by name
+	Except      []string  // parts of labels and of addresses
 	Lease       time.Duration
 	AllowErrors bool
 	// ComparesWithOne says that a failed order should also be tried with both requests on one member.
 	ComparesWithOne bool
-
-	// OwedWays returns the items for the ways that the test has named, given which ways apply to some exchange. It may be nil.
-	OwedWays func(applies func(tap.Way) bool) owed.List
 }
 
 // A sweep is one call of Exchanges or Interleavings.
@@ -66,8 +65,9 @@ type sweep struct {
 	limits  limits
 	misuse  error // the first failure that was a misuse of dist
 
-	retried      map[retry]bool
-	neverRetried []*tap.Turn // the service has taken their first refusal for final
+	retried   map[retry]bool
+	overloads int  // see despiteLoad
+	isRepeat  bool // see repeatWithOne
 
 	opens openVetting
 
@@ -110,13 +110,28 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 		err = s.breakAll(ctx, targets, chosen)
 		err = cmp.Or(err, s.findUnseen()) // a retry may dial other addresses
 		s.report(len(targets))
-		account.Settle(t, s.owed()...)
 		if err := cmp.Or(err, s.lackOfEvidence()); err != nil {
 			return err
 		}
-		s.pass(chosen, fmt.Sprintf("%s broken in %s", plural.Of(len(s.script.Turns), "exchange"), plural.Of(len(s.hit), "run")), "race two requests with explore.Interleavings")
+		items, work := s.owed(chosen), s.work()
+		if s.failures == nil && s.takeovers != nil {
+			if err := s.repeatWithOne(ctx, chosen); err != nil {
+				return err
+			}
+			work += fmt.Sprintf(", and in %d more with one copy", len(s.hit))
+		}
+		s.settle(chosen, items, work, "race two requests with explore.Interleavings")
 		return nil
 	})
+}
+
+// work says how much the sweep has broken.
+func (s *sweep) work() string {
+	turns := make(map[*tap.Turn]bool)
+	for _, t := range s.hit {
+		turns[t.turn] = true
+	}
+	return fmt.Sprintf("%s broken in %s", plural.Of(len(turns), "exchange"), plural.Of(len(s.hit), "run"))
 }
 
 // conduct calls runs with a sweep whose subject is tapped, and shows its progress meanwhile.
@@ -137,7 +152,13 @@ func conduct(ctx context.Context, t testing.TB, scenario Scenario, runs func(*sw
 	defer s.prepareDiagrams()()
 	defer s.showProgress()()
 	defer scope.Of(t).Measure(minPatience).Stop()
-	return s.concealed(runs(s, chosen))
+	if err = runs(s, chosen); !errors.Is(err, errOverloaded) {
+		return s.concealed(err)
+	}
+	if s.failures == nil {
+		account.Settle(t, owed.Load.Unmet("", owed.Chance, s.Conceal(err.Error())))
+	}
+	return nil
 }
 
 // concealed returns an error, which may be nil, without the subject's passwords.
@@ -209,9 +230,9 @@ func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection
 		if t.way == tap.RepeatedError && slices.Contains(s.neverRetried, t.turn) { // it would be the same run
 			continue
 		}
-		r, err := s.breakOne(ctx, attempt{target: t}, chosen.isReplay())
+		r, err := s.breakDespiteLoad(ctx, attempt{target: t}, chosen.isReplay())
 		if err == nil && r != nil && s.owesRetry(r) {
-			_, err = s.breakOne(ctx, attempt{target: t, sameNode: true}, chosen.isReplay())
+			_, err = s.breakDespiteLoad(ctx, attempt{target: t, sameNode: true}, chosen.isReplay())
 		}
 		if err != nil {
 			return fmt.Errorf("at exchange %d (%s): %w", s.numberOf(t.turn), t.way, err)
@@ -258,12 +279,27 @@ const (
 	irregularTries = 3
 )
 
+// extraRounds is how many more times as many runs a sweep spends on a target or an order without which it would be skipped.
+const extraRounds = 2
+
+// breakDespiteLoad is breakOne within despiteLoad.
+func (s *sweep) breakDespiteLoad(ctx context.Context, a attempt, insist bool) (r *run, err error) {
+	err = s.despiteLoad(func() (err error) {
+		r, err = s.breakOne(ctx, a, insist)
+		return err
+	})
+	return r, err
+}
+
 // breakOne runs the scenario until it hits the target, and then makes sure that the service is as it was before. It returns
 // the run that has hit, if any.
 func (s *sweep) breakOne(ctx context.Context, a attempt, insist bool) (*run, error) {
 	t, tries := a.target, irregularTries
 	if insist || t.turn.Regular {
 		tries = regularTries
+	}
+	if t.owesHit() && s.uncaught() == nil {
+		tries += extraRounds * regularTries
 	}
 	later := []*tap.Recording{s.latest}
 	vanished := func() bool {
@@ -286,6 +322,9 @@ func (s *sweep) breakOne(ctx context.Context, a attempt, insist bool) (*run, err
 			return nil, r.unprovoked(fmt.Sprintf("the scenario fails in a run without a fault, after %d with one", len(s.hit)))
 		}
 		later = append(later, r.recording)
+	}
+	if vanished() && t.turn.Trails > 0 && s.isStarved() { // background work may only be slower than it was
+		return nil, overloaded(fmt.Errorf("%s has not come in time", s.mention(t.turn)))
 	}
 	s.missed = append(s.missed, t)
 	if vanished() {

@@ -1,63 +1,54 @@
 package exchange
 
 import (
+	"cmp"
+	"context"
 	"slices"
 
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
-// This file finds the broken runs that may have passed only because another worker has done the job. That is no bug of a service
-// with several workers, so it is a gap.
+// This file deals with the broken runs that may have passed only because another worker has done the job. Several nodes are the
+// test's own choice, and may cover for each other. But copies are dist's doing, so those runs are repeated with one copy.
 
-// takeovers has the first run of each kind; nil if there is none.
-type takeovers struct {
-	relieved   *run // see wasRelieved
-	unfinished *run // see isUnfinished
+// A takeover names the target of such a run in any script.
+type takeover struct {
+	label string
+	way   tap.Way
 }
 
-// noteTakeover examines a broken run that has passed.
+// noteTakeover examines a broken run that has passed. If its first call has failed, the retry may have done the job.
 func (s *sweep) noteTakeover(r *run) {
-	if s.takeovers.relieved == nil && r.wasRelieved() {
-		s.takeovers.relieved = r
+	if s.Opener == nil || !s.knowsSenders() || len(r.calls) > 1 {
+		return
 	}
-	if s.takeovers.unfinished == nil && r.isUnfinished() {
-		s.takeovers.unfinished = r
-	}
-}
-
-// wasRelieved reports whether the worker that r has hit has left its job to that of another member. The run then does not show
-// that the job would be done without the other. In a run with one call, only workers make the same exchange on two members.
-func (r *run) wasRelieved() bool {
-	s, victim := r.s, r.caught.Link.From
-	if victim < 0 || len(r.calls) > 1 || !r.turn.Pushed && !r.turn.MayHaveID() {
-		return false
-	}
-	// A message that all members get, such as one that empties a cache, is not a job.
 	isOfWorker := func(e *tap.Exchange) bool { return e.IsWork() && e.MayHaveID() && e.Link.From != s.first() }
-	if !slices.ContainsFunc(slices.Concat(r.recording.Exchanges, s.latest.Exchanges), isOfWorker) {
-		return false
+	if s.unseen.CheckHasWorker || slices.ContainsFunc(slices.Concat(r.recording.Exchanges, s.latest.Exchanges), isOfWorker) {
+		s.takeovers = append(s.takeovers, takeover{r.turn.Label(), r.way})
 	}
-	performers := r.performers(r.turn, func(e *tap.Exchange) bool {
-		return e == r.caught || e.Link.From == victim && e.At.Before(r.caught.At)
+}
+
+// repeatWithOne begins the sweep's results anew, and reports those of the takeovers with one copy.
+func (s *sweep) repeatWithOne(ctx context.Context, chosen selection) error {
+	s.t.Helper()
+	takeovers := s.takeovers
+	if err := s.Opener.KeepOne(ctx); err != nil {
+		return err
+	}
+	s.Subject, s.results, s.isRepeat = single{s.Subject}, results{}, true
+	s.progress.Store(new("recording the request with one copy"))
+	if err := s.record(ctx); err != nil {
+		return err
+	}
+	s.limits.patience *= soloRounds
+	targets, err := s.targets(chosen)
+	if err != nil {
+		return err
+	}
+	targets = slices.DeleteFunc(targets, func(t target) bool {
+		return !chosen.isReplay() && !slices.Contains(takeovers, takeover{t.turn.Label(), t.way})
 	})
-	return performers != nil && !slices.Contains(performers, victim)
-}
-
-// isUnfinished reports whether the one call of r has succeeded, and the last write that usually follows it had not been made when
-// the check began.
-func (r *run) isUnfinished() bool {
-	for _, t := range slices.Backward(r.s.script.Turns) {
-		if t.Regular && t.Trails > 0 && t.IsWork() && t.MayChangeData() && t.MayHaveID() {
-			isLost := func(e *tap.Exchange) bool { return e == r.caught && !r.way.LosesReply() }
-			return len(r.calls) == 1 && r.succeeded() && r.performers(t, isLost) == nil
-		}
-	}
-	return false
-}
-
-// performers returns the members that have made a turn's exchange in r, apart from the exchanges to skip, and those that a server
-// has not accepted.
-func (r *run) performers(t *tap.Turn, skip func(*tap.Exchange) bool) []int {
-	rest := slices.DeleteFunc(slices.Clone(r.recording.Exchanges), func(e *tap.Exchange) bool { return e.Refused || skip(e) })
-	return r.s.script.Performers(t, &tap.Recording{Exchanges: rest})
+	err = s.breakAll(ctx, targets, chosen)
+	s.report(len(targets))
+	return cmp.Or(err, s.lackOfEvidence())
 }

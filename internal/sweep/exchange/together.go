@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sweep/exchange/order"
-	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -16,18 +15,20 @@ import (
 // A volley is the runs of one pair of writes.
 type volley struct {
 	order.Pair
-	tries  int // in which both writes were released together, or which have failed
+	patience time.Duration
+
+	runs   []*run // in which both writes were released together, or which have failed
+	tries  int    // their number
+	calm   int    // those of them during which a CPU was idle
 	failed []*run
 	stalls int // tries that took long, as when a server has to detect a deadlock
+	misses int // the other runs
 }
 
-// minIdleCPUs is how many CPUs have to be idle, on average, for a pair's passes to count. With fewer, the server's two threads queue
-// for one CPU, and each write may be over before the other begins. That does not show in the traffic, where both are in flight.
-// The sweep and its server themselves keep a little more than one CPU busy, so an idle machine with two has less than one left.
-const minIdleCPUs = 0.5
-
-// measureIdle is a variable for the tests, which cannot choose the machine's load.
-var measureIdle = load.MeasureIdle
+// String quotes the two writes.
+func (v *volley) String() string {
+	return fmt.Sprintf("%q and %q", v.Writes[0].Label(), v.Writes[1].Label())
+}
 
 // tryPairs releases each pair together, until one fails.
 func (v *interleaver) tryPairs(ctx context.Context, pairs []order.Pair, chosen selection) error {
@@ -40,21 +41,53 @@ func (v *interleaver) tryPairs(ctx context.Context, pairs []order.Pair, chosen s
 			break
 		}
 		v.progress.Store(new(fmt.Sprintf("%d of %d pairs of writes, %d failed", i, len(pairs), len(v.failures))))
-		volley, idle := &volley{Pair: pair}, measureIdle()
-		isComplete := func() bool {
-			return volley.tries == v.maxTries() || volley.failed != nil && volley.tries >= pairTries || volley.isStalled()
-		}
-		if err := v.fire(ctx, volley, isComplete); err != nil {
+		volley := &volley{Pair: pair, patience: v.profile.Patience()}
+		err := v.tryPair(ctx, volley)
+		v.countVolley(volley)
+		switch {
+		case err != nil:
 			return err
-		}
-		if volley.failed == nil && volley.tries < pairTries {
+		case volley.failed != nil, volley.calm >= pairTries:
+		case volley.isStalled() && volley.calm > 0: // the writes have met in the server
+			v.stalled = volley
+		case volley.tries < pairTries && !volley.isStalled():
 			v.cutShort = volley
-		}
-		if cpus, ok := idle(); ok && cpus < minIdleCPUs && volley.failed == nil && volley.tries > 0 && !pair.Writes[0].Access().Atomic {
+		default:
 			v.crowded = volley
 		}
 	}
 	return nil
+}
+
+// tryPair fires a volley in bursts, and measures the machine's load during each. As long as the sweep has time to spare, it makes
+// up for a burst that does not count, once the machine is idle. After that, it makes only the usual tries, which may still fail.
+func (v *interleaver) tryPair(ctx context.Context, volley *volley) error {
+	for insists := true; ; {
+		from, began, idle := volley.tries, time.Now(), measureIdle()
+		if err := v.fire(ctx, volley, func() bool { return volley.tries == from+burstTries || volley.isStalled() }); err != nil {
+			return err
+		}
+		isBusy := isBelow(idle, minIdleCPUs)
+		isCrowded := isBusy && (!volley.Writes[0].Access().Atomic || volley.isStalled())
+		if !isCrowded {
+			volley.calm += volley.tries - from
+		}
+		owesTries := volley.failed == nil && volley.calm < pairTries
+		if owesTries && insists && (isCrowded || volley.isLost()) {
+			if insists = !v.hasGap() && v.awaitIdle(ctx, time.Since(began)); insists {
+				volley.misses, volley.stalls = 0, 0
+			}
+		}
+		switch {
+		case volley.isLost():
+			v.wasBusy = v.wasBusy || isBusy
+			return nil
+		case volley.isStalled(), v.isStopped(), volley.tries >= maxPairTries, volley.failed != nil && volley.tries >= pairTries:
+			return nil
+		case volley.tries >= v.maxTries() && !(owesTries && insists):
+			return nil
+		}
+	}
 }
 
 // maxTries returns how often a pair is tried as long as it passes.
@@ -67,29 +100,31 @@ func (v *interleaver) maxTries() int {
 
 // replayPair tries one pair for much longer than a sweep does, since that may have been lucky.
 func (v *interleaver) replayPair(ctx context.Context, o order.Order) (found bool, _ error) {
-	volley := &volley{Pair: order.Pair{Order: o, Took: [2]time.Duration{v.profile.Pace, v.profile.Pace}}}
+	volley := &volley{Pair: order.Pair{Order: o, Took: [2]time.Duration{v.profile.Pace, v.profile.Pace}}, patience: v.profile.Patience()}
 	err := v.fire(ctx, volley, func() bool {
-		return volley.tries == 10*pairTries || volley.failed != nil || volley.stalls == pairTries
+		return volley.tries == maxPairTries || volley.failed != nil || volley.stalls == pairTries
 	})
+	v.countVolley(volley)
 	return volley.tries > 0, err
 }
 
-// fire performs runs until a volley is complete, or too many of them have missed its order. It adds the volley to the results.
-func (v *interleaver) fire(ctx context.Context, volley *volley, isComplete func() bool) error {
-	var all []*run
-	patience := v.profile.Patience()
-	for misses := 0; !isComplete() && !v.isStopped() && misses < regularTries+2*volley.tries; {
+// fire performs runs until a volley has had enough, or too many of them have missed its order.
+func (v *interleaver) fire(ctx context.Context, volley *volley, hasEnough func() bool) error {
+	for !hasEnough() && !v.isStopped() && !volley.isLost() {
 		r := v.newRun()
-		if err := v.force(ctx, r, order.Config{Order: volley.order(), Aim: volley.aim(), Patience: patience}); err != nil {
+		if err := v.force(ctx, r, order.Config{Order: volley.order(), Aim: volley.aim(), Patience: volley.patience}); err != nil {
 			return err
 		}
 		switch {
+		case r.trace == nil && r.starved:
+			volley.misses++
+			continue
 		case r.trace == nil:
 			return r.unprovoked("after " + plural.Of(v.ran, "order"))
 		case r.starved, r.failure == nil && !r.trace.Followed():
-			misses++
+			volley.misses++
 			if waits := r.trace.Waits(); waits != nil { // no lock precedes a pair, so a query was slow
-				patience = v.longerThan(patience, waits)
+				volley.patience = v.longerThan(volley.patience, waits)
 			}
 			continue
 		case r.failure != nil:
@@ -99,14 +134,18 @@ func (v *interleaver) fire(ctx context.Context, volley *volley, isComplete func(
 			volley.stalls++
 		}
 		volley.tries++
-		all = append(all, r)
-	}
-	if all != nil {
-		v.pairs++
-		v.mostTries = max(v.mostTries, volley.tries)
-		v.count(all...)
+		volley.runs = append(volley.runs, r)
 	}
 	return nil
+}
+
+// countVolley adds a volley to the results.
+func (v *interleaver) countVolley(volley *volley) {
+	if volley.tries > 0 {
+		v.pairs++
+		v.mostTries = max(v.mostTries, volley.tries)
+		v.count(volley.runs...)
+	}
 }
 
 // order returns the order of the next try. Each leader gets tries with either request early.
@@ -129,3 +168,6 @@ func (v *volley) aim() order.Aim {
 
 // isStalled reports whether the tries are too slow to go on, and not just because of a hiccup of the machine.
 func (v *volley) isStalled() bool { return v.stalls >= 2 && 4*v.stalls >= v.tries }
+
+// isLost reports whether too many runs have missed the order to go on.
+func (v *volley) isLost() bool { return v.misses >= regularTries+2*v.tries }

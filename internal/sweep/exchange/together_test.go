@@ -3,6 +3,7 @@ package exchange_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -121,8 +122,8 @@ func TestCorrectWritesPassTogether(t *testing.T) {
 	simulate(t, c, "deadlocks are not waited for fifty times", locksInOwnOrder, func(t *testing.T, s *service) {
 		began := time.Now()
 		r := s.interleaveWith(anything)
-		r.wantFailures()
-		r.wantSummary("[together]")
+		r.wantPass()
+		r.wantSummary("block each other, as in a deadlock")
 		if took := time.Since(began); took > time.Minute {
 			t.Errorf("the sweep took %v", took)
 		}
@@ -134,24 +135,40 @@ func TestCorrectWritesPassTogether(t *testing.T) {
 }
 
 //dist:nodes=2 reuse
-func TestPairOnABusyMachineIsAGap(t *testing.T) {
+func TestPairOnABusyMachine(t *testing.T) {
 	c := dist.Require(t)
 	for name, test := range map[string]struct {
-		idle        float64
-		atomic, gap bool
+		busyFor time.Duration
+		atomic  bool
+		accept  string
+		gap     bool
+		tries   int // at most
 	}{
-		"busy":                           {idle: 0.3, gap: true},
-		"idle":                           {idle: 0.7}, // as on two CPUs
-		"the server runs one write only": {atomic: true},
+		"idle":                           {tries: 50},
+		"busy for a while":               {busyFor: 4 * time.Second, tries: 60},
+		"busy for good":                  {busyFor: time.Hour, gap: true, tries: 50},
+		"the user accepts that":          {busyFor: 4 * time.Second, accept: "order:overlap", tries: 50},
+		"the server runs one write only": {busyFor: time.Hour, atomic: true, tries: 250},
 	} {
-		simulate(t, c, name, idempotent, func(t *testing.T, s *service) {
-			exchange.SetIdleCPUs(t, test.idle)
+		t.Setenv("DIST_ACCEPT_GAPS", test.accept)
+		handle := sends("GET", "SET")
+		if test.atomic {
+			handle = idempotent
+		}
+		simulate(t, c, name, handle, func(t *testing.T, s *service) {
+			began := time.Now()
+			exchange.SetIdleCPUs(t, func() float64 {
+				if time.Since(began) < test.busyFor {
+					return 0.3
+				}
+				return 1.7
+			})
 			s.atomic = test.atomic
 			r := s.interleaveClaims()
-			if r.wantFailures(); test.gap {
-				r.wantSummary("[overlap]")
+			if r.wantSummary(fmt.Sprintf("up to %d times each", test.tries)); test.gap {
+				r.wantSkip("order:overlap")
 			} else {
-				r.wantNoGap()
+				r.wantPass()
 			}
 		})
 	}

@@ -50,7 +50,9 @@ type Set[C any] struct {
 	meddles  bool   // the copy for checks has done some of a request's work
 	dialed   bool   // some client has reached a proxy
 	sharing  sharing
-	settled  bool // sharing is that of this sweep
+	parallel bool            // other tests may be running beside the sweep
+	fronts   map[uint16]bool // the ports of this process on which the copies may serve; see noteFronts
+	settled  bool            // sharing is that of this sweep
 
 	keepsChecker bool // even if it meddles; see WithSpares
 }
@@ -191,6 +193,7 @@ func (s *Set[C]) newCopy(ctx context.Context, slot int) (*instance[C], error) {
 		s.peer.noteProxy()
 		return c.relay.Proxy(server)
 	}
+	defer s.noteFronts(listeningPorts())
 	if err := c.open(ctx, s.source.open, proxy, s.fail); err != nil || ctx.Err() != nil {
 		c.close(errClosed)
 		return nil, cmp.Or(context.Cause(ctx), err) // a server that cannot be reached explains the function's error
@@ -365,9 +368,8 @@ func (s *Set[C]) Unseen() (exchange.Unseen, error) {
 	}
 	s.mu.Unlock()
 	unseen.Cause = cmp.Or(s.peer.cause(), unseen.Cause)
-	for _, addr := range s.watch.bypassed() {
-		unseen.Others = append(unseen.Others, fmt.Sprintf("during each request, the test's process also talks to %v without via", addr))
-	}
+	unseen.Servers, unseen.Others = s.bypasses()
+	unseen.OfRequests = true
 	return unseen, nil
 }
 

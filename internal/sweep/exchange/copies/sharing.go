@@ -14,7 +14,8 @@ import (
 // A sharing says how far the copies are one process. With the zero sharing they are replicas.
 type sharing struct {
 	lines map[line]bool // see sharedLines; nil if there are none
-	// oneProcess says that the requests use no other lines. The copy for checks, which is the latest, then serves them too.
+	// oneProcess says that the requests use no other lines, or that KeepOne was called. The copy for checks, which is the latest,
+	// then serves them too.
 	oneProcess bool
 	// kept says that opening a copy does not replace the shared clients, so they are lost for good once they are closed.
 	kept bool
@@ -62,6 +63,9 @@ func (s *Set[C]) FindSharing(ctx context.Context, warmUp func() error) (exchange
 	s.sharing, s.settled = found, true
 	meddles := s.meddles
 	s.mu.Unlock()
+	if found.lines != nil { // any handler of this process may use the shared clients
+		s.noteFronts(nil)
+	}
 	switch {
 	case found.lines == nil && meddles:
 		s.closeChecker()
@@ -80,6 +84,15 @@ func (s *Set[C]) FindSharing(ctx context.Context, warmUp func() error) (exchange
 	slices.Sort(result.Servers)
 	result.Servers = slices.Compact(result.Servers)
 	return result, nil
+}
+
+// KeepOne implements [exchange.Opener].
+func (s *Set[C]) KeepOne(ctx context.Context) error {
+	s.closeAll()
+	s.mu.Lock()
+	s.sharing.oneProcess = true
+	s.mu.Unlock()
+	return s.openCopy(ctx, checker)
 }
 
 // probe returns what some more runs add to an earlier sharing.

@@ -2,6 +2,7 @@ package copies
 
 import (
 	"sync"
+	"testing"
 
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
@@ -18,19 +19,19 @@ type Source[C any] struct {
 // NewSource returns a source, which has to be closed.
 func NewSource[C any](open Open[C]) *Source[C] { return &Source[C]{open: open} }
 
-// Set returns a set that is yet to be attached. abort gets each error that rules out a verdict, and should end the sweep's
+// Set returns a set for a sweep of t, which is yet to be attached. abort gets each error that rules out a verdict, and should end the sweep's
 // context. hasLinks says that dist passes connections on to nodes, which would look like traffic without via.
-func (src *Source[C]) Set(abort func(error), hasLinks bool) *Set[C] {
+func (src *Source[C]) Set(t testing.TB, abort func(error), hasLinks bool) *Set[C] {
 	src.mu.Lock()
 	defer src.mu.Unlock()
-	s := &Set[C]{source: src}
+	s := &Set[C]{source: src, fronts: make(map[uint16]bool)}
 	s.aside = tap.NewTap(s.Node)
 	if len(src.kept) > 0 {
 		s, src.kept = src.kept[0], src.kept[1:]
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.abort, s.hasLinks = abort, hasLinks
+	s.abort, s.hasLinks, s.parallel = abort, hasLinks, !runsAlone(t)
 	return s
 }
 

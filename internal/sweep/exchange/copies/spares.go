@@ -22,7 +22,7 @@ func (s *Set[C]) OpensForChecks() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	// A copy that shares a client seems to meddle too.
-	return s.meddles && s.settled && s.sharing.lines == nil && !s.keepsChecker
+	return s.meddles && s.settled && s.sharing.lines == nil && !s.sharing.oneProcess && !s.keepsChecker
 }
 
 // CanOpenSpares implements [exchange.Opener]. To close a spare would close the clients that outlive a copy.

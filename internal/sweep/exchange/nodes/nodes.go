@@ -117,8 +117,9 @@ func (g *Group) Unseen() (exchange.Unseen, error) {
 	unseen := exchange.Unseen{Advice: "send the request to the node that it is given, and dial each server by its Addr; " + ownServers}
 	unseen.Others = g.otherTransports()
 	elsewhere, err := g.proxy.Untapped()
-	if elsewhere != nil {
-		unseen.Servers = fmt.Sprintf("the group also dials %v, which is not a node, so those exchanges cannot be broken", elsewhere)
+	unseen.Servers = make(map[string]string)
+	for _, addr := range elsewhere {
+		unseen.Servers[addr.String()] = fmt.Sprintf("the group also dials %v, which is not a node", addr)
 	}
 	return unseen, err
 }

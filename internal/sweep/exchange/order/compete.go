@@ -6,52 +6,22 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/distkit/dist/internal/protocol"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
 // This file finds out whether two requests compete for any data.
 
-// A footprint is the data that one request uses in the serial orders.
-type footprint struct {
-	uses    map[string]protocol.Access // by group of servers
-	changes []*tap.Exchange            // see tap.SinceID
-}
-
-// add adds the request's steps in one run.
-func (f *footprint) add(steps []*Step) {
+// mayChangeData reports whether a request's steps in one run may have changed some data for the id.
+func mayChangeData(steps []*Step) bool {
 	var all []*tap.Exchange
 	for _, s := range steps {
 		all = append(all, s.Exchange)
-		if earlier, ok := f.uses[s.Group]; ok {
-			f.uses[s.Group] = earlier.And(s.Access())
-		} else {
-			f.uses[s.Group] = s.Access()
-		}
 	}
-	for _, e := range tap.SinceID(all) {
-		if e.MayChangeData() {
-			f.changes = append(f.changes, e)
-		}
-	}
-}
-
-// maySee reports whether the request uses the server of a write, and its table if that is known.
-func (f *footprint) maySee(write *tap.Exchange) bool {
-	used, ok := f.uses[write.Group]
-	return ok && used.Overlaps(write.Access())
+	return slices.ContainsFunc(tap.SinceID(all), (*tap.Exchange).MayChangeData)
 }
 
 // ChangesData reports whether either request may change some data for the id.
-func (p *Profile) ChangesData() bool {
-	return p.habits[0].data.changes != nil || p.habits[1].data.changes != nil
-}
-
-// SharesData reports whether either request may see such a change of the other.
-func (p *Profile) SharesData() bool {
-	first, second := &p.habits[0].data, &p.habits[1].data
-	return slices.ContainsFunc(first.changes, second.maySee) || slices.ContainsFunc(second.changes, first.maySee)
-}
+func (p *Profile) ChangesData() bool { return p.habits[0].changes || p.habits[1].changes }
 
 // minKey is the length from which a word is unlikely to be a counter that both clients happen to share.
 const minKey = 8

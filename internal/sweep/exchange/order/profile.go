@@ -1,7 +1,6 @@
 package order
 
 import (
-	"cmp"
 	"fmt"
 	"hash/crc32"
 	"maps"
@@ -10,7 +9,6 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/distkit/dist/internal/protocol"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
@@ -25,8 +23,6 @@ type Profile struct {
 	Strays []*tap.Exchange
 	// Folded, unless it is nil, stands for the end of a long pipeline.
 	Folded *tap.Exchange
-	// Queued, unless it is nil, runs in parallel with an earlier exchange on its connection, which it can never overtake.
-	Queued *tap.Exchange
 	// SharesKey says that both requests send something that is new in each run, even if that is not the id.
 	SharesKey bool
 	// Pace is the usual length of the slowest step, up to the next one.
@@ -45,7 +41,7 @@ type habit struct {
 	usual     map[uint32]int // how often it sends each command, in the serial order that has more of them
 	parallel  bool           // it uses several connections at once
 	mayHaveID bool
-	data      footprint
+	changes   bool // it may change some data for the id
 }
 
 func (h habit) has(s *Step) bool { return h.usual[s.point.Command] > 0 }
@@ -86,7 +82,7 @@ func NewProfile(samples []Sample) (*Profile, error) {
 		}
 	}
 	for i := range p.habits {
-		p.habits[i].usual, p.habits[i].data.uses = make(map[uint32]int), make(map[string]protocol.Access)
+		p.habits[i].usual = make(map[uint32]int)
 	}
 	for _, alike := range courses {
 		p.learn(alike)
@@ -143,11 +139,10 @@ func (p *Profile) learn(alike []course) {
 				p.Folded = s.Exchange
 			}
 		}
-		h.data.add(c.steps)
+		h.changes = h.changes || mayChangeData(c.steps)
 		paces = append(paces, c.pace())
 		c.steps = slices.DeleteFunc(c.steps, func(s *Step) bool { return p.background.mayInclude(s.Exchange) })
 		h.parallel = h.parallel || c.isParallel()
-		p.Queued = cmp.Or(p.Queued, c.queued())
 		if trail := c.trail(); trail > 0 {
 			p.Linger = max(p.Linger, trail*3/2+minPatience)
 		}
@@ -206,17 +201,6 @@ func (c course) isParallel() bool {
 		}
 	}
 	return false
-}
-
-// queued returns a candidate for Profile.Queued, or nil.
-func (c course) queued() *tap.Exchange {
-	for i := 1; i < len(c.steps); i++ {
-		earlier, s := c.steps[i-1], c.steps[i]
-		if s.IsMultiplexed() && s.Previous() == earlier.Exchange && earlier.answered.After(s.Passed) {
-			return s.Exchange
-		}
-	}
-	return nil
 }
 
 // minPatience allows for the jitter of a machine that is not overloaded.

@@ -173,18 +173,3 @@ func (p *Profile) preempt(o Order, s *Slice, waiting *Wait) (next []Candidate) {
 func (p *Profile) recurs(s *Step) bool {
 	return s.Repeats == 0 && (s.HasID() || p.habits[s.request].has(s))
 }
-
-// Unheld returns a step that is never preempted because it looks like a poll, although it sends something new; nil if there is
-// none.
-func (t *Trace) Unheld() *Step {
-	for _, s := range t.Slices {
-		sent := make(map[string]bool)
-		for _, step := range s.Steps {
-			if step.Repeats > maxRepeats && s.Wait == nil && !s.alone && step.HasID() && !step.exempt && !sent[step.Text()] {
-				return step
-			}
-			sent[step.Text()] = true
-		}
-	}
-	return nil
-}

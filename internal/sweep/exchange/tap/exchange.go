@@ -59,6 +59,7 @@ type Exchange struct {
 	access   protocol.Access
 	text     string // "" if encrypted
 	read     string // the text of the whole read that had the request; see Script.Find
+	sum      uint32 // a checksum of all bytes of the request and the reply
 	payload  int    // bytes of the reply; see protocol.Piece
 	upload   int    // the same for the request
 	parts    int    // the number of pieces that those have come in
@@ -124,9 +125,6 @@ func (e *Exchange) OfOther() bool { return e.ofOther }
 
 // Access returns what the request does to the server's data.
 func (e *Exchange) Access() protocol.Access { return e.access }
-
-// IsMultiplexed reports whether the server may work on several requests of the connection at once.
-func (e *Exchange) IsMultiplexed() bool { return e.protocol == protocol.HTTP2 }
 
 // SendsID reports whether any part of the request contains the run's id.
 func (e *Exchange) SendsID() bool { return e.hasID || e.restHasID }

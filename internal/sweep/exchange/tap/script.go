@@ -215,8 +215,3 @@ func (s *Script) Select(t *Turn, w Way, later ...*Recording) Selector {
 	f := p.bestFit(slices.Concat(s.recordings, later))
 	return Selector{f.pattern, f.occurrence(t.Exchange), t.reply}
 }
-
-// LacksID reports whether all turns are readable, and none has the id.
-func (s *Script) LacksID() bool {
-	return !slices.ContainsFunc(s.Turns, (*Turn).MayHaveID)
-}

@@ -2,6 +2,7 @@ package tap
 
 import (
 	"bytes"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -152,6 +153,7 @@ func (s *stream) record(d fault.Direction, pieces []protocol.Piece, read []byte)
 			e = s.begin(d, p, read, s.begun[d] > 0)
 			s.begun[d]++
 		}
+		e.sum = crc32.Update(e.sum, crc32.IEEETable, p.Bytes)
 		if r.exchanges[p.Of] = e; d == fault.Requests {
 			e.restHasID = e.restHasID || hasID
 			if isUpload(p) {

@@ -23,6 +23,9 @@ type Tap struct {
 	twins   map[string]*twins // by line
 	idle    map[*stream]bool  // the nodes' connections of HTTP/1 whose last request has been answered
 	fates   map[Write]*fate
+
+	// These say that a node has opened a connection during a run, and that Refuses has been called.
+	hasSeenDial, hasVettedDial bool
 }
 
 // A run is what a tap knows from Begin to End.
@@ -51,6 +54,7 @@ func (t *Tap) Open(link fault.Target, conn fault.Conn, past []fault.Burst) fault
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.run != nil && link.From != fault.Client {
+		t.hasSeenDial = true
 		t.run.dials[s.group]++
 		s.dial = t.run.dials[s.group]
 	}
@@ -81,11 +85,18 @@ func (t *Tap) newStream(link fault.Target, conn fault.Conn, past []fault.Burst) 
 func (t *Tap) Refuses(link fault.Target) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.run == nil {
+	if t.hasVettedDial = true; t.run == nil {
 		return false
 	}
 	t.run.trap.offerDial(link, t.node(link.To).Group)
 	return t.run.trap.isDown(link)
+}
+
+// CannotRefuse reports whether the nodes dial without the tap being asked, as they do if their system calls are not traced.
+func (t *Tap) CannotRefuse() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.hasSeenDial && !t.hasVettedDial
 }
 
 // CloseIdle closes the idle connections of HTTP/1 to a group, as its servers may at any time, so that the next request has to
