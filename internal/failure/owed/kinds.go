@@ -110,13 +110,13 @@ var (
 var (
 	Server = &Kind{
 		Name:   "server",
-		Missed: "A swept service reaches a server by TCP that is not a node, or without `via`.",
+		Missed: "A swept service uses a TCP server that is not a node, or that never passes through `via` in a test that is not parallel.",
 		Remedy: "run the server as a node or with stub.Serve, pass its address through via with explore.InProcess, or name the address in explore.Except",
 	}
 	Opaque = &Kind{
 		Name:   "opaque",
 		Missed: "Because of TLS or compression, a sweep cannot read some exchanges.",
-		Remedy: "turn TLS and compression off in the test, as with sslmode=disable, and connect only once the sweep has begun",
+		Remedy: "turn TLS and compression off in the test, as with sslmode=disable, and connect only once the sweep has begun; or leave the error replies out with explore.Without",
 	}
 	Worker = &Kind{
 		Name:   "worker",
@@ -125,7 +125,7 @@ var (
 	}
 	Redelivery = &Kind{
 		Name:   "redelivery",
-		Missed: "`Exchanges` loses a worker's acknowledgment, and has no `explore.Lease` that says how long to wait for redelivery.",
+		Missed: "`Exchanges` loses a worker's acknowledgment, sees no redelivery within three seconds, and has no `explore.Lease` that says how long to wait.",
 		Remedy: "pass explore.Lease with the time after which the broker redelivers a message",
 	}
 	Commit = &Kind{
@@ -145,8 +145,8 @@ var (
 	}
 	ID = &Kind{
 		Name:   "id",
-		Missed: "A swept request ignores the id that dist gives it, and sends the same bytes in each run.",
-		Remedy: "put the id into the request",
+		Missed: "A swept request ignores the id that dist gives it, has no `Before`, and makes the same writes with the same replies in each run.",
+		Remedy: "put the id into the request, or renew its data in Before",
 	}
 	Order = &Kind{
 		Name:   "order",
@@ -155,7 +155,7 @@ var (
 	}
 	Late = &Kind{
 		Name:   "late",
-		Missed: "In a sweep, the work for an id goes on when the next run has begun.",
+		Missed: "In a sweep, the work for an id goes on when the next run has begun, although dist has waited for it.",
 		Remedy: "have the request function wait for the work that it starts, or name that work in explore.Except",
 	}
 )
