@@ -52,7 +52,6 @@ func (r *run) vetOpensAhead(ctx context.Context) error {
 	if !s.canVetOpens() || s.opens.plainIsSafe || r.way != tap.Kill && !s.Opener.OpensForChecks() {
 		return nil
 	}
-	s.opens.plainIsSafe = true // or else the sweep ends
 	failed, err := s.compareOpens(ctx, s.opens.plain)
 	if err == nil && failed == nil { // it refills the connection pools
 		failed, err = s.control(ctx, s.opens.plain, nil)
@@ -60,6 +59,7 @@ func (r *run) vetOpensAhead(ctx context.Context) error {
 	if err == nil && failed != nil {
 		err = failed.unprovoked("the scenario fails in a run without a fault")
 	}
+	s.opens.plainIsSafe = err == nil
 	return err
 }
 
