@@ -488,8 +488,8 @@ func TestInProcessUnderTLSHasAGap(t *testing.T) {
 	t.Run("two requests", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		r := transcribe(t)
-		service.Interleavings(skipless{r}, setToOne, setToOne, tallyIs(1))
-		r.want(false, `not covered: .*nothing shows that the requests use the same data.*\[opaque:https?-1\]`)
+		service.Interleavings(r, setToOne, setToOne, tallyIs(1))
+		r.want(false, `(?s)note: +because of TLS.*no failure found`)
 	})
 }
 

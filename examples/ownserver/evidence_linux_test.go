@@ -42,11 +42,8 @@ func (r *transcript) Errorf(format string, args ...any) {
 	r.failed = true
 }
 
-// SkipNow keeps a sweep that is skipped from hiding the result of the real test.
-func (r *transcript) SkipNow() {}
-
-// wantGaps runs a sweep, which has to lack exactly these kinds of evidence. It has to be skipped for opaque, and to fail for any
-// other. The kind order depends on the machine's load, and is ignored.
+// wantGaps runs a sweep, which has to fail for a lack of exactly these kinds of evidence, or not at all. The kind order depends on the
+// machine's load, and is ignored.
 func wantGaps(t *testing.T, want string, sweep func(testing.TB)) {
 	t.Helper()
 	r := &transcript{TB: t}
@@ -57,7 +54,7 @@ func wantGaps(t *testing.T, want string, sweep func(testing.TB)) {
 			got = append(got, m[1])
 		}
 	}
-	if t.Log(r.text); r.failed != (want != "" && want != "opaque") || strings.Join(got, " ") != want {
+	if t.Log(r.text); r.failed != (want != "") || strings.Join(got, " ") != want {
 		t.Errorf("failed: %v, with the gaps %q; want %q", r.failed, got, want)
 	}
 }
@@ -144,6 +141,7 @@ func TestWritesThatMatchNoRow(t *testing.T) {
 
 func TestTLSHidesErrorReplies(t *testing.T) {
 	needSweep(t)
+	t.Setenv("DIST_STRICT", "1") // or else the sweep would skip this test
 	for name, want := range map[string]string{"pgx/require": "opaque", "mysql/tls": "opaque", "go-redis/verified-tls": "opaque", "pgx/url": ""} {
 		t.Run(name, func(t *testing.T) {
 			c := connections[name]
