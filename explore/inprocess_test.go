@@ -355,6 +355,25 @@ func TestInProcessOwesNoRepeatedErrorWithoutARetry(t *testing.T) {
 	r.want(false, "no failure found")
 }
 
+func TestInProcessInsistsOnAnErrorReply(t *testing.T) {
+	testenv.NeedExtended(t)
+	service := tallyService(t, startTallies(t))
+	for missing, want := range map[int]string{20: "no failure found", 1000: `not covered: .*never caught whole.*\[fault:error-reply\]\n$`} {
+		t.Run(fmt.Sprint(missing), func(t *testing.T) {
+			var since atomic.Int32 // the calls since the first fault
+			r := transcribe(t)
+			service.Exchanges(skipless{r}, func(ctx context.Context, c *tallyClient, id string) error {
+				err := setToOne(ctx, c, id)
+				if (err != nil || since.Load() > 0) && int(since.Add(1)) <= missing {
+					return err
+				}
+				return addOne(ctx, c, id+"/visits")
+			}, tallyIs(1), explore.Only("error-reply"))
+			r.want(false, want)
+		})
+	}
+}
+
 func TestInProcessSkips(t *testing.T) {
 	var skipped *testing.T
 	t.Run("without a server", func(t *testing.T) {

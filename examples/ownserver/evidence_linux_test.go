@@ -6,6 +6,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"sync"
@@ -123,6 +125,44 @@ func TestEachRequestIsRolledBack(t *testing.T) {
 			expect.Failure(t, errTwice.Error(), endingWith("COMMIT"))
 		})
 	}
+}
+
+// A transaction that only holds a lock for the work on another server has nothing to commit.
+func TestLockThatIsRolledBack(t *testing.T) {
+	needSweep(t)
+	postgres.need(t)
+	lock := "lock_" + strings.ToLower(rand.Text())
+	create := `CREATE FUNCTION ` + lock + `(text) RETURNS void LANGUAGE sql AS 'SELECT pg_advisory_xact_lock(hashtext($1))'`
+	if err := postgres.admin.direct(t, postgres).(sqlClient).exec(t.Context(), create); err != nil {
+		t.Fatal(err)
+	}
+	provider := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer provider.Close()
+	type app struct {
+		*pgxpool.Pool
+		provider string
+	}
+	service := explore.InProcess(t, func(ctx context.Context, via func(string) string) (app, error) {
+		pool, err := pgxpool.New(ctx, via(postgres.expand(postgres.admin.address)))
+		return app{pool, via(provider.URL)}, err
+	})
+	request := func(ctx context.Context, a app, id string) error {
+		tx, err := a.Begin(ctx)
+		if err != nil {
+			return err
+		}
+		defer tx.Rollback(ctx)
+		if _, err := tx.Exec(ctx, `SELECT `+lock+`($1)`, id); err != nil {
+			return err
+		}
+		response, err := http.Post(a.provider+"/"+id, "", nil)
+		if err != nil {
+			return err
+		}
+		return response.Body.Close()
+	}
+	anything := func(context.Context, app, string, []error) error { return nil }
+	wantGaps(t, "", func(t testing.TB) { service.Exchanges(t, request, anything, explore.Only("lost-reply")) })
 }
 
 // Without Before, there is no row to update.
