@@ -507,8 +507,8 @@ func TestInProcessUnderTLSHasAGap(t *testing.T) {
 	t.Run("two requests", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		r := transcribe(t)
-		service.Interleavings(r, setToOne, setToOne, tallyIs(1))
-		r.want(false, `(?s)note: +because of TLS.*no failure found`)
+		service.Interleavings(skipless{r}, setToOne, setToOne, tallyIs(1))
+		r.want(false, `not covered: .*nothing shows that the requests change any data.*\[opaque:https?-1\]`)
 	})
 }
 

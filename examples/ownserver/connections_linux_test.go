@@ -49,14 +49,6 @@ var connections = map[string]struct {
 	"go-redis/verified-tls": {redisServer, connection{openRedis, "rediss://:$password@localhost:$tlsport"}, encrypted},
 }
 
-// waysFor leaves out the error replies if a connection is encrypted. dist cannot forge those, and would skip the test.
-func waysFor(label string) []explore.Option {
-	if label != encrypted {
-		return nil
-	}
-	return []explore.Option{explore.Without("error-reply", "repeated-error", "deadlock")}
-}
-
 // Over each connection, both sweeps find a bug, and pass its fix.
 func TestConnections(t *testing.T) {
 	needSweep(t)
@@ -71,7 +63,7 @@ func TestConnections(t *testing.T) {
 			}
 			counter.Interleavings(t, addOne, addOne, countIs(2))
 			expect.Failure(t, `\A.*\(`+c.label+`.*\n +the count is 2`, func(t testing.TB) { counter.Exchanges(t, addOne, countIs(1)) })
-			counter.Exchanges(t, setToOne, countIs(1), waysFor(c.label)...)
+			counter.Exchanges(t, setToOne, countIs(1))
 		})
 	}
 }
@@ -101,7 +93,7 @@ func TestClientInAPackageVariable(t *testing.T) {
 			expect.Failure(t, `killed.*\n +the count is 2`, func(t testing.TB) {
 				counter.Exchanges(t, onGlobal(addOne), countIs(1), explore.Only("kill"))
 			})
-			counter.Exchanges(t, onGlobal(setToOne), countIs(1), waysFor(c.label)...)
+			counter.Exchanges(t, onGlobal(setToOne), countIs(1))
 		})
 	}
 }

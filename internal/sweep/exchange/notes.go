@@ -99,9 +99,6 @@ func (v *interleaver) notesOnOrders() (n notebook) {
 			n.add("no exchange of %s has the id, so the two requests may not compete for anything", name)
 		}
 	}
-	if slices.ContainsFunc(v.profile.Exchanges, (*tap.Exchange).IsEncrypted) && !v.hasClashed() {
-		n.add("because of TLS, dist cannot see whether the requests change any data, and commit it")
-	}
 	return slices.Concat(n, v.notesOnUnheld(), v.notes())
 }
 

@@ -143,14 +143,18 @@ func (v *interleaver) owedOrders() owed.List {
 func owedOverlap(why string) owed.Item { return owed.Order.Unmet("overlap", owed.Chance, why) }
 
 // owedConflict returns the reasons to doubt that the two requests could have got in each other's way.
-func (v *interleaver) owedConflict() owed.List {
+func (v *interleaver) owedConflict() (list owed.List) {
 	if v.hasClashed() {
 		return nil
 	}
-	return owed.List{
-		owed.ID.Item("", !v.repeatsItself, owed.Always, "each run sends the same bytes, so the two requests never compete for anything new"),
-		owed.Conflict.Item("", v.profile.ChangesData(), owed.Always, "neither request changes any data for the id: each only reads, or its writes match no row"),
+	for _, e := range v.profile.Exchanges {
+		if e.IsEncrypted() {
+			list = append(list, owed.Opaque.Unmet(e.Group, owed.Machine, "nothing shows that the requests change any data, and commit it, because the connection uses TLS"))
+		}
 	}
+	return append(list,
+		owed.ID.Item("", !v.repeatsItself, owed.Always, "each run sends the same bytes, so the two requests never compete for anything new"),
+		owed.Conflict.Item("", v.profile.ChangesData(), owed.Always, "neither request changes any data for the id: each only reads, or its writes match no row"))
 }
 
 // hasClashed reports whether one request has had an effect on the other. Each of them succeeds in some order, so one that fails has
