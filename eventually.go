@@ -15,8 +15,8 @@ import (
 //	})
 //
 // It works in a test, and with [T] on a node. Attempts are 1 to 100 ms apart. Each has its own
-// goroutine and testing.TB, whose Context is done when time runs out. In a trial of package
-// explore, an overloaded machine gets up to four times limit.
+// goroutine and testing.TB, whose Context is done when time runs out. An overloaded machine gets
+// up to four times limit. After that the test is skipped instead of failed, unless t is that of a node.
 func Eventually(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
 	eventually.Run(t, limit, f)

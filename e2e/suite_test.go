@@ -50,7 +50,7 @@ func TestSuite(t *testing.T) {
 		{"failfast", "", []string{"-test.run=Failing|NodeLeaves$", "-test.failfast"}, 1, []string{`FAIL: TestFailing`, `!NodeLeaves`}},
 		{"assertion on a node", "", []string{"-test.run=NodeAsserts"}, 1, []string{`(?s)node-3: suite_test\.go:\d+: this node is wrong.*then: call .*assertAll on node-3: suite_test\.go:\d+: this node is wrong\n +followed: call .* on node-1: barrier "all are right": .* node-3 is missing\n +the same on node-2, node-4, node-5`,
 			`node-1: suite_test\.go:\d+: is here`, `!went on`, `!still running`}},
-		{"assertion that never holds on a node", "", []string{"-test.run=EventuallyOnNode"}, 1, []string{`node-1: suite_test\.go:\d+: timed out after 20ms:\n +not enough`}},
+		{"assertion that never holds on a node", "", []string{"-test.run=EventuallyOnNode"}, 1, []string{`node-1: suite_test\.go:\d+: timed out after 20ms.*:\n +not enough`}},
 		{"last words of nodes", "", []string{"-test.run=LastWords"}, 1, []string{`(?s)node-2 \| what explains.*node-3 \| what explains.*node-1 \| what explains`, `!cleaning up`}},
 		{"node that leaves", "", []string{"-test.run=NodeLeaves$"}, 1, []string{`DIST-NODE-EXIT-UNNOTICED`, `cannot trust the result of TestNodeLeaves[^:]*: node-`, `exit status 5`, `leaving behind the test's back`}},
 		{"node that leaves because of an earlier test", "", []string{"-test.run=NodeLeavesLater"}, 1, []string{`FAIL: TestNodeLeavesLater/found`, `the node had served earlier tests: TestNodeLeavesLater/left`}},

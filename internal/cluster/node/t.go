@@ -175,6 +175,9 @@ func (t *nodeT) SkipNow() {
 	t.FailNow()
 }
 
+// CannotSkip tells package eventually to report a timeout as a failure even on an overloaded machine.
+func (t *nodeT) CannotSkip() {}
+
 func (t *nodeT) Skipped() bool { return false }
 
 // Name returns the test's name.

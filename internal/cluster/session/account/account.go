@@ -36,6 +36,18 @@ func Settle(t testing.TB, items ...owed.Item) owed.Outcome {
 	return v.Outcome
 }
 
+// Overloaded accounts for a wait or a check that an ordinary test has given up on an overloaded machine. Nothing is known about the
+// system then, so the test cannot pass: accepting the gap only keeps a strict test from failing.
+func Overloaded(t testing.TB, why string) {
+	t.Helper()
+	e := owed.Evidence{Test: t.Name(), Items: owed.List{owed.Load.Unmet("", owed.Chance, why)}}
+	v := Decide(e)
+	if v.Outcome == owed.Pass {
+		v = owed.Policy{}.Decide(e)
+	}
+	Act(t, t.Name(), v)
+}
+
 // Decide applies the configured policy.
 func Decide(e owed.Evidence) owed.Verdict {
 	if len(e.Items.Unmet()) == 0 { // no policy matters
@@ -76,7 +88,7 @@ func Act(t testing.TB, test string, v owed.Verdict) {
 func Show(t testing.TB, line string) {
 	t.Helper()
 	capture.Notef(t, "%s", line)
-	shown := t.Failed() || testing.Verbose() && isOfTesting(t) // Ginkgo hides the log of a spec that passes, even with -v
+	shown := t.Failed() || testing.Verbose() && IsOfTesting(t) // Ginkgo hides the log of a spec that passes, even with -v
 	if !shown {
 		fmt.Fprintln(os.Stderr, line)
 	}

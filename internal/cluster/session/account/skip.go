@@ -43,7 +43,7 @@ func WillSkip(t testing.TB) bool {
 // markSkipped is t.SkipNow for a cleanup. Package testing loses the result of a test with parallel subtests if a cleanup ends its
 // goroutine, so SkipNow gets another one to end.
 func markSkipped(t testing.TB) {
-	if !isOfTesting(t) {
+	if !IsOfTesting(t) {
 		t.SkipNow()
 	}
 	var wg sync.WaitGroup
@@ -51,8 +51,8 @@ func markSkipped(t testing.TB) {
 	wg.Wait()
 }
 
-// isOfTesting reports whether t is a test of package testing, or embeds one.
-func isOfTesting(t testing.TB) bool {
+// IsOfTesting reports whether t is a test of package testing, or embeds one.
+func IsOfTesting(t testing.TB) bool {
 	_, embedsT := t.(interface {
 		Run(string, func(*testing.T)) bool
 	})

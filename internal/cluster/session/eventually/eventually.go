@@ -32,16 +32,7 @@ const (
 func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	t.Helper()
 	r := retrier{t: t, f: f}
-	var timeout *Timeout
-	if scope.Of(t).Isolated { // a trial competes for CPU with the other trials of its search
-		timeout = Patiently(t, limit, r.until)
-	} else {
-		ctx, cancel := Context(t, limit)
-		defer cancel()
-		if !r.until(ctx) {
-			timeout = &Timeout{Finding: finding.Finding{Kind: finding.Timeout}, Within: fmt.Sprint(context.Cause(ctx))}
-		}
-	}
+	timeout := Patiently(t, limit, r.until)
 	if timeout == nil {
 		if r.last != "" {
 			capture.Notef(t, "%s", r.last)
@@ -54,7 +45,7 @@ func Run(t testing.TB, limit time.Duration, f func(t testing.TB)) {
 	}
 	released := goruntime.FuncForPC(reflect.ValueOf(f).Pointer()).Name() + " times out: " + finding.ReleasedGist(strings.TrimSpace(testify.Plain(r.last)))
 	timeout.Finding = timeout.Because("timed out", r.reasons()).WithReleased(released)
-	capture.Fatalf(t, "%v", timeout.Text("timed out after "+timeout.Within+":"+detail))
+	Fatal(t, timeout.Text("timed out after "+timeout.Within+":"+detail))
 }
 
 // A retrier makes the attempts of one Run, one at a time.
@@ -189,6 +180,9 @@ func (t *attempt) failures() []blame.Check {
 }
 
 func (t *attempt) Context() context.Context { return t.ctx }
+
+// CannotSkip says that a wait within the attempt only fails it. The enclosing Run decides about overload.
+func (t *attempt) CannotSkip() {}
 
 func (t *attempt) Fail() {
 	if !t.Failed() {

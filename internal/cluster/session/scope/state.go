@@ -21,6 +21,16 @@ func Panics(t testing.TB) bool {
 	return known && !finished
 }
 
+// HasParallelSubtests reports whether a subtest of t has called Parallel. Call it only in a cleanup, when those have ended.
+func HasParallelSubtests(t testing.TB) bool {
+	tt, ok := t.(*testing.T)
+	if !ok {
+		return false
+	}
+	subtests := reflect.ValueOf(tt).Elem().FieldByName("sub")
+	return subtests.Kind() == reflect.Slice && subtests.Len() > 0
+}
+
 // field is a field of a test's, if it has it.
 func field(t testing.TB, name string) (value, known bool) {
 	if tt, ok := t.(*testing.T); ok {
