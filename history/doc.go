@@ -20,7 +20,7 @@
 // [Agree] convergence; those three need no search.
 //
 // A check that runs out of time or memory, or has nothing to check, fails the test with "not
-// checked". One that passes logs what it checked.
+// checked". If an overloaded machine explains that, the test is skipped. A check that passes logs what it checked.
 //
 // docs/more-tools.md has another example.
 package history

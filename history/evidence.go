@@ -6,9 +6,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check/clients"
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/eventually"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/owed"
 )
 
 // This file requires evidence from a history before its trial may pass: the system must have served the clients.
@@ -18,7 +21,8 @@ import (
 // are meant to be refused. A negative limit fails the test.
 //
 // Clients are served when a write succeeds, or, if they never write, when a read succeeds. So record a refusal that
-// a healthy system may keep giving, such as "sold out", as a result and not as an error.
+// a healthy system may keep giving, such as "sold out", as a result and not as an error. If they stop
+// writing or reading, so that no trial sees both succeed after healing, the search is skipped as "not covered".
 func (h *History[In, Out]) Liveness(limit time.Duration) {
 	h.t.Helper()
 	if limit < 0 {
@@ -53,6 +57,9 @@ func (h *History[In, Out]) awaitService() error {
 // node, and it need not answer.
 const damagedLimit = 5 * time.Second
 
+// lastTry is how much longer a thorough trial waits for clients that have not repeated a kind of operation since healing.
+const lastTry = 10 * time.Second
+
 // awaitRecovery implements scope.Gate.Recovered.
 func (h *History[In, Out]) awaitRecovery(damaged bool) error {
 	healed, limit := h.now()
@@ -64,19 +71,29 @@ func (h *History[In, Out]) awaitRecovery(damaged bool) error {
 	}
 	var denied string
 	var timeout *eventually.Timeout
-	// The first round may end when an operation that was hit by a fault fails. The second round waits for its retry.
-	for round := 0; round < 2 && timeout == nil; round++ {
-		h.within(min(healed.nextTry(), limit), func() bool { return h.traffic.unproven(healed) == "" || h.traffic.running == 0 })
+	round := func(wait time.Duration) {
+		h.within(min(wait, limit), func() bool { return h.traffic.unproven(healed) == "" || h.traffic.running == 0 })
 		timeout = h.rec.Demand(h.t, limit, func() bool {
 			denied = h.traffic.denied(healed)
 			return denied == "" || h.traffic.running == 0
 		})
 	}
-	switch now, _ := h.now(); {
+	// The first round may end when an operation that was hit by a fault fails. The second round waits for its retry.
+	for i := 0; i < 2 && timeout == nil; i++ {
+		round(healed.nextTry())
+	}
+	if now, _ := h.now(); timeout == nil && !damaged && now.unproven(healed) != "" && now.running > 0 && scope.Afford(h.t, min(lastTry, limit)) {
+		round(lastTry)
+	}
+	now, _ := h.now()
+	switch missing := now.unproven(healed); {
 	case timeout != nil && !damaged:
 		return h.unserved(timeout, "no service", denied, "after healing")
-	case now.unproven(healed) != "":
-		h.scope.Tally.Excuse(excuse.UnprovenRecovery.Once("", "no client completed "+now.unproven(healed)))
+	case missing != "" && damaged:
+		h.scope.Tally.Excuse(excuse.UnprovenRecovery.Once("", "no client completed "+missing))
+	default:
+		why := "after healing, no client of a history completed " + missing + ", so the system may not have recovered (see History.Liveness)"
+		account.Settle(h.t, owed.Request.Item("recovery", missing == "", owed.Chance, why))
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/failure/catch"
@@ -79,6 +80,7 @@ func New[In, Out comparable](t testing.TB) *History[In, Out] {
 	t.Helper()
 	h.owner = stack.ID()
 	h.ctx, h.stop = context.WithCancel(context.WithoutCancel(t.Context()))
+	account.Open(t)
 	h.offer()
 	t.Cleanup(func() {
 		t.Helper()

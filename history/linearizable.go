@@ -1,12 +1,13 @@
 package history
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/check"
-	"github.com/distkit/dist/internal/cluster/session/eventually"
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -23,7 +24,7 @@ import (
 // The search is exponential in the number of concurrent operations. If it needs more than one
 // minute or about 1 GiB of memory, the test fails with "not checked": use more keys, fewer clients
 // or fewer indeterminate writes. The test also fails if there is nothing to check: every read
-// failed, or no result depends on a write.
+// failed, or no result depends on a write. If an overloaded machine explains either, the test is skipped instead.
 //
 // A violation is reported as a few operations that have no valid ordering, regardless of the
 // others.
@@ -41,12 +42,13 @@ type limits struct {
 func linearizable[S, In, Out comparable](h *History[In, Out], key func(In) string, step func(S, In) (S, Out), most limits) {
 	h.t.Helper()
 	h.Stop()
-	ctx, cancel := eventually.Context(h.t, most.time)
-	defer cancel()
 	began, all := time.Now(), h.withPending()
 	model := check.Model[S, In, Out]{Key: key, Step: step}
 	var r check.Result[In, Out]
-	decide := func() { r = check.Linearizable(ctx, all, model, most.memory) }
+	var starved bool
+	decide := func() {
+		starved = clients.Decide(h.t, most.time, func(ctx context.Context) { r = check.Linearizable(ctx, all, model, most.memory) })
+	}
 	if !guard(h.t, "Linearizable", "key", decide) {
 		return
 	}
@@ -70,7 +72,7 @@ func linearizable[S, In, Out comparable](h *History[In, Out], key func(In) strin
 		}
 		return
 	}
-	if !h.fail("Linearizable", r, explainOrder) {
+	if !h.fail("Linearizable", r, starved, explainOrder) {
 		note(h.t, began, fmt.Sprintf("linearizable: checked %s on %s", plural.Of(len(all.Ops), "operation"), plural.Of(r.Checked, "key")), all.Counts())
 	}
 }

@@ -32,7 +32,7 @@ func Kept[In, Out comparable](h *History[In, Out], there func(In) bool) {
 		}
 		return text, shown
 	}
-	if !h.fail("Kept", r, explain) {
+	if !h.fail("Kept", r, false, explain) {
 		note(h.t, began, "durable: checked "+plural.Of(r.Checked, "write"), all.Counts())
 	}
 }
@@ -54,7 +54,7 @@ func InOrder[In, Out comparable, V cmp.Ordered](h *History[In, Out], key func(In
 	explain := func(w check.Witness[In, Out]) (string, []check.Op[In, Out]) {
 		return fmt.Sprintf("the version went backwards, from %v to %v:%s", version(w.Ops[0].Out), version(w.Ops[1].Out), list(w.Ops)), w.Ops
 	}
-	if !h.fail("InOrder", r, explain) {
+	if !h.fail("InOrder", r, false, explain) {
 		note(h.t, began, "monotonic: checked "+plural.Of(r.Checked, "answer")+" against earlier ones", all.Counts())
 	}
 }

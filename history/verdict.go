@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check"
+	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/cluster/session"
 	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/eventually"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/text/plural"
@@ -17,9 +19,9 @@ import (
 // anomalies maps each checker to the name of the anomaly that it finds.
 var anomalies = map[string]string{"Linearizable": "not linearizable", "Kept": "lost write", "InOrder": "not monotonic"}
 
-// fail fails the test unless r is valid, and reports whether it did. explain describes a
-// counterexample, and returns the operations that the report should show.
-func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain func(check.Witness[In, Out]) (string, []check.Op[In, Out])) bool {
+// fail fails the test unless r is valid, and reports whether it did. starved says that the checker ran out of time on an
+// overloaded machine. explain describes a counterexample, and returns the operations that the report should show.
+func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], starved bool, explain func(check.Witness[In, Out]) (string, []check.Op[In, Out])) bool {
 	h.t.Helper()
 	h.mu.Lock()
 	if worst := h.found.verdict; worst == "" || r.Verdict != check.Valid && worst != check.Invalid.String() {
@@ -27,7 +29,11 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 	}
 	h.mu.Unlock()
 	if r.Verdict == check.Unknown {
-		failf(h.t, finding.New(finding.Unknown, checker+": not checked"), "history: %s: not checked: %s\n%v%s", checker, r.Reason, h.snapshot().Counts(), h.lastErrors())
+		f := finding.New(finding.Unknown, checker+": not checked")
+		if starved || h.isStunted() {
+			f, r.Reason = clients.Starved, r.Reason+clients.Overloaded
+		}
+		eventually.Error(h.t, f.Text(fmt.Sprintf("history: %s: not checked: %s\n%v%s", checker, r.Reason, h.snapshot().Counts(), h.lastErrors())))
 	}
 	for _, w := range r.Witnesses {
 		text, shown := explain(w)
@@ -44,6 +50,15 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], explain
 		failf(h.t, finding.Anomaly(checker, anomalies[checker]), "history: and at least %s", plural.Of(r.More, "more key"))
 	}
 	return r.Verdict != check.Valid
+}
+
+// isStunted reports whether an overloaded machine may be why the history has too little to check. Single operations that have all
+// succeeded are the same on any machine.
+func (h *History[In, Out]) isStunted() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	dependsOnTime := len(h.clients) > 0 || h.total.reads.failed+h.total.writes.failed > 0
+	return dependsOnTime && h.rec.Stunted()
 }
 
 // mistake classifies a failure as a mistake in the test, not a bug in the system.

@@ -27,7 +27,7 @@ type Spec[In, Out any] struct {
 	Name string // for messages: "bank"
 
 	// Next returns a request that changes the system's state if write is true, and otherwise one that reads it.
-	// Calls are serialized, and must not block.
+	// Calls are serialized, and must not block. A request may be dropped without being performed.
 	Next func(r *rand.Rand, write bool) In
 
 	// Check returns the anomalies in a history, if any. ops holds the successful reads and the writes that were not
@@ -57,8 +57,8 @@ type Anomaly struct {
 
 // Custom starts clients that perform the requests of spec. They run like the clients of the other workloads: to
 // pass, the test needs an acknowledged write, service after healing, and a final read. [Workload.Check] fails on
-// the anomalies that spec finds, and fails with "not checked" if all reads returned the same result. A kind of
-// request that never succeeds is reported as "not covered".
+// the anomalies that spec finds, and fails with "not checked" if all reads returned the same result. So it does if a
+// kind of request never succeeds, not even in 20 calls on the healed cluster.
 //
 // Every request and result stays in memory, and is printed with %+v.
 func Custom[In, Out any](t testing.TB, c *dist.Cluster, spec Spec[In, Out], dial func(*dist.Node) (CustomClient[In, Out], error), opts ...Option) *Workload {
@@ -67,7 +67,7 @@ func Custom[In, Out any](t testing.TB, c *dist.Cluster, spec Spec[In, Out], dial
 		return &Workload{t, clients.Refuse(t, "custom", errors.New("the Spec is incomplete: set its Name, Next and Check"))}
 	}
 	g := &custom[In, Out]{spec: spec, reads: make(map[string]finalRead)}
-	w := clients.Workload{Name: "custom", Model: spec.Name, Checker: g, Owed: g.owed, NeedsFinalRead: true}
+	w := clients.Workload{Name: "custom", Model: spec.Name, Checker: g, Owed: g.owed, Pursue: g.pursue, NeedsFinalRead: true}
 	return start(t, c, w, dial, opts, func(clients.Options) clients.Generator { return g })
 }
 
@@ -78,6 +78,7 @@ type custom[In, Out any] struct {
 	spec     Spec[In, Out]
 	credit   int       // reads allowed without delay; each acknowledged write adds one
 	nextRead time.Time // the earliest time for the next read without credit
+	pursuits []*pursuit
 	serving  []string
 	reads    map[string]finalRead // by node
 
@@ -101,6 +102,9 @@ const (
 )
 
 func (g *custom[In, Out]) Next(turn clients.Turn) []oplog.Step {
+	if steps := g.nextPursued(turn); steps != nil {
+		return steps
+	}
 	switch now := time.Now(); {
 	case turn.Want == clients.MustRead:
 	case turn.Want == clients.MustWrite, turn.Want == clients.Anything && (g.credit == 0 || turn.Rand.IntN(3) > 0):
@@ -116,8 +120,17 @@ func (g *custom[In, Out]) Next(turn clients.Turn) []oplog.Step {
 }
 
 func (g *custom[In, Out]) generate(r *rand.Rand, f oplog.Func) []oplog.Step {
+	return g.add(g.draw(r, f), f)
+}
+
+func (g *custom[In, Out]) draw(r *rand.Rand, f oplog.Func) *request[In, Out] {
 	req := new(request[In, Out])
 	req.err = <-protect.Go("Spec.Next", func() { req.in = g.spec.Next(r, f == oplog.Write) })
+	return req
+}
+
+// add keeps a request, and returns the steps that stand for it.
+func (g *custom[In, Out]) add(req *request[In, Out], f oplog.Func) []oplog.Step {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.requests = append(g.requests, req)
@@ -148,6 +161,9 @@ func (g *custom[In, Out]) Perform(ctx context.Context, adapter any, steps []oplo
 
 func (g *custom[In, Out]) Done(_ *oplog.Log, op *oplog.Op) {
 	op.Text = fmt.Sprintf("%s(%s)%s", op.Steps[0].Func, oplog.Show(g.request(op.Steps).in), op.Text)
+	if op.Outcome == oplog.OK {
+		g.succeeded(op.Steps)
+	}
 	switch {
 	case op.Final && op.Outcome == oplog.OK:
 		g.reads[op.Node] = answered

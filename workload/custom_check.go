@@ -10,9 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/check/requestkind"
 	"github.com/distkit/dist/internal/cluster/session/protect"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/shellword"
 )
@@ -47,20 +45,6 @@ func (g *custom[In, Out]) Check(ctx context.Context, l *oplog.Log) check.Conclus
 		c.Verdict = check.Valid
 	}
 	return c
-}
-
-// owed returns an item for each kind of read and of write.
-func (g *custom[In, Out]) owed(l *oplog.Log) (list owed.List) {
-	calls := make(map[oplog.Func][]requestkind.Call)
-	for i := range l.Ops {
-		op := &l.Ops[i]
-		f := op.Steps[0].Func
-		calls[f] = append(calls[f], requestkind.Call{In: g.request(op.Steps).in, OK: op.Outcome == oplog.OK, Error: op.Error})
-	}
-	for f, calls := range calls {
-		list = list.With(requestkind.Owed(g.spec.Name+"/"+f.String(), calls)...)
-	}
-	return list
 }
 
 // history returns the argument for Spec.Check, and the index in l of each of its operations.

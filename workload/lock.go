@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/owed"
 )
 
 // A LockClient is the adapter for named locks, leases or elections. Each attempt has a new owner. An adapter holds
@@ -42,8 +43,9 @@ const (
 // not increase, if a lock is still taken ttl plus [Liveness] after healing, or if a [Leased] lock is lost before
 // its TTL. docs/reference/locks.md has the rules.
 //
-// ttl is the time to live that the adapter asks for, from 1 ms to 24 hours. If there is time, Check waits for
-// 1.25 TTLs to test expiry and renewal; otherwise they may be reported as "not covered".
+// ttl is the time to live that the adapter asks for, from 1 ms to 24 hours. Check waits for 1.25 TTLs to test
+// expiry and renewal. If ttl exceeds both a minute and [Liveness], it does not, and fails with "not checked" unless the
+// history already shows them. If -timeout leaves no time for that, the test is skipped.
 //
 // Names and owners look like "w5f3a09c1-17".
 func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial func(*dist.Node) (LockClient, error), opts ...Option) *Workload {
@@ -51,9 +53,11 @@ func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial 
 	if ttl < time.Millisecond || ttl > 24*time.Hour {
 		return &Workload{t, clients.Refuse(t, "lock", fmt.Errorf("the TTL is %v: pass the one that the adapter asks for, from 1ms to 24h", ttl))}
 	}
-	w := clients.Workload{Name: "lock", Model: string(tenure), TTL: ttl, NoReaders: true, NeedsFinalRead: true, Excuse: excuse.SkewedLease}
+	g := &locks{items: items{prefix: newPrefix()}, ttl: ttl, finishing: make(signal)}
+	w := clients.Workload{Name: "lock", Model: string(tenure), TTL: ttl, NoReaders: true, NeedsFinalRead: true, Excuse: excuse.SkewedLease, Owed: g.owed}
 	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
-		return &locks{items: items{prefix: newPrefix()}, ttl: ttl, options: o, awaitsExpiry: ttl <= o.Liveness/2, finishing: make(signal)}
+		g.options, g.awaitsExpiry = o, ttl <= o.Liveness/2
+		return g
 	})
 }
 
@@ -91,7 +95,8 @@ type locks struct {
 	renewed, released bool         // the final read has renewed, or released, some lock
 	spare             *finalLock   // a new lock to renew and release, in case the others stay taken
 	probes            []*probe
-	expired           signal // the lock that a probe has abandoned was acquired again
+	unprobed          owed.List // what the history lacks, if the TTL is too long for probes
+	expired           signal    // the lock that a probe has abandoned was acquired again
 }
 
 // A finalLock is a lock that may never have been released. Only one client at a time tries to acquire it, because

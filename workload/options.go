@@ -47,11 +47,12 @@ func Liveness(limit time.Duration) Option {
 }
 
 // EveryNode requires every running node to serve a write and a read after healing. By default one
-// node has to serve, and each that has served before has to answer, if only with a follower's refusal.
+// node has to serve, and each other has to answer, if only with a follower's refusal.
 func EveryNode() Option { return func(o *options) { o.driver.EveryNode = true } }
 
-// AnyNode is content if one node serves after healing, even if the others never answer again. Pass it only
-// if a follower holds requests or closes its connections, since it also accepts a node that is deadlocked.
+// AnyNode is content if one node serves after healing, even if the others never answer again. It also lets
+// the dial function ignore its node. Pass it only if a follower holds requests or does not listen, or if the client
+// chooses its node, since it also accepts a node that is deadlocked.
 func AnyNode() Option { return func(o *options) { o.driver.AnyNode = true } }
 
 // NoRestart keeps [Workload.Check] from restarting nodes that are down, so the others must serve.

@@ -94,8 +94,8 @@ func (p *padder) observe(op *oplog.Op) {
 	}
 }
 
-// owed reports a gap if large values have failed in a way that may be a bug, and not a limit.
-func (p *padder) owed(*oplog.Log) owed.List {
+// owed returns an unmet item if large values have failed in a way that may be a bug, and not a limit.
+func (p *padder) owed(*oplog.Log, func(*oplog.Op) bool) owed.List {
 	failure := p.tooLarge
 	for _, test := range p.nodes {
 		if !p.accepted && test.strikes > 0 && test.failure != nil { // slow failures may never lower the size

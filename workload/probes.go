@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -58,7 +59,11 @@ func (g *locks) startProbes(r clients.Recovery) {
 	if slices.ContainsFunc(c.Owed.Unmet(), func(i owed.Item) bool { return i.Subject == check.LockRelease }) {
 		add(g.options.Patience(), releaseAtOnce, releaseAtOnce)
 	}
-	if g.ttl > max(maxProbedTTL, g.options.Liveness) || !r.Afford(g.ttl*5/4) {
+	if g.ttl > max(maxProbedTTL, g.options.Liveness) {
+		g.unprobed = c.Owed.Such(func(i owed.Item) bool { return !i.Met && i.Subject != check.LockRelease })
+		return
+	}
+	if !r.Afford(g.ttl * 5 / 4) {
 		return
 	}
 	patience := g.ttl + max(slack, g.expiryMargin()+g.options.Timeout)
@@ -68,6 +73,15 @@ func (g *locks) startProbes(r clients.Recovery) {
 	add(patience, whenReplaced(releaseLate), awaitFirst)
 	add(patience, whenReplaced(releaseAtOnce), awaitFirst)
 	add(patience, afterRenewing(whenReplaced(releaseAtOnce)), releaseBeforeFirst)
+}
+
+// owed returns the items that no run will meet, because its TTL is too long to wait for. The checker lists them too, but to the
+// checker they are missing by chance.
+func (g *locks) owed(*oplog.Log, func(*oplog.Op) bool) (list owed.List) {
+	for _, item := range g.unprobed {
+		list = append(list, owed.Lease.Unmet(item.Subject, owed.Always, fmt.Sprintf("Check does not wait for a TTL of %v", g.ttl)))
+	}
+	return list
 }
 
 // expiryMargin is how much later than one lease another may expire, since servers look for expired leases periodically.

@@ -98,9 +98,13 @@ type adapter struct {
 	bug     string
 }
 
-// dial returns the dial function of an adapter, as any of the interfaces.
+// dial returns the dial function of an adapter, as any of the interfaces. The adapter calls its primary on purpose, so the function
+// has to show that it knows its node.
 func dial[C any](a any) func(*dist.Node) (C, error) {
-	return func(*dist.Node) (C, error) { return a.(C), nil }
+	return func(n *dist.Node) (C, error) {
+		n.Name()
+		return a.(C), nil
+	}
 }
 
 func (a adapter) call(ctx context.Context, r request) (response, error) {

@@ -47,7 +47,8 @@ func (w *Workload) Await(n int) func(context.Context) error {
 //  2. Healing: all network, disk, clock, pause and failpoint faults in the cluster are undone.
 //     Killed, stopped and crashed nodes are restarted, except with [NoRestart]. Late nodes stay
 //     down, as do nodes of the test binary with no [dist.Node.Serve] function.
-//  3. Liveness: the running nodes must become ready, and clients must complete a write and a read.
+//  3. Liveness: the running nodes must become ready, and clients must complete a write and a read. Each
+//     node must serve or refuse a request, except with [AnyNode].
 //  4. Convergence, if the adapter has State and several nodes are running.
 //  5. The final read.
 //  6. The verdict on the history, even if an earlier step failed.
@@ -56,7 +57,8 @@ func (w *Workload) Await(n int) func(context.Context) error {
 // half or more of the nodes are damaged, the system need not serve at all.
 //
 // An invalid history fails the test with a counterexample, and an undecided history with "not
-// checked". For a valid history, Check logs what it checked.
+// checked". For a valid history, Check logs what it checked. If only an overloaded machine has kept
+// it from a verdict, Check skips the test and stops it.
 func (w *Workload) Check() {
 	w.t.Helper()
 	w.driver.Check()

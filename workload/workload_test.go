@@ -246,7 +246,7 @@ func TestEveryNode(t *testing.T) {
 	}
 	j := &judge{TB: t}
 	workload.Register(j, c, standby, workload.Clients(1), workload.Timeout(200*time.Millisecond)).Check()
-	if j.want(); !strings.Contains(j.logs.String(), "node-1 never responded") {
+	if j.want(); !strings.Contains(j.logs.String(), "node-1 never served") {
 		t.Error("the log does not name the standby")
 	}
 	if got := scope.Of(t).Tally.Counts().Reached; !maps.Equal(got, map[string]bool{"node-1": false, "node-2": true}) {
@@ -265,22 +265,24 @@ func TestDialIgnoresItsNode(t *testing.T) {
 	c := dist.Require(t)
 	primary := adapter{primary: c.Node(0)}
 	for name, test := range map[string]struct {
-		use func(*dist.Node)
-		gap bool
+		use  func(*dist.Node)
+		opts []workload.Option
+		want []string
 	}{
-		"ignores it":          {func(*dist.Node) {}, true},
-		"takes its address":   {func(n *dist.Node) { n.Addr("client") }, false},
-		"takes its name":      {func(n *dist.Node) { n.Name() }, false},
-		"takes all addresses": {func(*dist.Node) { c.Addrs("client") }, false},
+		"ignores it":          {use: func(*dist.Node) {}, want: []string{"not checked: ", "[dial:node-2]"}},
+		"may ignore it":       {use: func(*dist.Node) {}, opts: []workload.Option{workload.AnyNode()}},
+		"takes its address":   {use: func(n *dist.Node) { n.Addr("client") }},
+		"takes its name":      {use: func(n *dist.Node) { n.Name() }},
+		"takes all addresses": {use: func(*dist.Node) { c.Addrs("client") }},
 	} {
-		j := &judge{TB: t}
-		workload.Register(j, c, func(n *dist.Node) (workload.RegisterClient, error) {
-			test.use(n)
-			return primary, nil
-		}).Check()
-		if j.want(); strings.Contains(j.logs.String(), "[dial:node-2]") != test.gap {
-			t.Errorf("a dial function that %s: want a gap: %v:\n%s", name, test.gap, &j.logs)
-		}
+		t.Run(name, func(t *testing.T) {
+			j := &judge{TB: t}
+			workload.Register(j, c, func(n *dist.Node) (workload.RegisterClient, error) {
+				test.use(n)
+				return primary, nil
+			}, test.opts...).Check()
+			j.want(test.want...)
+		})
 	}
 }
 

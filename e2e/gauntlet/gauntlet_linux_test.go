@@ -227,7 +227,7 @@ func TestExcuses(t *testing.T) {
 		excuse.StartInAction:     {ends("upgrade", "fatal"), ends("upgrade", "panic")},
 		excuse.DamagedMajority:   {damaged, intact},
 		excuse.SilentNode:        {cell{Condition: "silent node", Plan: lateKill}, cell{Condition: "silent node", Bug: "deadlock", Liveness: election, Load: load.Calm}},
-		excuse.UnprovenRecovery:  {cell{Workload: "history", Condition: "one write", Plan: lateKill, Liveness: election}, cell{Workload: "history", Bug: "deadlock", Liveness: election, Load: load.Calm}},
+		excuse.UnprovenRecovery:  {cell{Workload: "history", Condition: "one write", Plan: damage, Liveness: election}, cell{Workload: "history", Bug: "deadlock", Liveness: election, Load: load.Calm}},
 		excuse.DamagedNode:       {damaged, cell{Condition: "never starts"}},
 		excuse.StartDuringFaults: {cell{Condition: "fails to start once", Plan: overlap}, cell{Condition: "fails to start once"}},
 		excuse.ActionError:       {cell{Condition: "failing action", Plan: action + "," + kill}, cell{Condition: "failing action", Plan: action}},

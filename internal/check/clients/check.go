@@ -26,7 +26,7 @@ func (d *Driver) enough() int {
 	if d.scope.Lean {
 		return 20
 	}
-	return 200
+	return plenty
 }
 
 // Check is workload.Workload.Check.
@@ -125,9 +125,6 @@ func (d *Driver) heal() (up []*dist.Node, err error) {
 func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	d.t.Helper()
 	d.addClients(len(d.nodes)) // the only node that serves may have had no client
-	d.mu.Lock()
-	d.healedAt = len(d.log.Ops)
-	d.mu.Unlock()
 	d.run(ctx, recovering)
 	var missing string
 	intact, damaged := d.intact(up), d.damaged(up)
@@ -137,9 +134,8 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	})
 	live := timeout == nil
 	if live {
-		d.Within(d.Patience(), func() bool {
-			allWork := d.tried&^callKind(d.worked.Load()) == 0 // faults may have hit every call of a rare method
-			return allWork && d.rec.Answers >= d.enough() && d.nodesThat(damaged, func(s *service) bool { return !s.read }) == nil
+		d.prove(func() bool {
+			return d.rec.Answers >= d.enough() && d.nodesThat(damaged, func(s *service) bool { return !s.read }) == nil
 		})
 		// Wait briefly, so that a node is not reported as silent just because it is the last to recover. Trials cannot afford a
 		// long wait.
@@ -156,12 +152,16 @@ func (d *Driver) recover(ctx context.Context, up []*dist.Node) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if live {
+		d.proof.served = d.served
 		d.excuseSilent(intact)
 		return nil
 	}
 	details := d.lastErrors() + d.unproven()
 	if d.unserved(intact) == "" {
-		details += "\n  other nodes serve; if a follower holds requests instead of refusing them, pass workload.AnyNode"
+		details += "\n  other nodes serve; if a follower holds requests, or a standby does not listen, pass workload.AnyNode"
+		if slices.ContainsFunc(d.hung(intact), func(node string) bool { return !d.reached[node] }) {
+			details += "; if the node should have served, check the address and the port in the dial function"
+		}
 	}
 	if _, ok := d.firstWrite(); !ok {
 		timeout.Unserved, details = true, details+d.lastWords()
@@ -176,17 +176,18 @@ func (d *Driver) silent(nodes []*dist.Node) []string {
 	return slices.DeleteFunc(idle, func(node string) bool { return !d.reached[node] })
 }
 
-// unanswering says which of the given nodes have served before, but have neither served nor refused a request in this phase; "" if
-// there are none. A node that has exited is judged for that instead. d.mu is held.
-func (d *Driver) unanswering(nodes []*dist.Node) string {
-	if d.AnyNode {
-		return ""
-	}
-	hung := slices.DeleteFunc(d.silent(nodes), func(node string) bool {
-		s := d.served[node]
-		return s.wrote || s.failure == errDown.Error() || allAnswers([]string{s.failure})
+// hung returns the names of the given nodes that have neither served nor refused a request in this phase. A connection that the
+// kernel refuses is no answer of the service. A node that has exited is judged for that instead. d.mu is held.
+func (d *Driver) hung(nodes []*dist.Node) []string {
+	return d.nodesThat(nodes, func(s *service) bool {
+		return !s.read && !s.wrote && s.failure != errDown.Error() && !allAnswers([]string{s.failure})
 	})
-	if len(hung) == 0 {
+}
+
+// unanswering says which of the given nodes owe an answer; "" if none does. d.mu is held.
+func (d *Driver) unanswering(nodes []*dist.Node) string {
+	hung := d.hung(nodes)
+	if d.AnyNode || hung == nil {
 		return ""
 	}
 	return "no request was served or refused by " + strings.Join(hung, ", ")
@@ -276,14 +277,14 @@ func (d *Driver) readFinally(ctx context.Context, up []*dist.Node) error {
 	return late(timeout, "final read", fmt.Errorf("liveness: the final read made no progress within %s%s", timeout.Within, d.lastErrors()))
 }
 
-// noteUnreached logs the nodes that have never answered. They may be standbys, or be dialled wrongly.
+// noteUnreached logs the nodes that have never answered. They are standbys that refuse requests, or the workload has AnyNode.
 func (d *Driver) noteUnreached() {
 	d.t.Helper()
 	for _, n := range d.nodes {
 		answered := d.reached[n.Name()]
 		d.scope.Tally.Reach(n.Name(), answered)
 		if failure := d.served[n.Name()].failure; failure != "" && !answered {
-			capture.Notef(d.t, "dist: workload: %s never responded (see workload.EveryNode): %s", n.Name(), failure)
+			capture.Notef(d.t, "dist: workload: %s never served (see workload.EveryNode): %s", n.Name(), failure)
 		}
 	}
 }

@@ -248,9 +248,11 @@ func (c *client) begin() (op *oplog.Op, rest time.Duration) {
 	if d.phase == finishing {
 		next = d.Generator.Final
 	}
+	s := d.served[c.node.Name()]
 	steps := next(Turn{
 		Want: c.intent(), Node: c.node.Name(), Adapter: c.adapter, Rand: c.rand, Reader: c.reader, Healed: d.phase != injecting,
-		ReadOwed: d.phase == recovering && !d.anyNode(func(s *service) bool { return s.read }),
+		ReadOwed:    d.phase == recovering && !d.anyNode(func(s *service) bool { return s.read }),
+		ServesReads: s.read, ServesWrites: s.wrote,
 	})
 	if steps == nil {
 		return nil, 2 * firstRest

@@ -47,12 +47,15 @@ func (t *target) watch(dial func() (any, error)) (any, error) {
 	return adapter, err
 }
 
-// owedDials returns an item for each node. An adapter may keep its node and use it later, so all of the workload's time counts.
+// owedDials returns an item for each running node. An adapter may keep its node and use it later, so all of the workload's time counts.
 func (d *Driver) owedDials() (list owed.List) {
 	if d.targets == nil {
 		return nil
 	}
 	for _, n := range d.nodes {
+		if !n.Running() { // its adapters may have had no time to use it
+			continue
+		}
 		t := d.targets[n]
 		isUsed := !t.unnamed.Load() || t.use.Reached.Load() > t.reached
 		list = append(list, owed.Dial.Item(n.Name(), isUsed, owed.Always, "neither the dial function nor its adapter has used this node, so its clients may all be talking to another"))

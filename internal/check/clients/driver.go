@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/historyfile"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/recording"
 	"github.com/distkit/dist/internal/cluster/session/scope"
@@ -45,6 +46,7 @@ type Driver struct {
 	all     []*client
 	stop    func() // stops the running clients, and waits for them
 	settled bool   // see settle
+	proof   proof
 
 	background background
 	targets    map[*dist.Node]*target // does not change
@@ -53,7 +55,6 @@ type Driver struct {
 	rec       *Recorder
 	log       oplog.Log
 	steps     int      // in log
-	healedAt  int      // the length of log.Ops at the end of healing
 	tried     callKind // the kinds of request that have ended
 	nextID    int
 	pending   map[*client]*oplog.Op
@@ -86,16 +87,22 @@ type service struct {
 	returned    time.Duration // when the last operation of a regular (not standby) writer returned
 }
 
+// serves reports whether the node has served a write, or a read.
+func (s *service) serves(write bool) bool { return write && s.wrote || !write && s.read }
+
 // Start starts the clients of a workload. It returns once a write is acknowledged, or after one Timeout.
 func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver {
 	t.Helper()
 	d := newDriver(t, o, workload)
 	d.nodes, d.faults, d.pending = c.Nodes(), private.Get(c), make(map[*client]*oplog.Op)
-	d.targets = targetsOf(d.faults.Test(), d.nodes)
+	if !o.AnyNode { // its client may choose a node itself
+		d.targets = targetsOf(d.faults.Test(), d.nodes)
+	}
 	d.faults.KeepSpeedUp(nodeset.Names(d.nodes))
 	if l := recording.LeaseOf(scope.Named(d.faults.Test())); l != nil {
 		d.save = l.Add(d.Name, d.began, d.encode)
 	}
+	account.Open(t)
 	t.Cleanup(d.cleanup)
 	if d.scope.Isolated { // the scope of an ordinary test would keep the history
 		d.scope.Tally.Expect(scope.Gate{Served: d.awaitService, Lease: d.TTL})

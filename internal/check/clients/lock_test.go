@@ -107,12 +107,12 @@ func (s *system) checkLock(quirk string, ttl time.Duration, opts ...workload.Opt
 	return time.Since(began)
 }
 
-// wantUnmet checks the names of the items that the trial has not met.
+// wantUnmet checks the names and causes of the items that the trial has not met.
 func (s *system) wantUnmet(want ...string) {
 	s.t.Helper()
 	var got []string
 	for _, item := range s.tb.scope.Tally.Counts().Owed.Unmet() {
-		got = append(got, item.Name())
+		got = append(got, item.Name()+" "+string(item.Cause))
 	}
 	if !slices.Equal(got, want) {
 		s.t.Errorf("got the unmet items %q, want %q", got, want)
@@ -172,10 +172,11 @@ func TestNoTimeForLeases(t *testing.T) {
 	for name, test := range map[string]struct {
 		ttl   time.Duration
 		trial scope.Trial
+		cause string
 	}{
-		"a brief trial":     {30 * time.Second, scope.Trial{Limit: time.Hour, Brief: true}},
-		"the trial's limit": {30 * time.Second, scope.Trial{Limit: time.Minute}},
-		"a TTL of minutes":  {2 * time.Minute, scope.Trial{Limit: time.Hour}},
+		"a brief trial":     {30 * time.Second, scope.Trial{Limit: time.Hour, Brief: true}, "chance"},
+		"the trial's limit": {30 * time.Second, scope.Trial{Limit: time.Minute}, "chance"},
+		"a TTL of minutes":  {2 * time.Minute, scope.Trial{Limit: time.Hour}, "always"},
 	} {
 		simulate(t, c, name, func(t *testing.T, s *system) {
 			test.trial.Name, test.trial.Aborted = t.Name()+"/limited", t.Context()
@@ -185,7 +186,12 @@ func TestNoTimeForLeases(t *testing.T) {
 				t.Errorf("it took %v; waited: %t", took, s.tb.scope.Waited())
 			}
 			s.tb.want(passes, "")
-			s.wantUnmet("lease:expiry", "lease:late-release", "lease:renewal")
+			s.wantUnmet("lease:expiry "+test.cause, "lease:late-release "+test.cause, "lease:renewal "+test.cause)
 		})
 	}
+	simulate(t, c, "a TTL of minutes, and as much Liveness", func(t *testing.T, s *system) {
+		s.checkLock("none", 61*time.Second, workload.Liveness(61*time.Second), workload.Clients(1))
+		s.tb.want(passes, "")
+		s.wantUnmet()
+	})
 }

@@ -2,7 +2,10 @@ package clients_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/workload"
 )
 
@@ -41,6 +45,30 @@ func (g trimming) Perform(ctx context.Context, adapter any, steps []oplog.Step) 
 	return g.generator.Perform(ctx, adapter, steps)
 }
 
+// A sparing generator gives one node the operations of another generator.
+type sparing struct {
+	clients.Generator
+	other clients.Generator
+	node  string
+}
+
+func (g sparing) Next(turn clients.Turn) []oplog.Step {
+	if turn.Node == g.node {
+		return g.other.Next(turn)
+	}
+	return g.Generator.Next(turn)
+}
+
+// A stalling generator gets no answer to Trim.
+type stalling struct{ trimming }
+
+func (g stalling) Perform(ctx context.Context, adapter any, steps []oplog.Step) (clients.Result, error) {
+	if steps[0].Func == oplog.Trim {
+		return nil, await(ctx)
+	}
+	return g.trimming.Perform(ctx, adapter, steps)
+}
+
 type stateless struct{ *conn }
 
 func (stateless) State(context.Context) (uint64, string, error) { return 0, "", errRefused }
@@ -53,8 +81,8 @@ func TestMethodNeverWorks(t *testing.T) {
 		broken time.Duration
 		unmet  []string
 	}{
-		"never":             {10, time.Hour, []string{"method:conn.Trim"}},
-		"too few calls":     {2, time.Hour, []string{"request:conn.Trim"}},
+		"never":             {20, time.Hour, []string{"request:conn.Trim always"}},
+		"too few calls":     {2, time.Hour, []string{"request:conn.Trim chance"}},
 		"recovers the last": {1000, patience / 2, nil},
 	} {
 		simulate(t, c, name, func(t *testing.T, s *system) {
@@ -62,6 +90,24 @@ func TestMethodNeverWorks(t *testing.T) {
 			s.start().Check()
 			s.tb.want(passes, "") // the search decides
 			s.wantUnmet(test.unmet...)
+		})
+	}
+	simulate(t, c, "only followers are asked", func(t *testing.T, s *system) {
+		s.workload.Generator = trimming{generator{s}, new(1000), time.Now().Add(time.Hour)}
+		s.workload.Generator = sparing{s.workload.Generator, generator{s}, "node-1"}
+		s.answer = refuses(func(r request) bool { return r.node != "node-1" && r.write })
+		s.run()
+		s.tb.want(passes, "")
+		s.wantUnmet("request:conn.Trim chance")
+	})
+	for state, cause := range map[load.State]string{load.Calm: "always", load.Starved: "chance"} {
+		simulate(t, c, "it times out "+cause, func(t *testing.T, s *system) {
+			load.Assumed = state
+			defer func() { load.Assumed = 0 }()
+			s.workload.Generator = stalling{trimming{generator{s}, new(1000), time.Time{}}}
+			s.run()
+			s.tb.want(passes, "")
+			s.wantUnmet("request:conn.Trim " + cause)
 		})
 	}
 	simulate(t, c, "the trial ends early", func(t *testing.T, s *system) {
@@ -90,20 +136,57 @@ func TestMethodNeverWorks(t *testing.T) {
 
 //dist:nodes=3 reuse
 func TestNodeNeverAnswers(t *testing.T) {
-	simulate(t, dist.Require(t), "standby", func(t *testing.T, s *system) {
-		s.answer = refuses(func(r request) bool { return r.node == "node-2" })
-		s.run()
-		s.tb.want(passes, "")
-		s.wantUnmet("node:node-2")
-	})
+	c := dist.Require(t)
+	const silence = "no request was served or refused by node-2 within 10s"
+	dialError := func(cause error) error { return &net.OpError{Op: "dial", Net: "tcp", Err: cause} }
+	for name, test := range map[string]struct {
+		dial    error
+		answer  func(context.Context) error
+		anyNode bool
+		kind    finding.Kind
+	}{
+		"a standby refuses requests":  {answer: func(context.Context) error { return errRefused }},
+		"a standby refuses to log in": {dial: errors.New("the database is a standby")},
+		"it hangs":                    {answer: await, kind: finding.Timeout},
+		"it may hang":                 {answer: await, anyNode: true},
+		"the port is wrong":           {dial: dialError(errors.New("connect: connection refused")), kind: finding.Timeout},
+		"the port is missing":         {dial: dialError(errors.New("missing port in address")), kind: finding.Timeout},
+		"the wrong port is not done": {kind: finding.Timeout, answer: func(context.Context) error {
+			return fmt.Errorf("%w: %w", clients.ErrNotDone, dialError(errors.New("connect: connection refused")))
+		}},
+	} {
+		simulate(t, c, name, func(t *testing.T, s *system) {
+			s.options.AnyNode = test.anyNode
+			s.workload.Dial = func(n *dist.Node) (any, error) {
+				if n.Name() == "node-2" && test.dial != nil {
+					return nil, test.dial
+				}
+				return s.dial(n), nil
+			}
+			s.answer = func(ctx context.Context, r request) error {
+				if r.node == "node-2" {
+					return test.answer(ctx)
+				}
+				return nil
+			}
+			s.run()
+			if s.tb.want(test.kind, silence); test.kind != passes {
+				s.tb.want(test.kind, "check the address and the port")
+			}
+			s.wantUnmet()
+		})
+	}
 }
 
-// A shop cannot sell.
-type shop struct{ requests atomic.Int64 }
+// A shop fails its first sales.
+type shop struct {
+	requests, sales atomic.Int64
+	failures        int64
+}
 
 func (s *shop) Do(_ context.Context, verb string) (int64, error) {
 	time.Sleep(latency)
-	if verb == "sell" {
+	if verb == "sell" && s.sales.Add(1) <= s.failures {
 		return 0, errUnknown
 	}
 	return s.requests.Add(1), nil
@@ -111,19 +194,38 @@ func (s *shop) Do(_ context.Context, verb string) (int64, error) {
 
 //dist:nodes=3 reuse
 func TestRequestNeverWorks(t *testing.T) {
-	simulate(t, dist.Require(t), "sell", func(t *testing.T, s *system) {
-		spec := workload.Spec[string, int64]{Name: "shop", Check: func([]workload.Operation[string, int64]) []workload.Anomaly { return nil }}
-		spec.Next = func(r *rand.Rand, write bool) string {
-			if write {
-				return []string{"buy", "sell"}[r.IntN(2)]
+	c := dist.Require(t)
+	for name, test := range map[string]struct {
+		sells    func(writes int) bool
+		failures int64
+		unmet    []string
+	}{
+		"never":            {func(n int) bool { return n%2 == 0 }, 1e9, []string{"request:shop/write=sell always"}},
+		"rare, and never":  {func(n int) bool { return n%90 == 3 }, 1e9, []string{"request:shop/write=sell always"}},
+		"rare, and late":   {func(n int) bool { return n%90 == 3 }, 10, nil},
+		"not called again": {func(n int) bool { return n == 2 || n == 3 }, 1e9, []string{"request:shop/write=sell chance"}},
+	} {
+		simulate(t, c, name, func(t *testing.T, s *system) {
+			spec := workload.Spec[string, int64]{Name: "shop", Check: func([]workload.Operation[string, int64]) []workload.Anomaly { return nil }}
+			writes := 0
+			spec.Next = func(_ *rand.Rand, write bool) string {
+				if !write {
+					return "count"
+				}
+				if writes++; test.sells(writes) {
+					return "sell"
+				}
+				return "buy"
 			}
-			return "count"
-		}
-		dial := func(*dist.Node) (workload.CustomClient[string, int64], error) { return new(shop), nil }
-		workload.Custom(s.tb, s.cluster, spec, dial, workload.Seed(1)).Check()
-		s.tb.want(passes, "")
-		s.wantUnmet("request:shop/write=sell")
-	})
+			server := &shop{failures: test.failures}
+			dial := func(*dist.Node) (workload.CustomClient[string, int64], error) { return server, nil }
+			w := workload.Custom(s.tb, s.cluster, spec, dial, workload.Seed(1))
+			time.Sleep(10 * latency)
+			w.Check()
+			s.tb.want(passes, "")
+			s.wantUnmet(test.unmet...)
+		})
+	}
 }
 
 // A limitedLog is a correct stream that fails values above a size.
@@ -175,8 +277,8 @@ func TestSizeLimit(t *testing.T) {
 		"no limit":      {1 << 20, rejects, 8192, nil},
 		"NOTIFY":        {7999, rejects, 4096, nil},
 		"varchar":       {255, rejects, 128, nil},
-		"unknown error": {7999, func(context.Context) error { return errUnknown }, 4096, []string{"size"}},
-		"hangs":         {7999, await, 0, []string{"size"}},
+		"unknown error": {7999, func(context.Context) error { return errUnknown }, 4096, []string{"size always"}},
+		"hangs":         {7999, await, 0, []string{"size always"}},
 	} {
 		simulate(t, c, name, func(t *testing.T, s *system) {
 			l := &limitedLog{fail: test.fail}

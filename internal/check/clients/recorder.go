@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/eventually"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/sys/load"
 )
 
 // ErrNotDone is the error that package history exports under the same name.
@@ -26,11 +27,14 @@ type Recorder struct {
 
 	mu      *sync.Mutex
 	tally   *scope.Tally
-	changed chan struct{} // closed at the next Wake; nil if no goroutine is waiting
+	load    func() load.State // since NewRecorder
+	changed chan struct{}     // closed at the next Wake; nil if no goroutine is waiting
 }
 
 // NewRecorder returns a Recorder that counts in the tally of a scope.
-func NewRecorder(s *scope.Scope, mu *sync.Mutex) *Recorder { return &Recorder{mu: mu, tally: &s.Tally} }
+func NewRecorder(s *scope.Scope, mu *sync.Mutex) *Recorder {
+	return &Recorder{mu: mu, tally: &s.Tally, load: s.Stopwatch()}
+}
 
 // Outcome classifies the error of an operation. late is true if the operation's context was already done. An operation is
 // doubtful if its client reports a definite failure, but it may still take effect.

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sort"
@@ -26,13 +27,16 @@ const (
 // conclude checks the history, and reports the result together with the problems of the recovery.
 func (d *Driver) conclude(problems []error) (passed bool) {
 	d.t.Helper()
-	ctx, cancel := eventually.Context(d.t, checkTime)
-	defer cancel()
 	began := time.Now()
 	d.mu.Lock()
 	d.addFaults(&d.log)
 	d.mu.Unlock()
-	c := d.Checker.Check(ctx, &d.log)
+	var c check.Conclusion
+	var expired bool
+	starved := Decide(d.t, checkTime, func(ctx context.Context) {
+		c = d.Checker.Check(ctx, &d.log)
+		expired = ctx.Err() != nil
+	})
 	d.mu.Lock()
 	d.result = &c
 	d.mu.Unlock()
@@ -46,11 +50,15 @@ func (d *Driver) conclude(problems []error) (passed bool) {
 	// Data that a system refuses to serve does not count as lost.
 	onlyInconclusive := c.Verdict == check.Unknown && len(problems) == 0
 	finalReadExcused := onlyInconclusive && d.excused && d.NeedsFinalRead
-	if finalReadExcused && d.rec.Answers > 0 && ctx.Err() == nil {
+	if finalReadExcused && d.rec.Answers > 0 && !expired {
 		capture.Notef(d.t, "dist: workload: %s: no anomaly in %s, but %s", d.Name, c.Checked, c.Reason)
 		return true
 	}
 
+	f := meaning(d.Name, c, problems)
+	if onlyInconclusive && !c.Mistake && (starved || d.rec.Stunted()) {
+		f, c.Reason = Starved, c.Reason+Overloaded
+	}
 	var parts []string
 	if c.Verdict == check.Invalid {
 		parts = append(parts, d.Checker.Explain(&d.log, c))
@@ -74,7 +82,7 @@ func (d *Driver) conclude(problems []error) (passed bool) {
 	if c.Verdict != check.Invalid { // an explanation names the workload itself
 		parts[0] = d.Name + ": " + parts[0]
 	}
-	capture.Errorf(d.t, "workload: %v", meaning(d.Name, c, problems).Text(fit(parts, maxLines)))
+	eventually.Error(d.t, f.Text("workload: "+fit(parts, maxLines)))
 	return false
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/eventually"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -144,9 +145,12 @@ func (d *Driver) refusals(missing string) (detail string, refused bool) {
 func allAnswers(errs []string) bool {
 	return cmp.Or(errs...) != "" && !slices.ContainsFunc(errs, func(text string) bool {
 		unresponsive := strings.Contains(text, noResponse) || text == errDown.Error()
-		return check.Doubtful(errors.New(text)) || finding.IsNetworkError(text) || unresponsive
+		return check.Doubtful(errors.New(text)) || finding.IsNetworkError(text) || failedDial().MatchString(text) || unresponsive
 	})
 }
+
+// failedDial matches the errors of package net for an address that leads nowhere, such as one without a port.
+var failedDial = lazy.Regexp(`\bdial (tcp|udp|unix)`)
 
 // Refusals returns the detail of a liveness failure: what is missing, and the errors that the system answers with. Timeouts and
 // network errors are left out, because which of them a client saw last depends on chance.

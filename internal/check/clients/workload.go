@@ -28,8 +28,12 @@ type Workload struct {
 	TTL time.Duration
 
 	Checker Checker
-	// Owed returns the items that only the Generator knows of, once the clients have stopped. It may be nil.
-	Owed func(*oplog.Log) owed.List
+	// Owed returns the items that only the Generator knows of, once the clients have stopped. isFair reports whether only
+	// the request itself can explain the failure of an operation. Owed may be nil.
+	Owed func(l *oplog.Log, isFair func(*oplog.Op) bool) owed.List
+	// Pursue is called when the healed cluster serves again. From then on the Generator favors the requests that have never
+	// succeeded, until done returns true. Both are serialized with the methods of the Generator. Pursue may be nil.
+	Pursue func(*oplog.Log) (done func() bool)
 	// NeedsFinalRead is true if the checker cannot decide without a final read.
 	NeedsFinalRead bool
 	// Excuse is the excuse under which Conclusion.Excused is counted.
@@ -83,6 +87,8 @@ type Turn struct {
 	Healed  bool // Check has ended the faults
 	// ReadOwed is true if no node has answered a read since healing, so even an expensive read is worthwhile to prove liveness.
 	ReadOwed bool
+	// ServesReads and ServesWrites say what the node has served in this phase.
+	ServesReads, ServesWrites bool
 }
 
 // An Intent is the kind of operation that a client asks for.

@@ -17,6 +17,7 @@ type Call struct {
 	In    any
 	OK    bool
 	Error string
+	Fair  bool // only the request itself can explain a failure
 }
 
 const (
@@ -29,34 +30,72 @@ const (
 	unlikely = 1e-4
 )
 
-// A kind is the calls that share a trait.
-type kind struct {
+// BrokenAfter is the number of fair calls after which a kind that has never succeeded counts as broken. It is high, since a kind may
+// succeed only in some states of the system.
+const BrokenAfter = 20
+
+// A Kind is the calls that share a trait.
+type Kind struct {
 	trait
 	met    bool
 	failed []int // indexes of calls, until it is met
 }
 
+// Has reports whether a request is of the kind.
+func (k *Kind) Has(in any) (has bool) {
+	walk(reflect.ValueOf(&in).Elem(), "", maxDepth, func(t trait) { has = has || t.field == k.field && t.value == k.value })
+	return has
+}
+
 // Owed returns an item for each kind among calls that have the same chance of success, such as all writes. Subjects begin
 // with prefix. Of several unmet kinds that describe the same calls, only one is listed.
 func Owed(prefix string, calls []Call) (list owed.List) {
+	met, failing := classify(calls, 2) // a single failure says little about a kind that is only inferred
+	for _, k := range met {
+		list = append(list, owed.Request.Met(prefix+k.String()))
+	}
+	for _, k := range failing {
+		fair, cause := 0, owed.Chance
+		for _, i := range k.failed {
+			if calls[i].Fair {
+				fair++
+			}
+		}
+		if fair >= BrokenAfter {
+			cause = owed.Always
+		}
+		last := calls[k.failed[len(k.failed)-1]]
+		list = append(list, owed.Request.Unmet(prefix+k.String(), cause, fmt.Sprintf("never succeeded (last error: %s)", last.Error)))
+	}
+	return list
+}
+
+// Failing returns the kinds that are worth more calls, since [Owed] lists them as unmet, or would after another failure.
+func Failing(calls []Call) []*Kind {
+	_, failing := classify(calls, 1)
+	return failing
+}
+
+// classify returns the kinds that have succeeded, and those that have only failed, at least a number of times.
+func classify(calls []Call, least int) (met, failing []*Kind) {
 	failures := 0
 	for _, c := range calls {
 		if !c.OK {
 			failures++
 		}
 	}
-	var suspects []*kind
+	var suspects []*Kind
 	for _, values := range group(calls) {
 		for _, k := range values {
 			chance := math.Pow(float64(failures)/float64(len(calls)), float64(len(k.failed)))
 			if k.met {
-				list = append(list, owed.Request.Met(prefix+k.String()))
-			} else if len(k.failed) > 1 && (len(values) <= k.few || chance < unlikely) {
+				met = append(met, k)
+			} else if len(k.failed) >= least && (len(values) <= k.few || chance < unlikely) {
 				suspects = append(suspects, k)
 			}
 		}
 	}
-	slices.SortStableFunc(suspects, func(a, b *kind) int { return cmp.Or(len(b.failed)-len(a.failed), b.few-a.few) })
+	slices.SortStableFunc(suspects, func(a, b *Kind) int { return cmp.Or(len(b.failed)-len(a.failed), b.few-a.few) })
 	listed := make([]bool, len(calls))
 	for _, k := range suspects {
 		if !slices.ContainsFunc(k.failed, func(i int) bool { return !listed[i] }) {
@@ -65,14 +104,13 @@ func Owed(prefix string, calls []Call) (list owed.List) {
 		for _, i := range k.failed {
 			listed[i] = true
 		}
-		last := calls[k.failed[len(k.failed)-1]]
-		list = append(list, owed.Request.Unmet(prefix+k.String(), owed.Chance, fmt.Sprintf("never succeeded (last error: %s)", last.Error)))
+		failing = append(failing, k)
 	}
-	return list
+	return met, failing
 }
 
 // group returns the kinds of each field that has at most maxValues.
-func group(calls []Call) (fields [][]*kind) {
+func group(calls []Call) (fields [][]*Kind) {
 	index := make(map[field]int)
 	for i, c := range calls {
 		walk(reflect.ValueOf(&c.In).Elem(), "", maxDepth, func(t trait) {
@@ -87,9 +125,9 @@ func group(calls []Call) (fields [][]*kind) {
 			if len(fields[f]) > maxValues {
 				return
 			}
-			at := slices.IndexFunc(fields[f], func(k *kind) bool { return k.value == t.value })
+			at := slices.IndexFunc(fields[f], func(k *Kind) bool { return k.value == t.value })
 			if at < 0 {
-				at, fields[f] = len(fields[f]), append(fields[f], &kind{trait: t})
+				at, fields[f] = len(fields[f]), append(fields[f], &Kind{trait: t})
 			}
 			if k := fields[f][at]; c.OK {
 				k.met = true
@@ -98,5 +136,5 @@ func group(calls []Call) (fields [][]*kind) {
 			}
 		})
 	}
-	return slices.DeleteFunc(fields, func(values []*kind) bool { return len(values) > maxValues })
+	return slices.DeleteFunc(fields, func(values []*Kind) bool { return len(values) > maxValues })
 }

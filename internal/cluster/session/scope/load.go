@@ -21,3 +21,14 @@ func (s *Scope) Measure(limit time.Duration) *load.Watch { return load.Follow(li
 
 // Load says whether the machine's load may explain why a wait with the given timeout has just timed out.
 func (s *Scope) Load(limit time.Duration) load.State { return load.Judge(limit, s.nodes) }
+
+// Stopwatch begins a span of unknown length, and returns the function that judges the load since then. It takes only two samples, so
+// it misses processes that have ended in between. In a trial it takes none, and the load is unmeasured: trials are too many.
+func (s *Scope) Stopwatch() func() load.State {
+	if s.Isolated {
+		return func() load.State { return load.Unmeasured }
+	}
+	s.Load(0)
+	began := time.Now()
+	return func() load.State { return s.Load(time.Since(began)) }
+}
