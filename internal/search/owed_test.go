@@ -136,3 +136,19 @@ func TestTrialsAreAddedForEvidence(t *testing.T) {
 		})
 	}
 }
+
+func TestAddedTrialsWaitForLeases(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		trials := 0
+		s := &Searcher{Parallel: 1, Runner: func(_ context.Context, spec trial.Spec, _ func(trial.Phase)) trial.Result {
+			trials++
+			expiry := owed.Lease.Item("expiry", trials > 1 && !spec.Brief, owed.Chance, "no lock was left to expire")
+			return trial.Result{Owed: owed.List{expiry}, Hits: map[string]int64{"kill": 1}}
+		}}
+		tally := NewTally(Goal{Missing: owed.List.Unmet})
+		Stage{Searcher: s}.Run(t.Context(), NewRandom(1), tally)
+		if got := missing(tally); trials != 2 || got != "" {
+			t.Errorf("%d trials leave %q, want 2 and nothing", trials, got)
+		}
+	})
+}

@@ -116,6 +116,7 @@ func (r *series) untilSuspect(ctx context.Context) (suspects []Outcome) {
 		}
 		if ok && isAtGoal {
 			spec.Wanted = r.tally.seek()
+			spec.Brief = spec.Brief && !r.tally.seeksSlowCheck()
 		}
 		return spec, ok
 	}, func(spec trial.Spec, o Outcome) bool {
