@@ -2,6 +2,7 @@ package explore_test
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -186,12 +187,12 @@ var misbehaving = []store{
 		check(hold(ctx))
 		write("pid", []byte(strconv.Itoa(os.Getpid())))
 		appends(4)(ctx, ack)
-	}, verify: func(ctx context.Context, _ []string) error {
+	}, verify: func(ctx context.Context, acked []string) error {
 		text, _ := os.ReadFile("pid")
 		if pid, _ := strconv.Atoi(string(text)); pid > 0 && syscall.Kill(pid, 0) != syscall.ESRCH {
 			return fmt.Errorf("process %d is alive", pid)
 		}
-		return hold(ctx)
+		return cmp.Or(hold(ctx), logged(ctx, acked))
 	}},
 	{name: "asserts", fill: appends(3), verify: func(context.Context, []string) error {
 		if lines() == 1 {
@@ -486,8 +487,8 @@ func create(ctx context.Context, _ struct{}) (struct{}, error) {
 	return struct{}{}, nil
 }
 
-func wholeHeader(ctx context.Context, _ []string) (struct{}, error) {
-	if data, _ := os.ReadFile(filepath.Join(dist.Self(ctx).Dir(), "db")); len(data)%2048 != 0 {
+func wholeHeader(ctx context.Context, acked []string) (struct{}, error) {
+	if data, _ := os.ReadFile(filepath.Join(dist.Self(ctx).Dir(), "db")); len(data)%2048 != 0 || len(data) < len(acked) {
 		return struct{}{}, errors.New("short header")
 	}
 	return struct{}{}, nil

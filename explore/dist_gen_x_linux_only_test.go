@@ -48,9 +48,14 @@ func init() {
 			{Name: "TestExchangesWithStub", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "pay", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 1}}}, Faults: true},
 			{Name: "TestExchangesOfUploads", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "files", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 1}}}, Faults: true},
 			{Name: "TestLaterSweepKnowsCommands", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "files", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 1}}}, Faults: true},
-			{Name: "TestServerThatIsNoNodeIsNotChecked", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
-			{Name: "TestUntornWritesAreAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
-			{Name: "TestDiskErrorWithoutTargetIsAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestServerThatIsNoNodeIsAGap", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestPassSaysIfNothingWasTorn", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestDiskErrorWithoutTargetIsNotChecked", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestVerifyIsNotBlind", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestMissedDiskErrors", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestFillHangs", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestRecordingHangs", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
+			{Name: "TestLateAcks", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestInterleavings", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestInterleavingsRefusesBadArguments", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}, Faults: true},
 			{Name: "TestInterleavingsReportWhatTheyCannotOrder", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}, {Name: "worker", Nodes: 1}}}, Faults: true},
@@ -61,34 +66,39 @@ func init() {
 			{Name: "TestDiskErrorsWithoutRestart", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestErrorIsBlamedOnlyIfNeeded", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestPowerFailsAfterKill", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
-			{Name: "TestMissedDiskErrorsAreAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
-			{Name: "TestLateAcksAreAGap", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestStores", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 		},
 	})
-	runtime.Func("github.com/distkit/dist/explore_test.boundURL", boundURL)             // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.breakAssertion", breakAssertion) // undefined? run: go generate
-	dist.RegisterFuncArg(buy)                                                           // undefined? run: go generate
-	dist.RegisterFunc(change)                                                           // undefined? run: go generate
-	dist.RegisterFuncArg(connectOtherwise)                                              // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.create", create)                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.fill", fill)                     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.fillIndexed", fillIndexed)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.fillJournal", fillJournal)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.fillLessLater", fillLessLater)   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.fillSnapshot", fillSnapshot)     // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.fillThenAck", fillThenAck)       // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.remember", remember)             // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.runScript", runScript)           // undefined? run: go generate
-	dist.RegisterFunc(serveCounters)                                                    // undefined? run: go generate
-	dist.RegisterFunc(serveOrders)                                                      // undefined? run: go generate
-	dist.RegisterFuncArg(serveSettings)                                                 // undefined? run: go generate
-	dist.RegisterFuncArg(takeOnce)                                                      // undefined? run: go generate
-	dist.RegisterFuncArg(uploadFiles)                                                   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.verify", verify)                 // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.verifyIndexed", verifyIndexed)   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.verifyJournal", verifyJournal)   // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.verifySnapshot", verifySnapshot) // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/explore_test.wholeHeader", wholeHeader)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.boundURL", boundURL)               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.breakAssertion", breakAssertion)   // undefined? run: go generate
+	dist.RegisterFuncArg(buy)                                                             // undefined? run: go generate
+	dist.RegisterFunc(change)                                                             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.compact", compact)                 // undefined? run: go generate
+	dist.RegisterFuncArg(connectOtherwise)                                                // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.create", create)                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fill", fill)                       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fillAndHang", fillAndHang)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fillIndexed", fillIndexed)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fillJournal", fillJournal)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fillSnapshot", fillSnapshot)       // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fillThenAck", fillThenAck)         // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.fillUnsteadily", fillUnsteadily)   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.remember", remember)               // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.runScript", runScript)             // undefined? run: go generate
+	dist.RegisterFunc(serveCounters)                                                      // undefined? run: go generate
+	dist.RegisterFunc(serveOrders)                                                        // undefined? run: go generate
+	dist.RegisterFuncArg(serveSettings)                                                   // undefined? run: go generate
+	dist.RegisterFuncArg(takeOnce)                                                        // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.toggle", toggle)                   // undefined? run: go generate
+	dist.RegisterFuncArg(uploadFiles)                                                     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verify", verify)                   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verifyAndHang", verifyAndHang)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verifyCompacted", verifyCompacted) // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verifyFlag", verifyFlag)           // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verifyIndexed", verifyIndexed)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verifyJournal", verifyJournal)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verifySnapshot", verifySnapshot)   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.verifyToggled", verifyToggled)     // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/explore_test.wholeHeader", wholeHeader)         // undefined? run: go generate
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -44,7 +43,7 @@ func openJournal(ctx context.Context) (j *journal, err error) {
 	case strings.HasPrefix(j.flaw, "rewrites its log"):
 		err = j.rewrite(data)
 	case len(data) == len(all):
-	case j.flaw == "rejects a torn tail":
+	case j.flaw == "rejects a torn tail", j.flaw == "checks whole sectors" && len(all)%512 != 0:
 		return nil, errors.New("the log is corrupt")
 	case strings.HasPrefix(j.flaw, "repairs in place"):
 		err = os.WriteFile("log", data, 0o600)
@@ -104,7 +103,7 @@ func fillJournal(ctx context.Context, _ struct{}) (none struct{}, _ error) {
 	}
 	size := 10
 	switch j.flaw {
-	case "repairs in place, with long values", "goes on behind a failed sync", "ignores errors in its repair", "stops syncing after a repair",
+	case "repairs in place, with long values", "goes on behind a failed sync", "ignores errors in its repair", "stops syncing after a repair", "checks whole sectors",
 		"exits, and trusts the page cache", "rewrites its log, and exits", "rewrites its log, and ignores a failed rename":
 		size = 5000
 	}
@@ -142,7 +141,7 @@ type outcome struct {
 	log     string
 }
 
-// wantOutcome also checks that there is no other gap or note than the expected one.
+// wantOutcome also checks that there is no other gap or note than the expected one, and that only a pass has its line.
 func (r *result) wantOutcome(want outcome) {
 	r.Helper()
 	r.want(slices.DeleteFunc([]string{want.failure}, func(s string) bool { return s == "" })...)
@@ -152,6 +151,10 @@ func (r *result) wantOutcome(want outcome) {
 			r.TB.Errorf("the log also has: %s", line)
 		}
 	}
+	log := strings.Join(r.logs, "\n")
+	if passes := want.failure == "" && !strings.Contains(log, "not covered"); strings.Contains(log, "that a crash can leave") != passes {
+		r.TB.Errorf("want the line of a pass: %t; the log:\n%s", passes, log)
+	}
 }
 
 //dist:nodes=1
@@ -160,11 +163,12 @@ func TestFlawsUnderCrashes(t *testing.T) {
 	t.Parallel()
 	for flaw, want := range map[string]outcome{
 		"none":                      {"", "recoveries: 3 kinds"},
-		"rejects a torn tail":       {"", "(the log is corrupt)"},
-		"repairs in place":          {"", "(k1 is lost)"},
+		"rejects a torn tail":       {`^not checked: .*\(the log is corrupt\), and no write to that file spans two sectors.*\[subsector\]`, ""},
+		"checks whole sectors":      {"", "not covered: TestFlawsUnderCrashes/checks_whole_sectors/sweep: explore_test.verifyJournal fails if an append is torn"},
+		"repairs in place":          {`^not checked: .*\(k1 is lost\).*\[subsector\]`, ""},
 		"never syncs its directory": {"", "relies on ext4"},
-		"is not read":               {"", "[verify]"},
-		"is consumed":               {"", "[recovery]"},
+		"is not read":               {`^not checked: .*\[verify\]`, ""},
+		"is consumed":               {`^not checked: .*runs twice.*\[recovery\]`, ""},
 
 		"stops syncing after a repair":       {`\(recovery \d\): next is lost.*second crash.*Ack "next"`, "states by model: kill"},
 		"repairs in place, with long values": {`\(recovery \d\): k1 is lost.*torn at offset \d+, after \d+ of its 5001 bytes.*second crash.*truncate log to 0 bytes\n  ----  crash`, "states by model: kill"},
@@ -172,7 +176,7 @@ func TestFlawsUnderCrashes(t *testing.T) {
 		t.Run(flaw, func(t *testing.T) {
 			t.Parallel()
 			r := &result{TB: t}
-			explore.Crashes(r, nodeWith(t, flaw), fillJournal, verifyJournal)
+			explore.Crashes(unskipped{r}, nodeWith(t, flaw), fillJournal, verifyJournal)
 			r.wantOutcome(want)
 		})
 	}
@@ -192,7 +196,7 @@ func TestFlawsUnderDiskErrors(t *testing.T) {
 		{"exits, and trusts the page cache", "eio", outcome{`next is lost.*write the end of the log again.*Without\("restart"\)`, "errors: "}},
 		{"rewrites its log, and ignores a failed rename", "eio", outcome{`\(recovery \d+\): next is lost.*torn at offset.*second crash.*rename .* fails`, "errors: "}},
 		{"repairs in place, with long values", "eio", outcome{`k1 is lost\nIt fails in this way without any disk error.*second crash`, "errors: "}},
-		{"is given up", "eio", outcome{"", "[error:stop]"}},
+		{"is given up", "eio", outcome{`^not checked: .*\[error:stop\]`, ""}},
 		{"ignores errors in its repair", "eio", outcome{`\(recovery \d+\): k. is lost.*second crash.*new fails: input/output error`, "errors: "}},
 		{"retries a sync", "eio", outcome{`\(power \d+, recovery \d+\): k. is lost.*sync log fails: input/output error`, "errors: "}},
 		{"goes on behind a failed sync", "eio", outcome{`\(power \d+\): k. is lost`, "errors: "}},
@@ -312,46 +316,4 @@ func TestPowerFailsAfterKill(t *testing.T) {
 	r := &result{TB: t}
 	explore.Crashes(r, nodeWith(t, ""), fillSnapshot, verifySnapshot)
 	r.want(`\(recovery 1\): both are lost.*in model kill.*second crash.*lost 5 bytes of snapshot`)
-}
-
-// fillLessLater makes some file operations only in its first run, which creates the file that "store" names.
-func fillLessLater(ctx context.Context, none struct{}) (struct{}, error) {
-	dir := dist.Self(ctx).Dir()
-	marker := string(must(os.ReadFile(filepath.Join(dir, "store"))))
-	if _, err := os.Stat(marker); err != nil {
-		check(os.WriteFile(marker, nil, 0o600))
-		check(saveFile(dir, "manifest", "new"))
-		check(saveFile(dir, "settings", "new"))
-	}
-	return saveKeys(ctx, none)
-}
-
-//dist:nodes=1
-func TestMissedDiskErrorsAreAGap(t *testing.T) {
-	testenv.NeedExtended(t)
-	t.Parallel()
-	r := &result{TB: t}
-	explore.DiskErrors(r, nodeWith(t, filepath.Join(t.TempDir(), "filled")), fillLessLater, checkKeys, explore.Only("eio"))
-	r.want()
-	r.wantLog("[error:miss]")
-}
-
-func fillThenAck(ctx context.Context, none struct{}) (struct{}, error) {
-	keys := []string{"a", "b"}
-	for _, key := range keys {
-		check(saveFile(dist.Self(ctx).Dir(), key, valueOf(key)))
-	}
-	for _, key := range keys {
-		explore.Ack(ctx, key)
-	}
-	return none, nil
-}
-
-//dist:nodes=1
-func TestLateAcksAreAGap(t *testing.T) {
-	testenv.NeedExtended(t)
-	t.Parallel()
-	r := &result{TB: t}
-	explore.Crashes(r, nodeWith(t, "none"), fillThenAck, checkKeys)
-	r.wantOutcome(outcome{log: "[ack]"})
 }

@@ -156,11 +156,11 @@ var stores = []store{
 		fsync("new")
 		check(os.Rename("new", "state"))
 		fsync(".")
-	}), verify: func(context.Context, []string) error {
+	}), verify: func(ctx context.Context, acked []string) error {
 		if info, err := os.Stat("state"); err == nil && info.ModTime().Unix() != 1e9 {
 			return fmt.Errorf("modified at %v", info.ModTime())
 		}
-		return nil
+		return holds(600, "state")(ctx, acked)
 	}},
 	{name: "rewrites in place, and is emptied in the end", fails: "kill", fill: func(ctx context.Context, ack func(int)) {
 		for i, size := range []int{100, 100, 0} {
@@ -262,6 +262,8 @@ var stores = []store{
 			})
 		}
 		wg.Wait()
+		appendLine(4, os.O_SYNC) // all Acks may have followed the last sync
+		ack(4)
 	}},
 	{name: "syncs a sparse mapping of 1 GiB", verify: marked(1 << 28), fill: func(_ context.Context, ack func(int)) {
 		table := mapped("table", 1<<30)
@@ -389,9 +391,7 @@ func verify(ctx context.Context, acked []string) (struct{}, error) {
 		return struct{}{}, errors.New("the process is not new")
 	}
 	verified = true
-	s := chosen(ctx)
-	check(open("verified", os.O_EXCL).Close()) // fails if the directory is reused
-	return struct{}{}, s.verify(ctx, acked)
+	return struct{}{}, chosen(ctx).verify(ctx, acked)
 }
 
 //dist:nodes=1

@@ -61,12 +61,14 @@ func (c *catcher) Errorf(format string, args ...any) {
 	if m := headline.FindStringSubmatch(text); m != nil {
 		c.found = append(c.found, finding{model: m[1], symptom: m[2]})
 		c.Log(text)
+	} else if strings.HasSuffix(text, "[subsector]") { // Logf has had the finding
+		c.Log(text)
 	} else {
 		c.TB.Error(text)
 	}
 }
 
-// Logf also collects the failures that are only gaps.
+// Logf also collects the failures after a tear within a sector, which Crashes only logs before its verdict.
 func (c *catcher) Logf(format string, args ...any) {
 	c.Helper()
 	if m := headline.FindStringSubmatch(fmt.Sprintf(format, args...)); m != nil && strings.Contains(m[1], "subsector") {

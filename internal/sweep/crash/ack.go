@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/disk/fileop"
 	"github.com/distkit/dist/internal/cluster/node"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sweep/crash/verifier"
 )
 
@@ -30,6 +31,9 @@ var recorded struct {
 	dir  string   // "": no recording is in progress
 	keys *os.File // a line for each key, since the process may exit at any time
 	err  error    // the first error of Ack
+
+	caller     string // the goroutine of the last Ack
+	concurrent bool   // an earlier one had another
 }
 
 // Ack records an acknowledgement, if this process is being recorded.
@@ -40,6 +44,8 @@ func Ack(key string) {
 	if r.dir == "" {
 		return
 	}
+	caller := stack.ID()
+	r.caller, r.concurrent = caller, r.concurrent || r.caller != "" && r.caller != caller
 	_, err := r.keys.WriteString(strconv.Quote(key) + "\n")
 	// The first flush records what was stored to mapped files before the Ack. The second shows whether another goroutine has
 	// stored more meanwhile.
@@ -88,20 +94,22 @@ func startRecording(ctx context.Context, s setup) (none struct{}, err error) {
 	if err := fileop.Start.Send(dir); err != nil {
 		return none, err
 	}
+	r.caller, r.concurrent = "", false
 	if r.dir, r.err = dir, nil; s.Failure.Way != "" {
 		err = s.Failure.Command().Send(dir)
 	}
 	return none, err
 }
 
-func stopRecording(context.Context, struct{}) (none struct{}, err error) {
+// stopRecording reports whether several goroutines have called Ack.
+func stopRecording(context.Context, struct{}) (concurrent bool, err error) {
 	r := &recorded
 	r.Lock()
 	defer r.Unlock()
 	if r.dir == "" {
-		return none, errors.New("the node was restarted during fill")
+		return false, errors.New("the node was restarted during fill")
 	}
 	err = cmp.Or(r.err, fileop.Flush(r.dir), fileop.Stop.Send(r.dir), r.keys.Close())
 	r.dir = ""
-	return none, err
+	return r.concurrent, err
 }

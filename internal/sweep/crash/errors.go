@@ -70,7 +70,7 @@ func (s *sweep) diskErrors(ctx context.Context, errs Errors) error {
 	if err := s.check(ctx, intact[0]); err != nil || !intact[0].passed {
 		return err
 	}
-	if err := s.fillAgain(ctx); err != nil {
+	if works, err := s.fillAgain(ctx); !works {
 		return err
 	}
 	targets := s.filled.Targets(errs.Ways)
@@ -78,25 +78,23 @@ func (s *sweep) diskErrors(ctx context.Context, errs Errors) error {
 	rand.New(rand.NewPCG(s.seed, 0)).Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
 	targets, kinds := diverse(targets, func(t crashstate.Target) string { return t.Kind })
 	targets = atMost(s, max(minErrors, errorsPerKind*kinds), targets, "errors")
-	s.locked(func() { s.runs = len(targets) })
-	var counts [reactions]int
-	left := make([]*probe, len(targets))
-	c := &control{take: s.filled}
-	err := inParallel(ctx, len(targets), func(ctx context.Context, i int) (err error) {
-		var r reaction
-		r, left[i], err = s.inject(ctx, targets[i].Failure, c)
-		s.locked(func() { s.ran, counts[r] = s.ran+1, counts[r]+1 })
-		return err
-	})
+	runs, err := s.injectAll(ctx, targets)
 	if err != nil {
 		return err
 	}
+	counts := countReactions(runs)
 	if counts[missed] == len(targets) {
 		return errors.New("not checked: no file operation could be made to fail in the ways that were asked for")
 	}
 	s.noteReactions(len(targets), kinds, counts)
 	if !errs.NoRestart {
-		err = s.restart(ctx, slices.DeleteFunc(left, func(p *probe) bool { return p == nil }))
+		var left []*probe
+		for _, run := range runs {
+			if run.left != nil {
+				left = append(left, run.left)
+			}
+		}
+		err = s.restart(ctx, left)
 	}
 	if err == nil {
 		err = s.failRecoveries(ctx, errs.Ways)
@@ -120,10 +118,8 @@ func (s *sweep) noteReactions(runs, kinds int, counts [reactions]int) {
 		s.notes = append(s.notes, "note: unless the store refuses all writes after an error, make fill go on, as an application would")
 	}
 	s.owed = append(s.owed,
-		// Background work may shift a few operations.
-		owed.DiskError.Item("miss", 4*counts[missed] <= runs, owed.Chance, fmt.Sprintf("%d of %d errors were for operations that fill did not repeat", counts[missed], runs)),
-		owed.DiskError.Item("stop", counts[gaveUp] <= counts[wentOn], owed.Always, fmt.Sprintf("fill returned %s, and acknowledged no write after them", plural.Of(counts[gaveUp], "error"))),
-		owed.DiskError.Item("hang", counts[hung] == 0, owed.Always, fmt.Sprintf("after %s, fill was given up when it had taken %v", plural.Of(counts[hung], "error"), afterError(s.fillTook).Round(time.Second))))
+		owed.DiskError.Item("miss", !tooManyMissed(counts[missed], runs), owed.Chance, fmt.Sprintf("%d of %d errors were for operations that fill did not repeat", counts[missed], runs)),
+		owed.DiskError.Item("stop", counts[gaveUp] <= counts[wentOn], owed.Always, fmt.Sprintf("fill returned %s, and acknowledged no write after them", plural.Of(counts[gaveUp], "error"))))
 }
 
 // inspect verifies probes for the sake of their recoveries. It does not report their failures, which need no further error or crash.
@@ -213,15 +209,22 @@ func (s *sweep) fillWith(ctx context.Context, f fileop.Failure, timeout time.Dur
 	return t, r, err
 }
 
-// fillAgain makes sure that fill works away from its node. Later, any failure would pass for its answer to an error.
-func (s *sweep) fillAgain(ctx context.Context) error {
-	t, r, err := s.fillWith(ctx, fileop.Failure{}, max(firstTimeout, slowdown*s.fillTook))
-	ackedNothing := err == nil && t.Acks == 0
-	if r.Symptom != "" || ackedNothing {
-		return fmt.Errorf("fill fails or acknowledges nothing in a new process, without any error: it must not depend on the node's variables or on an earlier run: %s", cmp.Or(excerpt.FirstLine(r.Symptom), "it did not call Ack"))
+// fillAgain makes sure that fill works away from its node. Later, any failure would pass for its answer to an error. If an
+// overloaded machine keeps it from finding out, it returns no error.
+func (s *sweep) fillAgain(ctx context.Context) (works bool, _ error) {
+	var a attempt
+	timeout := max(firstTimeout, slowdown*s.fillTook)
+	fill := func() { a.take, a.Result, a.err = s.fillWith(ctx, fileop.Failure{}, timeout) }
+	if fill(); a.mayBeLoad() && s.starves(timeout, fill) && a.mayBeLoad() && ctx.Err() == nil {
+		s.oweLoad("fill could not be recorded again, so no error was injected")
+		return false, nil
 	}
-	s.fillTook = max(s.fillTook, r.Took)
-	return err
+	ackedNothing := a.err == nil && a.take.Acks == 0
+	if a.Symptom != "" || ackedNothing {
+		return false, fmt.Errorf("fill fails or acknowledges nothing in a new process, without any error: it must not depend on the node's variables or on an earlier run: %s", cmp.Or(excerpt.FirstLine(a.Symptom), "it did not call Ack"))
+	}
+	s.fillTook = max(s.fillTook, a.Took)
+	return a.err == nil, a.err
 }
 
 // afterError returns the timeout of a call that gets an error, given its usual duration.
@@ -229,8 +232,8 @@ func afterError(usual time.Duration) time.Duration { return (minTimeout + slowdo
 
 // inject runs fill with a failure, and verifies what a crash would leave after it. If that passes, and fill ends with data that a
 // failed sync has dropped, left is its last state.
-func (s *sweep) inject(ctx context.Context, f fileop.Failure, c *control) (_ reaction, left *probe, err error) {
-	t, r, err := s.fillWith(ctx, f, afterError(s.fillTook))
+func (s *sweep) inject(ctx context.Context, f fileop.Failure, c *control, timeout time.Duration) (_ reaction, left *probe, err error) {
+	t, r, err := s.fillWith(ctx, f, timeout)
 	if err != nil {
 		return missed, nil, err
 	}

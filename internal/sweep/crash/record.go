@@ -95,7 +95,7 @@ func run(ctx context.Context, t testing.TB, store Store, explore func(*sweep, co
 }
 
 // recordFill runs fill on the node, and leaves its keys and its record in two files.
-func (s *sweep) recordFill(ctx context.Context, n *dist.Node, store Store, keys, file string) error {
+func (s *sweep) recordFill(ctx context.Context, n *dist.Node, store Store, keys, file string) (err error) {
 	s.t.Helper()
 	if _, err := dist.Call(ctx, n, startRecording, setup{Keys: keys}); err != nil {
 		return fmt.Errorf("start recording on %s: %w", n.Name(), err)
@@ -109,7 +109,7 @@ func (s *sweep) recordFill(ctx context.Context, n *dist.Node, store Store, keys,
 		return cmp.Or(context.Cause(ctx), fmt.Errorf("fill failed without any crash: %w", err))
 	}
 	s.fillTook = time.Since(began)
-	if _, err := dist.Call(ctx, n, stopRecording, struct{}{}); err != nil {
+	if s.concurrent, err = dist.Call(ctx, n, stopRecording, struct{}{}); err != nil {
 		return err
 	}
 
@@ -133,13 +133,16 @@ type take struct {
 	release func()        // after which the timeline must not be used
 }
 
+// A badRecord is the error for a record that cannot be used, such as one that is too long. The machine has done its part.
+type badRecord struct{ error }
+
 // load reads a record, and the keys in another file. It removes both. cache is that of crashstate.Load.
 func (s *sweep) load(file, keys string, cache crashstate.Cache) (*take, error) {
 	defer os.Remove(file)
 	defer os.Remove(keys)
 	timeline, release, err := crashstate.Load(file, cache)
 	if err != nil {
-		return nil, err
+		return nil, badRecord{err}
 	}
 	t := &take{Timeline: timeline, release: sync.OnceFunc(release)}
 	s.locked(func() { s.releases = append(s.releases, t.release) })

@@ -1,8 +1,8 @@
 package crash
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -23,20 +23,28 @@ func (s *sweep) hasDataToRecover(p *probe) bool {
 }
 
 // recoveries records verify on at most n of some verified probes, and returns the distinct takes that can be broken. Any other
-// is a gap.
+// is missing evidence.
 func (s *sweep) recoveries(ctx context.Context, probes []*probe, n int) ([]*take, error) {
-	takes, obstacle, err := s.recordRecoveries(ctx, probes, n)
+	takes, err := s.recordRecoveries(ctx, probes, n)
 	if err != nil {
 		return nil, err
 	}
-	takes, again, err := s.verifyAgain(ctx, takes)
-	if err != nil {
-		return nil, err
-	}
-	obstacle = cmp.Or(obstacle, again)
-	s.owed = append(s.owed, owed.Recovery.Item("", obstacle == "", owed.Always, "a recovery was not crashed: "+obstacle))
+	takes, err = s.verifyAgain(ctx, takes)
 	s.recovered += len(takes)
-	return takes, nil
+	return takes, err
+}
+
+// oweRecovery notes that verify has failed in the recovery from a probe that it has passed. when says what was different.
+func (s *sweep) oweRecovery(p *probe, when string, r verifier.Result) {
+	gist := excerpt.FirstLine(r.Symptom)
+	switch {
+	case fullDisk(r.Symptom) != "":
+		s.owed = append(s.owed, owed.Recovery.Unmet("", owed.Machine, "a recovery was not crashed"+fullDisk(r.Symptom)))
+	case s.excuseFor(p) == excuse.SubsectorTear: // no disk may be able to leave that state
+		s.oweSubsector(p, when+": "+gist)
+	default:
+		s.owed = append(s.owed, owed.Recovery.Unmet("", owed.Always, fmt.Sprintf("a recovery was not crashed: %s fails %s (%s)", s.name(), when, gist)))
+	}
 }
 
 // recoverWith records verify on a probe.
@@ -63,47 +71,85 @@ type kindOfRecovery struct {
 func (t *take) kindOfRecovery() kindOfRecovery { return kindOfRecovery{t.Sequence(), t.after.changes} }
 
 // recordRecoveries returns one take for each kind of recovery. It records at most n probes, and first those that verify has
-// changed in different ways. obstacle says why it could not record one, if so.
-func (s *sweep) recordRecoveries(ctx context.Context, probes []*probe, n int) (takes []*take, obstacle string, err error) {
+// changed in different ways.
+func (s *sweep) recordRecoveries(ctx context.Context, probes []*probe, n int) ([]*take, error) {
 	probes = slices.DeleteFunc(slices.Clone(probes), func(p *probe) bool { return !p.passed || !p.inspected })
 	probes, kinds := diverse(richestFirst(probes), (*probe).kind)
 	first, _ := diverse(probes[:kinds], func(p *probe) string { return p.changes })
 	probes = richestFirst(atMost(s, min(n, kinds), append(first, probes[kinds:]...), "recordings of a recovery"))
 
-	takes, obstacles := make([]*take, len(probes)), make([]string, len(probes))
-	err = inParallel(ctx, len(probes), func(ctx context.Context, i int) error {
-		// To a verifier's watchdog, waiting for a simulated disk is sleep.
-		t, r, err := s.recoverWith(ctx, probes[i], fileop.Failure{}, max(firstTimeout, s.patience()))
-		switch {
-		case r.Symptom != "":
-			obstacles[i] = fmt.Sprintf("%s fails on a state that it has passed before (%s)", s.name(), excerpt.FirstLine(r.Symptom))
-		case err != nil:
-			obstacles[i] = fmt.Sprintf("%s cannot be recorded (%v)", s.name(), err)
-		default:
-			takes[i] = t
-		}
+	all, timeout := make([]attempt, len(probes)), max(recordTimeout, s.patience())
+	record := func(ctx context.Context, i int) error {
+		a := &all[i]
+		a.take, a.Result, a.err = s.recoverWith(ctx, probes[i], fileop.Failure{}, timeout)
 		return nil
-	})
-	takes, sequences := diverse(slices.DeleteFunc(takes, func(t *take) bool { return t == nil || !t.Active }), (*take).kindOfRecovery)
-	return takes[:sequences], cmp.Or(obstacles...), err
+	}
+	if err := inParallel(ctx, len(probes), record); err != nil {
+		return nil, err
+	}
+	var takes []*take
+	retries := true // one that fails settles the verdict, and each may take a whole timeout
+	for i := range all {
+		a, starved := &all[i], false
+		if a.mayBeLoad() {
+			if !retries {
+				continue
+			}
+			starved = s.starves(timeout, func() { record(ctx, i) })
+			retries = !a.mayBeLoad()
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil, context.Cause(ctx)
+		case starved && a.mayBeLoad():
+			s.oweLoad("a recovery could not be recorded")
+		case a.Symptom != "":
+			s.oweRecovery(probes[i], "on a state that it has passed before", a.Result)
+		case a.err != nil:
+			s.owed = append(s.owed, owed.Recovery.Unmet("", a.cause(), fmt.Sprintf("a recovery was not crashed: %s cannot be recorded (%v)", s.name(), a.err)))
+		case a.take.Active:
+			takes = append(takes, a.take)
+		}
+	}
+	takes, sequences := diverse(takes, (*take).kindOfRecovery)
+	return takes[:sequences], nil
+}
+
+// An attempt is the outcome of one try to record a call.
+type attempt struct {
+	take *take
+	verifier.Result
+	err error
+}
+
+// mayBeLoad reports whether the attempt has failed in a way that a busy machine can cause.
+func (a *attempt) mayBeLoad() bool { return a.Hung || a.Symptom == "" && a.err != nil }
+
+// cause says who is to blame for the attempt's error.
+func (a *attempt) cause() owed.Cause {
+	if errors.As(a.err, new(badRecord)) {
+		return owed.Always
+	}
+	return owed.Machine // the process or its disk has not started
 }
 
 // verifyAgain runs verify on what it has left, and returns the takes on which it passes. If it consumes data, a crash in the
 // middle of it would look like a loss.
-func (s *sweep) verifyAgain(ctx context.Context, takes []*take) (passed []*take, obstacle string, err error) {
-	obstacles := make([]string, len(takes))
-	err = inParallel(ctx, len(takes), func(ctx context.Context, i int) error {
-		t := takes[i]
-		r, err := s.try(ctx, &probe{take: t, state: t.Final()})
-		if r.Symptom != "" {
-			obstacles[i] = fmt.Sprintf("%s fails when it runs twice on a state of model %v (%s)", s.name(), t.after.state.Model, excerpt.FirstLine(r.Symptom))
-		}
+func (s *sweep) verifyAgain(ctx context.Context, takes []*take) (passed []*take, err error) {
+	results := make([]verifier.Result, len(takes))
+	err = inParallel(ctx, len(takes), func(ctx context.Context, i int) (err error) {
+		results[i], err = s.try(ctx, &probe{take: takes[i], state: takes[i].Final()})
 		return err
 	})
+	if err != nil {
+		return nil, err
+	}
 	for i, t := range takes {
-		if obstacles[i] == "" {
+		if results[i].Symptom == "" {
 			passed = append(passed, t)
+		} else {
+			s.oweRecovery(t.after, fmt.Sprint("when it runs twice on a state of model ", t.after.state.Model), results[i])
 		}
 	}
-	return passed, cmp.Or(obstacles...), err
+	return passed, nil
 }

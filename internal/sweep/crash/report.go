@@ -14,7 +14,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/crash/crashstate"
 	"github.com/distkit/dist/internal/sweep/crash/verifier"
 	"github.com/distkit/dist/internal/sys/nettrace"
@@ -182,7 +181,12 @@ func (s *sweep) reportExcused() {
 			break
 		}
 	}
-	s.reportAsGap(excuse.SubsectorTear, owed.Subsector, "an append is torn where no sector ends with these values")
+	for i, g := range s.onlyExcused(excuse.SubsectorTear) {
+		s.oweSubsector(g.example.probe, s.gist(g.example))
+		if i < maxGroups {
+			capture.Notef(s.t, "%s\n%s", s.headline(g), strings.TrimSpace(s.describe(g)))
+		}
+	}
 }
 
 // onlyExcused returns the groups of an excuse whose symptoms do not also fail the test.
@@ -190,19 +194,6 @@ func (s *sweep) onlyExcused(because *excuse.Excuse) []*group {
 	excused := s.groupsOf(because)
 	maps.DeleteFunc(excused.byCause, func(c cause, _ *group) bool { return s.groups.has(c.symptom) })
 	return excused.sorted()
-}
-
-// reportAsGap logs the symptoms that occur only with an excuse, and makes a gap of the first.
-func (s *sweep) reportAsGap(because *excuse.Excuse, kind *owed.Kind, condition string) {
-	s.t.Helper()
-	for i, g := range s.onlyExcused(because) {
-		if i == 0 {
-			s.owed = append(s.owed, kind.Unmet("", owed.Chance, fmt.Sprintf("%s fails if %s (%s)", s.name(), condition, s.gist(g.example))))
-		}
-		if i < maxGroups {
-			capture.Notef(s.t, "%s\n%s", s.headline(g), strings.TrimSpace(s.describe(g)))
-		}
-	}
 }
 
 // report fails the test for each symptom.

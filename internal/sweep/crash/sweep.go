@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/disk/fileop"
 	"github.com/distkit/dist/internal/cluster/engine/antithesis"
-	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/excuse"
@@ -35,11 +33,12 @@ type sweep struct {
 	began        time.Time
 	owedWays     func(applies func(fileop.Way) bool) owed.List // see DiskErrors
 
-	node     verifier.Node
-	filled   *take // on the node, without an error
-	fillTook time.Duration
-	scratch  string // the directory for states and records
-	paths    atomic.Int64
+	node       verifier.Node
+	filled     *take // on the node, without an error
+	fillTook   time.Duration
+	concurrent bool   // several goroutines of fill have called Ack
+	scratch    string // the directory for states and records
+	paths      atomic.Int64
 
 	assertions *antithesis.Collector
 	unheard    sync.Once // logs that some assertions may be missing
@@ -80,10 +79,11 @@ func (s *sweep) locked(f func()) {
 
 // Timeouts for the time that verify spends computing and sleeping. They are variables so that tests can change them.
 var (
-	firstTimeout = 30 * time.Second // for the intact directory
-	minTimeout   = 10 * time.Second // for the other states, unless slowdown times the intact directory's time is longer
-	hungTimeout  = time.Second      // replaces minTimeout after a hang: the test has failed, and more hangs are likely
-	slowdown     = time.Duration(20)
+	firstTimeout  = 30 * time.Second // for the intact directory
+	recordTimeout = 30 * time.Second // the least for the recording of a recovery
+	minTimeout    = 10 * time.Second // for the other states, unless slowdown times the intact directory's time is longer
+	hungTimeout   = time.Second      // replaces minTimeout after a hang: the test has failed, and more hangs are likely
+	slowdown      = time.Duration(20)
 )
 
 // progressEvery is how often a sweep reports its progress.
@@ -92,9 +92,9 @@ var progressEvery = 5 * time.Second
 // Hurry shortens the times that a sweep waits, until t ends. It is for dist's own tests, which must not
 // be parallel.
 func Hurry(t testing.TB, hang, progress time.Duration) {
-	a, b, c, d := minTimeout, hungTimeout, progressEvery, slowdown
-	t.Cleanup(func() { minTimeout, hungTimeout, progressEvery, slowdown = a, b, c, d })
-	minTimeout, hungTimeout, progressEvery, slowdown = hang, hang, progress, 1
+	a, b, c, d, e := minTimeout, hungTimeout, recordTimeout, progressEvery, slowdown
+	t.Cleanup(func() { minTimeout, hungTimeout, recordTimeout, progressEvery, slowdown = a, b, c, d, e })
+	minTimeout, hungTimeout, recordTimeout, progressEvery, slowdown = hang, hang, hang, progress, 1
 }
 
 // watch calls explore, shows its progress, and reports.
@@ -123,19 +123,24 @@ func (s *sweep) watch(ctx context.Context, explore func(*sweep, context.Context)
 	}
 	capture.Notef(s.t, "explore: verified %s; %d failed%s", summary, s.groups.states, statistics)
 	s.report()
-	if s.filled.Acks > 1 && s.filled.OperationsAfterAck() == 0 {
-		s.owed = append(s.owed, owed.Ack.Unmet("", owed.Always, "fill acknowledges its writes only after its last file operation, so no earlier crash has anything to lose"))
-	}
-	account.Settle(s.t, s.owed...)
-	if s.groups.states == 0 && !s.t.Failed() {
-		capture.Notef(s.t, "explore: %v", result.Pass(fmt.Sprintf("%s passes on %s that a crash can leave", s.name(), plural.Of(s.verified, "state")), s.more()))
+	if s.settle() {
+		claim := fmt.Sprintf("%s passes on %s that a crash can leave", s.name(), plural.Of(s.verified, "state"))
+		if s.toreNothing() {
+			claim += ", none with a write torn at a sector boundary"
+		}
+		capture.Notef(s.t, "explore: %v", result.Pass(claim, s.more()))
 	}
 	return nil
 }
 
+// toreNothing reports whether a sweep of Crashes has had no write to tear. DiskErrors tears none anyway.
+func (s *sweep) toreNothing() bool { return s.runs == 0 && s.byModel[crashstate.Torn] == 0 }
+
 // more returns the one thing that would test more than a sweep that has passed.
 func (s *sweep) more() string {
 	switch {
+	case s.toreNothing():
+		return "have fill write values of over 512 bytes"
 	case s.leftOut != nil:
 		return scope.Identify(s.t).Command().With(envCrash, everything).String()
 	case s.runs == 0:
@@ -167,21 +172,6 @@ func (s *sweep) noteModels(used func(crashstate.Model) bool) {
 		}
 	}
 	s.notes = append(s.notes, "recoveries: "+plural.Of(s.recovered, "kind"), "states by model: "+strings.Join(counts, ", "))
-}
-
-// testVerify makes sure that verify can fail: it gets the directory from before fill, with acknowledged keys. It gets several
-// numbers of them, since a workload may end by deleting all that it has written.
-func (s *sweep) testVerify(ctx context.Context) error {
-	keys := s.filled.keys
-	for _, n := range slices.Compact([]int{len(keys), (len(keys) + 1) / 2, 1}) {
-		// A verify that waits for its data has noticed, too.
-		job := verifier.Job{Calls: []verifier.Call{s.verifying(keys[:n])}, Timeout: max(hungTimeout, 3*s.usual)}
-		if r, err := s.runOn(ctx, s.filled.Initial(), job); err != nil || r.Symptom != "" {
-			return err
-		}
-	}
-	s.owed = append(s.owed, owed.Verify.Unmet("", owed.Always, s.name()+" passes although all that fill has written is gone"))
-	return nil
 }
 
 // inParallel calls f with the numbers below n, and returns the first error, which ends the other calls.

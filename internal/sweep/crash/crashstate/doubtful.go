@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/distkit/dist/internal/cluster/disk/fileop"
+	namer "github.com/distkit/dist/internal/fault/point"
 )
 
 // Doubtful returns states that ext4 on a real disk cannot leave after this record: those of Subsector, which other sizes of
@@ -59,4 +60,20 @@ func (c content) isBlankFrom(off int64) bool {
 		}
 	}
 	return true
+}
+
+// HasRealTear reports whether States tears a write to the file in which s has a tear, or to one whose name differs only in numbers.
+// A tear at the creation of a store does not count, since it may fail.
+func (t *Timeline) HasRealTear(s State) bool {
+	file := namer.Pattern(t.steps[s.tear.step].inode.path())
+	for i, p := range t.points {
+		if p.pos == 0 || t.steps[p.pos-1].Kind != fileop.Write || t.TornAtCreation(t.state(i, Torn)) {
+			continue
+		}
+		last := t.steps[p.pos-1]
+		if _, n := boundaries(t.steps[t.firstPiece(p.pos-1)].Off, last.end()); n > 0 && namer.Pattern(last.inode.path()) == file {
+			return true
+		}
+	}
+	return false
 }

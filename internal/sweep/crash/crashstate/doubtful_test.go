@@ -73,3 +73,18 @@ func TestRestartAfterFailedSync(t *testing.T) {
 		}
 	}
 }
+
+func TestHasRealTear(t *testing.T) {
+	sync := fileop.Op{Kind: fileop.Sync, File: 2}
+	for name, test := range map[string]struct {
+		other string // a file that gets a long write
+		want  bool
+	}{"another file": {"index", false}, "the next segment": {"2.log", true}} {
+		tl := timeline(t, create(2, "1.log"), write(2, 0, 'a', 11), sync, write(2, 11, 'b', 11), create(3, test.other), write(3, 0, 'c', 600))
+		states := tl.Doubtful(1)
+		s := states[slices.IndexFunc(states, func(s State) bool { return s.Model == Subsector })]
+		if got := tl.HasRealTear(s); got != test.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}

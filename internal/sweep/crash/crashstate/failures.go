@@ -44,6 +44,20 @@ func (t *Timeline) Initial() Tree {
 	return t.build(0, func(n *inode) content { return n.versions.at(0).current })
 }
 
+// Untouched returns the initial directory without the regular files that the record changes, renames or removes.
+func (t *Timeline) Untouched() Tree {
+	final := make(map[string]entry)
+	for _, e := range t.Tree(t.Final()) {
+		final[e.path] = e
+	}
+	gone := make(map[string]bool)
+	return slices.DeleteFunc(t.Initial(), func(e entry) bool {
+		after, ok := final[e.path]
+		gone[e.path] = gone[e.link] || e.is(fileop.TypeRegular) && !(ok && after.content.equal(e.content))
+		return gone[e.path]
+	})
+}
+
 // Failure describes the first operation that was made to fail, and counts the acknowledgements after it. text is "" if there is none.
 func (t *Timeline) Failure() (text string, acks int) {
 	operations := 0
