@@ -115,7 +115,7 @@ var (
 	}
 	UnprovenRecovery = &Excuse{
 		Name: "unproven recovery", Forgives: "Clients of a history that complete no write, or no read, after healing",
-		Evidence: "They record no further attempt, or their reads only wait, as long polls do; or a node's files are damaged.",
+		Evidence: "A node's files are damaged, and the clients may be talking to it.",
 		Noun:     "trial", Outcome: "did not show that a history's clients were served again",
 	}
 	DamagedNode = &Excuse{
@@ -172,7 +172,7 @@ var (
 		Evidence: "The state lacks only entries of directories that were not synced, which ext4 keeps anyway.",
 	}
 	SubsectorTear = &Excuse{
-		Name: "subsector tear", Forgives: "A `subsector` state that fails; it is a gap",
+		Name: "subsector tear", Forgives: "A `subsector` state that fails; the test then lacks the evidence `subsector`",
 		Evidence: "No disk tears a write within a sector.",
 	}
 	ErrorAtCreation = &Excuse{

@@ -86,8 +86,8 @@ var (
 var (
 	Request = &Kind{
 		Name:   "request",
-		Missed: "A method of an [adapter](workloads.md#adapters), or a [kind of custom request](workloads.md#custom-workloads), never succeeds.",
-		Remedy: "fix the request, remove the method if it is optional, or return a rightful refusal as a result",
+		Missed: "A method of an [adapter](workloads.md#adapters), or a [kind of custom request](workloads.md#custom-workloads), never succeeds. That fails the test if it has had enough calls on the healed cluster. Or no trial sees a history's clients write and read after healing.",
+		Remedy: "fix the request or keep making it, remove the method if it is optional, or return a rightful refusal as a result",
 	}
 	Size = &Kind{
 		Name:   "size",
@@ -101,7 +101,7 @@ var (
 	}
 	Lease = &Kind{
 		Name:   "lease",
-		Missed: "A lock's [expiry, renewal or release](locks.md#leases) is not tested.",
+		Missed: "A lock's [expiry, renewal or release](locks.md#leases) is not tested. That fails the test if the TTL is too long for `Check` to wait for.",
 		Remedy: "use a TTL that is much longer than a request takes, and well below -timeout; for one of over a minute, raise workload.Liveness",
 	}
 )
@@ -170,7 +170,7 @@ var (
 	Ack = &Kind{
 		Name:   "ack",
 		Missed: "A storage sweep's `fill` acknowledges several writes, all after its last file operation. A store that syncs only in `Close` would pass.",
-		Remedy: "call explore.Ack as soon as each write returns, and write more after the first",
+		Remedy: "call explore.Ack as soon as each write returns, and write more after the first, or after the first batch",
 	}
 	Recovery = &Kind{
 		Name:   "recovery",
@@ -179,13 +179,13 @@ var (
 	}
 	Subsector = &Kind{
 		Name:   "subsector",
-		Missed: "In `Crashes`, `verify` fails only after [a tear within a sector](crashes.md#the-states).",
-		Remedy: "values of other sizes may put a sector boundary at the tear: drop an incomplete last record, or accept this gap if the store checks whole sectors",
+		Missed: "A storage sweep's `verify` fails only after [a tear within a sector](crashes.md#the-states). That fails the test unless real tears of that file have passed.",
+		Remedy: "other values may put a sector boundary at the tear: have the store drop an incomplete last record; if it checks whole sectors, write values of over 512 bytes, and accept the skip that remains",
 	}
 	DiskError = &Kind{
 		Name:   "error",
 		Missed: "In `DiskErrors`, over a quarter of the operations chosen to fail do not recur when `fill` is rerun; or after an injected error `fill` hangs, or usually gives up.",
-		Remedy: "make fill do the same in each run, and go on after an error without returning any, not even that of Close",
+		Remedy: "make fill do the same in each run, give its writes a deadline, and go on after an error without returning any, not even that of Close",
 	}
 )
 
