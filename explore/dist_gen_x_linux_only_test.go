@@ -48,7 +48,7 @@ func init() {
 			{Name: "TestExchangesWithStub", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "pay", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 1}}}, Faults: true},
 			{Name: "TestExchangesOfUploads", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "files", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 1}}}, Faults: true},
 			{Name: "TestLaterSweepKnowsCommands", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "files", Nodes: 1, Ports: []string{"http"}}, {Name: "api", Nodes: 1}}}, Faults: true},
-			{Name: "TestServerThatIsNoNodeIsAGap", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
+			{Name: "TestServerThatIsNoNodeIsNotChecked", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"http", "https"}}, {Name: "api", Nodes: 2, Ports: []string{"http"}}}}, Faults: true},
 			{Name: "TestPassSaysIfNothingWasTorn", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestDiskErrorWithoutTargetIsNotChecked", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
 			{Name: "TestVerifyIsNotBlind", Requirement: requirement.Requirement{Nodes: 1}, Disks: true},
