@@ -67,7 +67,7 @@ func TestTightTimeouts(t *testing.T) {
 		c.Serve(t.Context(), dialPeer)
 		w := workload.Register(t, c, func(*dist.Node) (workload.RegisterClient, error) {
 			return impatientRegister{register{c.Node(0).Try()}}, nil
-		}, workload.Liveness(10*time.Second))
+		}, workload.Liveness(10*time.Second), workload.AnyNode())
 		t.Faults(c, explore.Only("delay", "cut"))
 		w.Check()
 	})

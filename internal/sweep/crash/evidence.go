@@ -23,8 +23,7 @@ func (s *sweep) settle() (passed bool) {
 	if failed {
 		items = items.OfFailedRun()
 	}
-	account.Settle(s.t, items...)
-	return account.Decide(owed.Evidence{Test: s.t.Name(), Failed: failed || s.t.Failed(), Items: items}).Outcome == owed.Pass
+	return account.Settle(s.t, items...) == owed.Pass && !failed
 }
 
 // owedAcks returns an item if fill may have delayed its Acks.

@@ -45,6 +45,7 @@ func WillSkip(t testing.TB) bool {
 func markSkipped(t testing.TB) {
 	if !IsOfTesting(t) {
 		t.SkipNow()
+		return
 	}
 	var wg sync.WaitGroup
 	wg.Go(t.SkipNow)

@@ -59,3 +59,30 @@ func Subtests(t *testing.T) (names []string, ok bool) {
 	}
 	return names, true
 }
+
+// RunsAlone reports whether neither t nor any of its parents has called Parallel. Package testing does not tell, so it reads the
+// fields. It returns false if it cannot find them.
+func RunsAlone(t testing.TB) bool {
+	v := reflect.ValueOf(t)
+	for v.IsValid() && v.Type() != reflect.TypeFor[testing.T]() {
+		switch v.Kind() {
+		case reflect.Pointer, reflect.Interface:
+			v = v.Elem()
+		case reflect.Struct: // a wrapper
+			v = v.FieldByNameFunc(func(name string) bool { return name == "T" || name == "TB" })
+		default:
+			return false
+		}
+	}
+	for v.IsValid() {
+		isParallel, parent := v.FieldByName("isParallel"), v.FieldByName("parent")
+		if isParallel.Kind() != reflect.Bool || parent.Kind() != reflect.Pointer || isParallel.Bool() {
+			return false
+		}
+		if parent.IsNil() {
+			return true
+		}
+		v = parent.Elem()
+	}
+	return false
+}

@@ -3,10 +3,8 @@ package copies
 import (
 	"fmt"
 	"net/netip"
-	"reflect"
 	"slices"
 	"strings"
-	"testing"
 
 	"github.com/distkit/dist/internal/sweep/exchange/copies/address"
 )
@@ -48,31 +46,4 @@ func (s *Set[C]) noteFronts(earlier []uint16) {
 	for _, port := range ports {
 		s.fronts[port] = s.fronts[port] || !slices.Contains(earlier, port)
 	}
-}
-
-// runsAlone reports whether neither t nor any of its parents has called Parallel. Package testing does not tell, so it reads the
-// fields. It returns false if it cannot find them.
-func runsAlone(t testing.TB) bool {
-	v := reflect.ValueOf(t)
-	for v.IsValid() && v.Type() != reflect.TypeFor[testing.T]() {
-		switch v.Kind() {
-		case reflect.Pointer, reflect.Interface:
-			v = v.Elem()
-		case reflect.Struct: // a wrapper
-			v = v.FieldByNameFunc(func(name string) bool { return name == "T" || name == "TB" })
-		default:
-			return false
-		}
-	}
-	for v.IsValid() {
-		isParallel, parent := v.FieldByName("isParallel"), v.FieldByName("parent")
-		if isParallel.Kind() != reflect.Bool || parent.Kind() != reflect.Pointer || isParallel.Bool() {
-			return false
-		}
-		if parent.IsNil() {
-			return true
-		}
-		v = parent.Elem()
-	}
-	return false
 }

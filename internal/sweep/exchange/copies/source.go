@@ -4,6 +4,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
@@ -31,7 +32,7 @@ func (src *Source[C]) Set(t testing.TB, abort func(error), hasLinks bool) *Set[C
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.abort, s.hasLinks, s.parallel = abort, hasLinks, !runsAlone(t)
+	s.abort, s.hasLinks, s.parallel = abort, hasLinks, !scope.RunsAlone(t)
 	return s
 }
 
