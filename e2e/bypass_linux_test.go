@@ -27,6 +27,6 @@ func TestBypass(t *testing.T) {
 			`cannot trust the result of TestBypassed/brief-loss.*\n.*past the links`, `cannot trust the result of TestBypassed/brief-restarted.*\n.*past the links`)
 	})
 	t.Run("none", func(t *testing.T) {
-		e2e.NewRun(t, e2e.Suite, links, "-test.run=^Test(NoBypass|SourceAddress)$", "-test.v").Check(t, 0, `PASS: TestNoBypass`, `TestSourceAddress dist.reason .*by links`, `PASS: TestSourceAddress`)
+		e2e.NewRun(t, e2e.Suite, links+" DIST_ACCEPT_GAPS=idle@TestNoBypass", "-test.run=^Test(NoBypass|SourceAddress)$", "-test.v").Check(t, 0, `PASS: TestNoBypass`, `TestSourceAddress dist.reason .*by links`, `PASS: TestSourceAddress`)
 	})
 }

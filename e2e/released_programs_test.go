@@ -37,9 +37,8 @@ func TestReleasedPrograms(t *testing.T) {
 	t.Parallel()
 	archive := txtar.Parse([]byte(readReleased(t, latest+"programs.txtar")))
 	// The order service dials the preset redis by its address, which no longer lets a client in. This is the changelog's remedy.
-	archive.Files = append(archive.Files, txtar.File{
-		Name: "guide/orders/distributed.toml", Data: []byte("[program.redis]\nlike = 'redis'\nargs = ['--requirepass', '']\n"),
-	})
+	remedy := txtar.File{Name: "guide/orders/distributed.toml", Data: []byte("[program.redis]\nlike = 'redis'\nargs = ['--requirepass', '']\n")}
+	archive.Files = append(archive.Files, remedy)
 	dir := writeUserModule(t, archive)
 	inModule := func(r *e2e.Run) *e2e.Run {
 		r.Cmd.Dir = dir
@@ -73,7 +72,8 @@ func TestReleasedPrograms(t *testing.T) {
 				}
 			}
 			skip := "-skip=^(" + strings.Join(skipped, "|") + ")$"
-			r := inModule(e2e.Prepare(t, "DIST_SEED=1", exec.Command("go", "test", "-v", "-count=1", "-vet=off", skip, "./"+pkg)))
+			const env = "DIST_SEED=1 DIST_ACCEPT_GAPS=order:overlap" // other tests may leave no CPU idle
+			r := inModule(e2e.Prepare(t, env, exec.Command("go", "test", "-v", "-count=1", "-vet=off", skip, "./"+pkg)))
 			// Under root, PostgreSQL runs as another user, who has to reach the node's directory.
 			if err := errors.Join(os.Chmod(filepath.Dir(r.Tmp), 0o711), os.Chmod(r.Tmp, 0o711)); err != nil {
 				t.Fatal(err)
@@ -82,6 +82,9 @@ func TestReleasedPrograms(t *testing.T) {
 		})
 	}
 	t.Run("bootstraps are current", func(t *testing.T) {
+		if err := os.Remove(filepath.Join(dir, remedy.Name)); err != nil { // a bootstrap names its configuration
+			t.Fatal(err)
+		}
 		inModule(e2e.NewRun(t, e2e.Distgen, "", "-diff", "./...")).Check(t, 0)
 		tool, err := distvet.Path()
 		if err != nil {

@@ -61,7 +61,7 @@ func (r *result) wantLog(text string) {
 	}
 }
 
-func anything(context.Context, string, []error) error { return nil }
+func anything(ctx context.Context, _ string, _ []error) error { return ctx.Err() }
 
 // The exact lists of failing ways show which requests the server received in each way.
 //

@@ -22,7 +22,7 @@ import (
 // program that does not exist or does not build.
 //
 // An action that has not succeeded yet is tried on each node once a trial's faults have healed. If it never
-// succeeds, a search under DIST_EXPLORE fails.
+// succeeds, the search fails.
 //
 // Shrinking may delete any step, so f must leave the cluster intact, or register an [Undo] that repairs
 // it. Nodes that f stops are restarted, as after any other step.

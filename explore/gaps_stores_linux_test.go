@@ -246,6 +246,8 @@ func TestRecordingHangs(t *testing.T) {
 // fillThenAck acknowledges its writes at the end, on one goroutine or on one for each.
 func fillThenAck(ctx context.Context, none struct{}) (struct{}, error) {
 	dir, keys := dist.Self(ctx).Dir(), []string{"a", "b"}
+	check(os.WriteFile(filepath.Join(dir, "LOCK"), nil, 0o600))
+	defer os.Remove(filepath.Join(dir, "LOCK"))
 	for _, key := range keys {
 		check(saveFile(dir, key, valueOf(key)))
 	}

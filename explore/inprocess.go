@@ -10,6 +10,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/copies"
 	"github.com/distkit/dist/internal/sweep/exchange/nodes"
@@ -134,6 +135,7 @@ func (s Service[C]) bind(t testing.TB, check func(context.Context, C, string, []
 		}
 		set := s.source.Set(t, abort, nodes.HasLinks(t))
 		scenario := exchange.Scenario{Subject: set, Opener: set, Check: set.BindCheck(check), Before: set.BindBefore(s.before), ComparesWithOne: true}
+		scenario.CheckIsStub = source.OnlyReturnsNil(check)
 		for _, request := range requests {
 			scenario.Requests = append(scenario.Requests, set.Bind(request))
 		}

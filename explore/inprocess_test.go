@@ -439,10 +439,10 @@ func TestInProcessNoticesAServerWithoutVia(t *testing.T) {
 		tallyService(t, url).Exchanges(r, bypasses, tallyIs(1), only, explore.Except(strings.TrimPrefix(direct.url, "http://")))
 		r.want(false, "no failure found")
 	})
-	t.Run("the test's own client", func(t *testing.T) {
+	t.Run("a second client of a known server", func(t *testing.T) {
 		r := transcribe(t)
 		tallyService(t, direct.url).Exchanges(r, bypasses, tallyIs(1), only)
-		r.want(false, "no failure found")
+		r.want(true, `not checked: .*without via.*\[server\]`)
 	})
 	t.Run("the copy's own listener", func(t *testing.T) {
 		var fronts sync.Map // by copy
@@ -519,7 +519,7 @@ func (skipless) SkipNow() {}
 
 func TestInProcessNoticesRequestsThatCannotConflict(t *testing.T) {
 	testenv.NeedExtended(t)
-	anything := func(context.Context, *tallyClient, string, []error) error { return nil }
+	anything := func(ctx context.Context, _ *tallyClient, _ string, _ []error) error { return ctx.Err() }
 	reads := func(ctx context.Context, c *tallyClient, id string) error {
 		return errors.Join(tallyIs(0)(ctx, c, id, nil), tallyIs(0)(ctx, c, id+"/more", nil))
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/campaign/gotest"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/sweep/exchange"
@@ -53,7 +54,7 @@ func onNodes(t testing.TB, group *dist.Cluster, check exchange.Check, requests .
 			return exchange.Scenario{}, errNilFunction
 		}
 		g := nodes.New(t, group)
-		s := exchange.Scenario{Subject: g, Check: check, Before: g.Bind(o.before), Started: g.BindStarted(o.started)}
+		s := exchange.Scenario{Subject: g, Check: check, CheckIsStub: source.OnlyReturnsNil(check), Before: g.Bind(o.before), Started: g.BindStarted(o.started)}
 		for _, request := range requests {
 			s.Requests = append(s.Requests, g.Bind(request))
 		}

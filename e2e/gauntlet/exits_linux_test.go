@@ -87,7 +87,7 @@ func TestActionHasToWorkInASearch(t *testing.T) {
 	needExtended(t)
 	t.Parallel()
 	c := cell{Condition: "failing action", Search: true}
-	if out, passed := c.run(t); passed || !strings.Contains(out, "action compact: never succeeded") {
+	if out, passed := c.run(t); passed || !strings.Contains(out, "not checked: TestSubject: compact: never succeeded") {
 		t.Errorf("passed: %t\n%s", passed, out)
 	}
 }

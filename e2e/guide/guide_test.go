@@ -65,7 +65,7 @@ func TestGuide(t *testing.T) {
 			s.env = append(append(s.env, script.Offline...), caches...)
 			if dir == "" { // it runs go mod tidy, which may look for tests of dependencies
 				s.env = append(s.env, "GOFLAGS=", proxy)
-				s.env = append(s.env, "DIST_STRICT=1", "DIST_ACCEPT_GAPS=fault") // its only gaps are those of the machine
+				s.env = append(s.env, "DIST_STRICT=1", `DIST_ACCEPT_GAPS=["fault", "order:overlap"]`) // its only gaps are those of the machine
 				err = os.Mkdir(s.dir, 0o777)
 			} else {
 				err = copyExamples(s.dir, root)

@@ -75,7 +75,7 @@ func TestOrdinaryTestsThatFail(t *testing.T) {
 	for way, want := range map[string][]string{
 		"yield":    {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all .*DIST_SEED=\d+ DIST_SEED_SHRUNK=`, `report: `, `!/simulation/artifacts`},
 		"date":     {`failed 0 of 3 times\s+the two modes differ`, `the simulated date is`},
-		"gap":      {`not checked: .*\[idle\]`, `replay: DIST_SEED=1 DIST_STRICT=1 `, `!real processes`},
+		"gap":      {`not checked: .*with any of 25 seeds.*\[idle\]`, `!real processes`},
 		"panic":    {`panic: in the test`, `on real processes it failed 3 of 3 times`},
 		"exit":     {`ended with exit status 0 during TestWay`},
 		"hang":     {`the test hangs.* within \dh.*\s+it is at ordinary_test.go:\d+`, `simulation.tick sleeps at`, `report: `},

@@ -3,6 +3,7 @@ package flawed
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -57,7 +58,7 @@ type result struct{ verdicts, reason string }
 func fails(reason string) result { return result{"FAIL", reason} }
 
 var ofPartition = map[flaw]result{
-	noTraffic: {"FAIL|SKIP", `\[idle\]`}, // it is skipped only on an overloaded machine
+	noTraffic: fails(`\[idle\]`),
 	crash:     fails("nil pointer"),
 }
 
@@ -75,6 +76,17 @@ var ofStore = map[flaw]result{
 	noFUSE:    fails("fuse"),
 }
 
+var ofService = map[flaw]result{
+	noTraffic: fails("nothing that dist can see"),
+	noFault:   fails(`\[faultless\]`),
+	blind:     fails(`\[verify:check\]`),
+}
+
+func with(common, own map[flaw]result) map[flaw]result {
+	maps.Copy(own, common)
+	return own
+}
+
 var subjects = map[string]map[flaw]result{
 	"TestPartition":          ofPartition,
 	"TestSimulatedPartition": ofPartition,
@@ -87,8 +99,8 @@ var subjects = map[string]map[flaw]result{
 	"TestDefaultFaults":      {noFUSE: {"SKIP", `not covered: .*fault:power-off`}},
 	"TestCrashes":            ofStore,
 	"TestDiskErrors":         ofStore,
-	"TestExchanges":          {noTraffic: fails("nothing that dist can see"), noFixture: fails(`\[rows\]`), noFault: fails(`\[faultless\]`), crash: fails("nil pointer")},
-	"TestInterleavings":      {noTraffic: fails("nothing that dist can see"), noFixture: fails(`\[conflict\]`), noFault: fails(`\[faultless\]`)},
+	"TestExchanges":          with(ofService, map[flaw]result{noFixture: fails(`\[rows\]`), crash: fails("nil pointer")}),
+	"TestInterleavings":      with(ofService, map[flaw]result{noFixture: fails(`\[conflict\]`)}),
 }
 
 func TestFlaws(t *testing.T) {

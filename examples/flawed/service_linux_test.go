@@ -47,6 +47,13 @@ func usedOnce(ctx context.Context, db *sql.DB, code string, _ []error) error {
 	return nil
 }
 
+func check() func(context.Context, *sql.DB, string, []error) error {
+	if has(blind) {
+		return func(context.Context, *sql.DB, string, []error) error { return nil }
+	}
+	return usedOnce
+}
+
 func shop(t *testing.T) explore.Service[*sql.DB] {
 	subject(t)
 	url := dist.Require(t).URL()
@@ -69,13 +76,13 @@ func shop(t *testing.T) explore.Service[*sql.DB] {
 //dist:nodes=1 program=postgres
 func TestExchanges(t *testing.T) {
 	if s := shop(t); !has(noFault) {
-		s.Exchanges(t, redeem, usedOnce, explore.Only("lost-reply", oneOf(dice(), "lost-request", "eof", "kill")))
+		s.Exchanges(t, redeem, check(), explore.Only("lost-reply", oneOf(dice(), "lost-request", "eof", "kill")))
 	}
 }
 
 //dist:nodes=1 program=postgres
 func TestInterleavings(t *testing.T) {
 	if s := shop(t); !has(noFault) {
-		s.Interleavings(t, redeem, redeem, usedOnce)
+		s.Interleavings(t, redeem, redeem, check())
 	}
 }

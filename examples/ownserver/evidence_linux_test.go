@@ -161,7 +161,7 @@ func TestLockThatIsRolledBack(t *testing.T) {
 		}
 		return response.Body.Close()
 	}
-	anything := func(context.Context, app, string, []error) error { return nil }
+	anything := func(ctx context.Context, _ app, _ string, _ []error) error { return ctx.Err() }
 	wantGaps(t, "", func(t testing.TB) { service.Exchanges(t, request, anything, explore.Only("lost-reply")) })
 }
 
@@ -171,7 +171,7 @@ func TestWritesThatMatchNoRow(t *testing.T) {
 	for driver, s := range drivers {
 		t.Run(driver, func(t *testing.T) {
 			update := statement{sql: guarded}.run
-			anything := func(context.Context, client, string, []error) error { return nil }
+			anything := func(ctx context.Context, _ client, _ string, _ []error) error { return ctx.Err() }
 			service := s.admin.service(t, s)
 			wantGaps(t, "conflict", func(t testing.TB) { service.Interleavings(t, update, update, anything) })
 			wantGaps(t, "", func(t testing.TB) { service.Before(setToZero).Interleavings(t, update, update, anything) })
@@ -290,7 +290,7 @@ func TestWorkerOfAnotherCopyDoesTheJob(t *testing.T) {
 			listen(ctx, via(url), jobs, func(string) error { return nil })
 			return pgxpool.New(ctx, via(url))
 		})
-		anything := func(context.Context, *pgxpool.Pool, string, []error) error { return nil }
+		anything := func(ctx context.Context, _ *pgxpool.Pool, _ string, _ []error) error { return ctx.Err() }
 		wantGaps(t, "", func(t testing.TB) { listeners.Exchanges(t, enqueue, anything, only) })
 	})
 	t.Run("one process", func(t *testing.T) {

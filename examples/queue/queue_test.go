@@ -112,9 +112,11 @@ func TestNoMessageIsLost(t *testing.T) {
 	brokers.Node(0).Kill()
 	dist.CallNodes(ctx, publishers, more, 20)
 	brokers.Node(0).Restart(ctx)
-	c.Links(brokers.Nodes()[1:2], workers.Nodes()).Both().Cut() // the brokers still reach each other
-	dist.CallNodes(ctx, publishers, more, 20)
-	c.Heal()
+	for _, broker := range brokers.Nodes()[1:] { // the workers have moved to one of these
+		c.Links([]*dist.Node{broker}, workers.Nodes()).Both().Cut() // the brokers still reach each other
+		dist.CallNodes(ctx, publishers, more, 20)
+		c.Heal()
+	}
 	dist.CallNodes(ctx, publishers, more, 0)
 
 	if err := published.Wait(); err != nil {

@@ -94,7 +94,7 @@ func TestLock(t *testing.T) {
 func TestLockCoverage(t *testing.T) {
 	for text, want := range map[string]string{
 		"get 0-1 a; renew 50-51 a; free 60-61 a; get 200-201 b":      "",
-		"get 0-1 a; free 2-3 a; get 4-5 b":                           "release",
+		"get 0-1 a; free 2-3 a; get 4-5 b":                           "lease:release",
 		"get 0-1 a; quit 2-2 a; get 4-5 b":                           "lease:expiry",
 		"get 0-1 a; renew 60-61 a; renew 120-121 a":                  "lease:renewal",
 		"get 0-1 a; renew 60-61 a; renew 120-121 a; skew 10-20":      "",

@@ -248,7 +248,7 @@ func TestQueueErrorsOfDrain(t *testing.T) {
 
 func TestQueueCountsExcuses(t *testing.T) {
 	c := Queue(t.Context(), logOf("", "enq 1; enq 2; enq 3; ?deq; ?deq; ?deq; deq 3; $deq"))
-	if c.Verdict != Valid || c.Excused != 2 || !strings.Contains(c.Checked, "2 missing messages excused") || len(c.Owed.Unmet()) != 1 || c.Owed[0].Name() != "loss" {
+	if c.Verdict != Valid || c.Excused != 2 || !strings.Contains(c.Checked, "2 missing messages excused") {
 		t.Errorf("%+v", c)
 	}
 }

@@ -24,6 +24,8 @@ const (
 // ready for use, and safe for concurrent use.
 type Meter struct {
 	surveys atomic.Bool // each new connection reads it, so it needs no lock
+	// These are read for each message; see HasHeard.
+	listens, heardNode, heardClient atomic.Bool
 
 	mu     sync.Mutex
 	links  map[Target][]*Entry
@@ -41,6 +43,9 @@ func (m *Meter) Clear() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.links, m.hits = nil, nil
+	m.listens.Store(false)
+	m.heardNode.Store(false)
+	m.heardClient.Store(false)
 }
 
 // counter returns the hit counter of an op. m.mu is held.
@@ -65,6 +70,27 @@ func (m *Meter) Watch(active Ledger) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.links = links
+	m.listens.Store(len(links) > 0)
+}
+
+// Listen makes the meter hear messages although no op is active, until the next call of Watch or Clear.
+func (m *Meter) Listen() { m.listens.Store(true) }
+
+// Hear notes a message on any link. A sender that is not known counts as a node.
+func (m *Meter) Hear(link Target) {
+	heard := &m.heardNode
+	if link.From == Client || link.To == Client {
+		heard = &m.heardClient
+	}
+	if m.listens.Load() && !heard.Load() {
+		heard.Store(true)
+	}
+}
+
+// HasHeard reports whether nodes have sent each other anything while an op was active, or since Listen. With withClient, the
+// messages of the client and to it count too.
+func (m *Meter) HasHeard(withClient bool) bool {
+	return m.heardNode.Load() || withClient && m.heardClient.Load()
 }
 
 // Hit counts an effect on a connection, or on a datagram if c is nil. A link end with an index below Client stands for any node:

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/distkit/dist/internal/protocol/mongo"
@@ -34,6 +35,15 @@ func TestWritesThatMayRace(t *testing.T) {
 }
 
 // A read that names no table adds none, so each of these reads has to name its own.
+func TestRedisReadsChangeNothing(t *testing.T) {
+	for name, want := range map[string]bool{"HGETALL": true, "get": true, "GETDEL": false, "EVALSHA": false} {
+		command := fmt.Sprintf("*2\r\n$%d\r\n%s\r\n$1\r\nk\r\n", len(name), name)
+		if got := converse(command).Of.Access.ReadOnly; got != want {
+			t.Errorf("%s only reads: %t, want %t", name, got, want)
+		}
+	}
+}
+
 func TestReadsNameTheirTables(t *testing.T) {
 	command := func(name string) string {
 		return string(mongo.Message(0, mongo.Document{{Name: name, Value: "seats"}}))

@@ -77,6 +77,14 @@ var redisSession = []string{
 	"subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe",
 }
 
+// redisReads has the usual commands that change no data.
+var redisReads = []string{
+	"exists", "type", "ttl", "pttl", "keys", "scan", "get", "mget", "getrange", "getbit", "strlen", "bitcount",
+	"hget", "hmget", "hgetall", "hexists", "hkeys", "hvals", "hlen", "hscan", "lindex", "llen", "lrange", "lpos",
+	"sismember", "smismember", "smembers", "scard", "srandmember", "sscan", "xlen", "xrange", "xrevrange", "xread", "xpending",
+	"zscore", "zmscore", "zcard", "zcount", "zrank", "zrevrank", "zrange", "zrangebyscore", "zrevrange", "zrevrangebyscore", "zscan",
+}
+
 func (p *redis) request(b []byte) frame {
 	continues := p.requests.left > 0
 	f, args := p.requests.read(b)
@@ -91,6 +99,7 @@ func (p *redis) request(b []byte) frame {
 	r.Ping, p.subscribed = name == "ping", p.subscribed || strings.HasSuffix(name, "subscribe")
 	r.Commands[0].Topic = redisStream(name, args)
 	r.Settles = strings.HasPrefix(name, "xack")
+	r.Access.ReadOnly = slices.Contains(redisSession, name) || slices.Contains(redisReads, name)
 	if !slices.Contains(redisSession, name) {
 		r.Refuse = refuseRedis("PING", "")
 	}

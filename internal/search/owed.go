@@ -149,6 +149,8 @@ func (t *Tally) dueOfReplay() owed.List {
 	}
 	for i, step := range t.goal.Needed {
 		switch subject := fmt.Sprintf("%s, step %d", name, i+1); {
+		case !t.isIdle(i) && t.planned[step.Name()] && t.Hits[step.Name()] == 0 && !t.Uncounted[step.Name()]:
+			items = append(items, owed.Plan.Unmet(subject, owed.Chance, "it hit nothing in any try, so the plan may no longer test its failure"))
 		case !t.isIdle(i):
 			items = append(items, owed.Plan.Met(subject))
 		case step.IsOnMessages():

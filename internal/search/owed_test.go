@@ -48,6 +48,7 @@ func TestEvidenceOfSeries(t *testing.T) {
 	broken, cutMisses := owed.Request.Unmet("Put", owed.Always, "404"), owed.Hit.Unmet("cut", owed.Chance, "never hit")
 	secondMisses := edited(hit, func(r *trial.Result) { r.Steps = []trial.Step{{}, {Missed: "never fired"}} })
 	secondMisses.Plan.Steps = []faultplan.Step{kill, late}
+	unusedLink := edited(hit, func(r *trial.Result) { r.Plan.Steps = []faultplan.Step{kill, {Kind: "cut"}} })
 	replay := Goal{Tries: 1, Plan: "a"}
 	for name, test := range map[string]struct {
 		trials results
@@ -79,6 +80,7 @@ func TestEvidenceOfSeries(t *testing.T) {
 		"a broken method in one":   {results{owing(hit, broken)}, replay, "request:Put (always)"},
 		"no step of one hits":      {results{idle}, replay, "plan:a, all steps (always)"},
 		"a step of one misses":     {results{secondMisses}, Goal{Tries: 1, Plan: "a", Needed: []faultplan.Step{kill, kill}}, "plan:a, step 2 (chance)"},
+		"its link is unused":       {results{unusedLink}, Goal{Tries: 1, Plan: "a", Needed: unusedLink.Plan.Steps}, "plan:a, step 2 (chance)"},
 		"its message is gone":      {results{secondMisses}, Goal{Tries: 1, Plan: "a", Needed: []faultplan.Step{kill, late}}, "plan:a, step 2 (always)"},
 	} {
 		tally := NewTally(test.goal)

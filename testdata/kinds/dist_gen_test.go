@@ -25,9 +25,8 @@ func init() {
 			{Name: "TestHitsAreNotInherited", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 			{Name: "TestHalfOpen", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true, Disks: true},
 			{Name: "TestKeepAliveFails", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
-			{Name: "TestKeepAliveGap", Requirement: requirement.Requirement{Nodes: 2, Program: "target"}, Faults: true},
 		},
-		Digest: "1210c02412a76030",
+		Digest: "202d1f13dc68b2e2",
 	})
 }
 

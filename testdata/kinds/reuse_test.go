@@ -15,6 +15,7 @@ func TestHitsAreNotInherited(t *testing.T) {
 	if *place != "process" {
 		return
 	}
+	t.Setenv("DIST_ACCEPT_GAPS", "idle")
 	for _, hits := range []int64{2, 0, 1} {
 		t.Run("", func(t *testing.T) {
 			c := dist.Require(t)

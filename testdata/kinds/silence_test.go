@@ -94,19 +94,3 @@ func failsKeepAlive(s scene) {
 	s.c.Client().Link(s.a).Sever()
 	wantRead(s, c, time.Minute, syscall.ETIMEDOUT)
 }
-
-// Package e2e looks for the gap.
-//
-//dist:nodes=2 program=target
-func TestKeepAliveGap(t *testing.T) {
-	if onLinks() || *place == "container" { // pods stand for containers, too
-		return
-	}
-	s := newScene(t, dist.Require(t), "")
-	if *place == "process" {
-		s.c.Client().Link(s.a).Sever()
-	} else {
-		s.ab.Sever()
-	}
-	time.Sleep(5 * time.Second) // shorter outages are not gaps
-}

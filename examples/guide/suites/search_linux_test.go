@@ -32,13 +32,13 @@ var _ = ginkgo.Describe("a node", func() {
 
 // The failure of a search in a spec can be replayed, and a known one does not keep the spec from searching.
 func TestSearchInSpec(t *testing.T) {
-	dir := t.TempDir()
+	dir, bug := t.TempDir(), "the bug"
 	run := func(want string, flags ...string) []string {
 		t.Helper()
 		binary, _ := os.Executable()
 		cmd := exec.Command(binary, append(flags, "-ginkgo.no-color", "-ginkgo.v")...)
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "PLANTED_BUG=the bug", "DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_DIR="+dir, "DIST_EXPLORE=", "DIST_EXPLORE_SHRINK=", "DIST_SIMULATE=")
+		cmd.Env = append(os.Environ(), "PLANTED_BUG="+bug, "DIST_CONFIG=/dev/null", "DIST_ARTIFACTS_DIR="+dir, "DIST_EXPLORE=", "DIST_EXPLORE_SHRINK=", "DIST_SIMULATE=")
 		out, _ := cmd.CombinedOutput()
 		m := regexp.MustCompile("(?s)" + want).FindStringSubmatch(string(out))
 		if m == nil {
@@ -58,4 +58,13 @@ func TestSearchInSpec(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(`is a known failure: later.*1 trial hit a known failure`, "-test.run="+m[2], m[3])
+
+	// A plan with a step that has no effect lacks evidence, which skips the spec.
+	const idleStep = `{"version": 2, "signature": "old", "seed": 1, "tries": 1, "steps": [
+		{"kind": "pause", "nodes": ["node-1"], "for": "1ms"}, {"kind": "truncate", "nodes": ["node-2"], "args": {"bytes": 1, "files": "gone"}}]}`
+	if err := os.WriteFile(file, []byte(idleStep), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	bug = ""
+	run(`not covered: .*step 2.*0 Passed \| 0 Failed \| 0 Pending \| 2 Skipped`, "-test.run="+m[2], m[3])
 }

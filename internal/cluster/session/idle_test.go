@@ -16,6 +16,7 @@ func TestInVain(t *testing.T) {
 		{hits{fault.PowerOff: 0, fault.DiskFull: 0}, true},
 		{hits{fault.DiskReorder: 0}, true},
 		{hits{fault.PowerOff: 0, fault.DiskReorder: 0}, false},
+		{hits{fault.PowerOffAt: 0, fault.PowerOff: 0}, false},
 		{hits{fault.Restart: 1, fault.Heal: 0}, false},
 		{hits{fault.Sever: 1, fault.Cut: 0}, false},
 		{hits{fault.Cut: fault.Unknown}, false},

@@ -89,7 +89,7 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	for _, what := range r.Left {
 		logf("dist: killed a process that had left its node's process group: %s", what)
 	}
-	if idle := fault.Idle(h.Faults().Applied()); idle != "" && !h.Probed {
+	if idle := fault.Idle(h.Faults().Applied()); idle != "" {
 		r.Notes = append(r.Notes, idle)
 		report.Idle(h.Test(), idle)
 	}

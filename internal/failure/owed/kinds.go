@@ -19,7 +19,7 @@ var (
 	Faultless = &Kind{
 		Name:   "faultless",
 		Missed: "A search injects no fault, or the result of `explore.InProcess` is never swept.",
-		Remedy: "call t.Faults while the system is at work, or call Interleavings or Exchanges on the result of InProcess",
+		Remedy: "in a search, call t.Faults while the system is at work; with InProcess, call Interleavings or Exchanges",
 	}
 	Idle = &Kind{
 		Name:   "idle",
@@ -73,7 +73,7 @@ var (
 	Link = &Kind{
 		Name:   "link",
 		Missed: "In a search, a group has no traffic with any other, so no partition can cut it off.",
-		Remedy: `dial the node's Addr, list its group in the program's after, or pass explore.Without("partition")`,
+		Remedy: `make sure that the test's requests reach that group during Faults, and by its Addr; if it is not to be partitioned, pass explore.Without("partition")`,
 	}
 	Assertion = &Kind{
 		Name:   "assertion",
@@ -110,7 +110,7 @@ var (
 var (
 	Server = &Kind{
 		Name:   "server",
-		Missed: "A swept service uses a TCP server that is not a node, or that never passes through `via` in a test that is not parallel.",
+		Missed: "A swept service uses a TCP server that is not a node, or reaches one without `via` in a test that is not parallel.",
 		Remedy: "run the server as a node or with stub.Serve, pass its address through via with explore.InProcess, or name the address in explore.Except",
 	}
 	Opaque = &Kind{
@@ -164,8 +164,8 @@ var (
 var (
 	Verify = &Kind{
 		Name:   "verify",
-		Missed: "A storage sweep's `verify` passes even without the data that `fill` wrote.",
-		Remedy: "have verify look up each acknowledged key",
+		Missed: "A storage sweep's `verify` passes even without the data that `fill` wrote. Or the check of another sweep only returns nil.",
+		Remedy: "have it look at what was written",
 	}
 	Ack = &Kind{
 		Name:   "ack",

@@ -140,6 +140,7 @@ func (s *sweep) fail(r *run, what string, text result.Text, replay string) {
 // settle gives its verdict to a sweep that has ended without an error, unless that has reported a failure.
 func (s *sweep) settle(chosen selection, items owed.List, work, more string) {
 	s.t.Helper()
+	items = append(items, owed.Verify.Item("check", !s.CheckIsStub, owed.Always, "it only returns nil"))
 	if s.failures != nil || account.Settle(s.t, items...) != owed.Pass {
 		return
 	}

@@ -34,6 +34,8 @@ type Scenario struct {
 	Subject
 	Requests []Request // one for Run, and two for Interleave
 	Check    Check
+	// CheckIsStub says that the test's check can never return an error.
+	CheckIsStub bool
 
 	Opener      Opener                                      // nil if the members are nodes
 	Started     func(ctx context.Context, member int) error // may be nil

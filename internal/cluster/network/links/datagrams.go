@@ -473,6 +473,7 @@ func (r *route) send(b []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := r.condition
+	r.direction.hear()
 	switch {
 	case r.ended:
 	case c.Cut:

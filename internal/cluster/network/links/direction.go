@@ -15,16 +15,15 @@ func (n *Network) Meter() *fault.Meter { return n.meter }
 // A direction holds the state that all traffic from one node to another shares, apart from its condition.
 type direction struct {
 	link   fault.Target
-	meter  *fault.Meter // nil if one end is neither a node nor the client
-	chance *chance      // nil if the condition has no random effects
+	meter  *fault.Meter
+	counts bool    // each end is a node or the client, so its hits count
+	chance *chance // nil if the condition has no random effects
 }
 
 // direction returns the direction of a pair under a condition. n.mu is held.
 func (n *Network) direction(from, to int, c network.Condition) *direction {
-	d := &direction{link: fault.Target{From: from, To: to}}
-	if source := min(from, to); source >= outside || source == unknown {
-		d.meter = n.meter
-	}
+	source := min(from, to)
+	d := &direction{link: fault.Target{From: from, To: to}, meter: n.meter, counts: source >= outside || source == unknown}
 	if p := network.Pair(d.link); random(c) {
 		if d.chance = n.chances[p]; d.chance == nil || d.chance.seed != c.Seed {
 			d.chance = newChance(c.Seed, p)
@@ -67,10 +66,12 @@ func (n *Network) noteTraffic(from, to int) {
 }
 
 func (d *direction) hit(effect fault.Effect, connection *fault.Counted) {
-	if d.meter != nil {
+	if d.counts {
 		d.meter.Hit(d.link, effect, connection)
 	}
 }
+
+func (d *direction) hear() { d.meter.Hear(d.link) }
 
 func (h *half) hit(effect fault.Effect) { h.direction.Load().hit(effect, &h.counted) }
 

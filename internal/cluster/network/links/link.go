@@ -326,6 +326,9 @@ func (h *half) run() {
 				p.what = reset
 			}
 		}
+		if n > 0 {
+			h.direction.Load().hear()
+		}
 		if h.admits(p) && h.pass(p) != nil || p.what != data {
 			return
 		}

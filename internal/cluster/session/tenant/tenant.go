@@ -27,9 +27,6 @@ type Tenant struct {
 	// are then those of a later run, and would only push the result off the screen.
 	FailedInSweep atomic.Bool
 
-	// Probed says that the test has ended, and dist has added faults of its own to see whether the test's could have hit.
-	Probed bool
-
 	uses sync.Map // of *Use, by the node's name
 }
 

@@ -11,8 +11,10 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/cluster/session/account"
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -22,6 +24,7 @@ import (
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/prebuilt"
 	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -126,6 +129,9 @@ func (r *run) runSeeds(t *testing.T) {
 	ctx, stop := r.beginSearch()
 	defer stop()
 	result := r.search(ctx)
+	if r.settings.seed == 0 && missesAll(result) {
+		result = r.campaign.Search(ctx, 0, result.Tally.Trials()+idleSeeds)
+	}
 	if end := result.Tally.End; end != nil {
 		if err := r.limitIn(end.Result); err != nil && r.runsOnReal(err) {
 			r.playReal(ctx, t)
@@ -144,6 +150,9 @@ func (r *run) runSeeds(t *testing.T) {
 	}
 	r.report(r.t, result)
 	r.debug(ctx, r.t, result)
+	if missesAll(result) && result.Tally.Trials() > idleSeeds {
+		account.Settle(r.t, owed.Idle.Unmet("", owed.Always, "no fault hit anything with any of "+plural.Of(result.Tally.Trials(), "seed")))
+	}
 	if result.Skips() {
 		if result.Shown.Ordinary.SelectsNothing {
 			t.Run("", func(*testing.T) {}) // a test whose subtests are all left out does not count as run, so go test warns
@@ -151,6 +160,18 @@ func (r *run) runSeeds(t *testing.T) {
 		t.SkipNow()
 	}
 	account.Act(r.t, t.Name(), result.Account)
+}
+
+// idleSeeds is how many more seeds a test gets whose faults have hit nothing.
+const idleSeeds = 20
+
+// missesAll reports whether each seed was skipped, and the first for faults that have hit nothing.
+func missesAll(r campaign.Result) bool {
+	if r.Verdict != judge.Skipped || r.Shown == nil {
+		return false
+	}
+	summary := leaselog.Parse(r.Shown.Ordinary.Summary)
+	return summary.Gaps != nil && summary.Idle != nil
 }
 
 // fakedIn returns an error if a test has passed, but has asked for something that a simulation fakes.

@@ -80,10 +80,13 @@ const (
 // Points returns the number of crash points.
 func (t *Timeline) Points() int { return len(t.points) }
 
-// OperationsAfterAck returns the number of file operations that follow the first acknowledgement.
+// OperationsAfterAck returns the number of file operations that follow the first acknowledgement. Removals after the last do not
+// count, since that is how many stores release their lock.
 func (t *Timeline) OperationsAfterAck() (n int) {
 	for i := 1; i < len(t.points)-1; i++ { // the last point is the end
-		if acks := t.points[i].acks; acks > 0 && acks == t.points[i-1].acks {
+		p := t.points[i]
+		unlocks := p.acks == t.Acks && p.pos < len(t.steps) && t.steps[p.pos].Kind == fileop.Remove
+		if p.acks > 0 && p.acks == t.points[i-1].acks && !unlocks {
 			n++
 		}
 	}
