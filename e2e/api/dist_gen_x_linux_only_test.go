@@ -12,7 +12,7 @@ import (
 func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/e2e/api_test",
-		Config:  "../../distributed.toml",
+		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestClientLosesReplies", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "client", Nodes: 1, Ports: []string{"tcp"}}}}, Faults: true},
 			{Name: "TestClientLink", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"tcp"}}, Faults: true},

@@ -17,7 +17,7 @@ import (
 func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/e2e/api_test",
-		Config:  "../../distributed.toml",
+		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestBarrier", Requirement: requirement.Requirement{Nodes: 3}},
 			{Name: "TestBarrierWithTheTest", Requirement: requirement.Requirement{Nodes: 3}},

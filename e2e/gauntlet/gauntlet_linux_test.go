@@ -99,7 +99,7 @@ func (c *cell) run(t *testing.T) (out string, passed bool) {
 		add("testdata/dist/"+c.subject()+"/plan.json", `{"version": 2, "signature": "its own", "seed": 1, "tries": %d, "steps": [%s]}`, tries, c.Plan)
 		argv = append(argv, "-test.skip=/search")
 		env = append(env, `DIST_ACCEPT_GAPS=["plan:plan, step 1", "plan:plan, step 2"]`) // an excused step has no effect
-		env = append(env, "GOMAXPROCS=1") // a replay does little but start processes, which is then cheaper
+		env = append(env, "GOMAXPROCS=1")                                                // a replay does little but start processes, which is then cheaper
 	}
 	if c.Condition == "known failure" {
 		add("testdata/dist/TestSubject/known.json", `{"version": 2, "known": "why", "signature": "accepted", "seed": 1, "steps": []}`)

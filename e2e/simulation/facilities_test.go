@@ -35,12 +35,12 @@ func TestFakedFacilitiesAreNamed(t *testing.T) {
 		"benchmark":   {onReal + `the results of benchmarks`},
 		"measures":    {onReal, `memory statistics`, `the metrics`, `profiles`, `finalizers`, `the clearing of weak`, `CPU time`},
 		"computes":    {onReal + `the time that computing takes`},
-		"collects":    {onReal + `garbage collection`},
 		"library":     {`!real processes`},
 		"procs":       {`!real processes`},
 	} {
 		p.run("TestFacility", "DIST_SEED=1 DIST_STRICT=1 WAY="+way, 0, want...)
 	}
+	p.run("TestFacility", "DIST_SEED=1 WAY=collects", 1, onReal+`garbage collection`, `panic: not closed`) // only a real run shows it
 	p.run("TestFacility", "DIST_SEED=1 WAY=profile", 1, `unsupported: a CPU profile`, `facilities_test.go:\d+`, `DIST_SIMULATE=off runs`)
 	p.run("TestFacility", "DIST_SEED=1 WAY=fails", 1, `not simulated: the count of allocations, `+asker,
 		`not simulated: memory statistics, asked for by the test at library.go`, `SetGCPercent, `+asker, `LockOSThread, `+asker, `GOMAXPROCS on the scheduler, `+asker)

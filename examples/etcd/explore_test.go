@@ -153,7 +153,7 @@ func spareSnapshots() []explore.Option {
 	if *lostSnapshots || *faults != "" {
 		return nil
 	}
-	return []explore.Option{explore.Without("power-off"), explore.Also("sever")} // by name, it also loses replies to the clients
+	return []explore.Option{explore.Without("power-off")}
 }
 
 func choose(t *explore.T, values ...string) string {

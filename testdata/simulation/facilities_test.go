@@ -182,8 +182,12 @@ var facilities = map[string]func(*testing.T){
 		}
 		t.Log(sum, time.Since(began))
 	},
-	"library":  func(*testing.T) { library.Export(); library.Open() },
-	"collects": func(*testing.T) { library.Open(); runtime.GC() },
+	"library": func(*testing.T) { library.Export(); library.Open() },
+	"collects": func(*testing.T) {
+		library.Open()
+		runtime.GC()
+		time.Sleep(time.Minute) // on real processes, the finalizer ends the test before
+	},
 	"fails": func(t *testing.T) {
 		library.Export()
 		debug.SetGCPercent(1)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
@@ -27,8 +28,10 @@ func OwedHits(ctx context.Context, h *tenant.Tenant) owed.List {
 		return nil
 	}
 	why := fault.Idle(faults)
-	if mayHitByChance(ctx, h, faults) {
-		return owed.List{owed.Idle.Unmet("", owed.Chance, why)}
+	byChance := owed.List{owed.Idle.Unmet("", owed.Chance, why)}
+	isAccepted := account.Decide(owed.Evidence{Test: h.Test(), Items: byChance}).Outcome == owed.Pass
+	if isAccepted || mayHitByChance(ctx, h, faults) {
+		return byChance
 	}
 	return owed.List{owed.Idle.Unmet("", owed.Always, why+", and the nodes sent nothing meanwhile")}
 }

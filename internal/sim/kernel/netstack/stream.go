@@ -307,6 +307,9 @@ func (s *Socket) transmit(seg segment) {
 		previous = s.out[len(s.out)-1].due
 	}
 	seg.due = s.link.arrival(len(seg.data), previous, s.conn)
+	if seg.kind == syn && s.link.isSlow() { // a dial that times out never gets to send data
+		s.link.hit(Slowed, s.conn)
+	}
 	s.out = append(s.out, seg)
 	s.inFlight += len(seg.data)
 	seg.effect.SetInFlight(true)
