@@ -79,7 +79,7 @@ func TestCheckHeals(t *testing.T) {
 	}
 
 	j := &judge{TB: t}
-	workload.Register(j, c, func(n *dist.Node) (workload.RegisterClient, error) { return dialKV(other.Node(0)) }).Check()
+	workload.Register(j, c, func(n *dist.Node) (workload.RegisterClient, error) { return dialKV(other.Node(0)) }, workload.AnyNode()).Check()
 	if j.want(); !strings.Contains(j.logs.String(), "there was no fault") || !strings.Contains(j.logs.String(), "without spare-1") {
 		t.Error("want no fault left, and a note on the late node")
 	}

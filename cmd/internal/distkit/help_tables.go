@@ -110,7 +110,7 @@ func gapsHelp() string {
 	b.WriteString(`A gap is evidence that a test lacks. It is printed with its remedy and name:
 
   not checked: TestLog: verify passes although all that fill has written is gone;
-  have it look at what was written [verify]
+  look at the data that was written [verify]
 
 A test fails with "not checked" if every run would have the gap. It is skipped with
 "not covered" if chance or the machine is the cause. DIST_STRICT=1 fails it for what

@@ -76,7 +76,7 @@ func TestHelpFromTables(t *testing.T) {
 		"faults":            {"\n  power-off ", "\n  clock-step "},
 		"power-off":         {"loses unsynced writes", "Node.PowerOff"},
 		"gaps":              {"\n  verify ", "\n  faultless "},
-		"verify":            {"passes even without the data", "Remedy: have it look", "accept_gaps"},
+		"verify":            {"passes even without the data", "Remedy: look at the data", "accept_gaps"},
 		"[fault:power-off]": {"The gap fault"},
 		"search:":           {"The gap search"},
 		"search":            {"usage: "},

@@ -31,6 +31,8 @@ type client struct {
 	background bool      // it belongs to a Session that outlasts the phases
 }
 
+func (c *client) nodeName() string { return c.d.names[c.node] }
+
 const (
 	// A client backs off after an error. The delay doubles with each consecutive error.
 	firstRest = time.Millisecond
@@ -76,7 +78,7 @@ func (c *client) resting() bool {
 	}
 	c.d.mu.Lock()
 	defer c.d.mu.Unlock()
-	s := c.d.served[c.node.Name()]
+	s := c.d.served[c.nodeName()]
 	return c.d.phase != injecting || s.idle > 0 || time.Since(c.d.began)-s.returned < c.standby
 }
 
@@ -90,7 +92,7 @@ func (c *client) pace(ctx context.Context) {
 		idle := func(change int) {
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			s := d.served[c.node.Name()]
+			s := d.served[c.nodeName()]
 			s.idle, s.returned = s.idle+change, time.Since(d.began)
 		}
 		idle(+1)
@@ -182,7 +184,7 @@ func (c *client) dial(ctx context.Context) bool {
 	}
 	c.d.mu.Lock()
 	defer c.d.mu.Unlock()
-	if s := c.d.served[c.node.Name()]; ctx.Err() == nil || s.failure == "" {
+	if s := c.d.served[c.nodeName()]; ctx.Err() == nil || s.failure == "" {
 		s.failure = brief(err)
 	}
 	return false
@@ -248,9 +250,9 @@ func (c *client) begin() (op *oplog.Op, rest time.Duration) {
 	if d.phase == finishing {
 		next = d.Generator.Final
 	}
-	s := d.served[c.node.Name()]
+	s := d.served[c.nodeName()]
 	steps := next(Turn{
-		Want: c.intent(), Node: c.node.Name(), Adapter: c.adapter, Rand: c.rand, Reader: c.reader, Healed: d.phase != injecting,
+		Want: c.intent(), Node: c.nodeName(), Adapter: c.adapter, Rand: c.rand, Reader: c.reader, Healed: d.phase != injecting,
 		ReadOwed:    d.phase == recovering && !d.anyNode(func(s *service) bool { return s.read }),
 		ServesReads: s.read, ServesWrites: s.wrote,
 	})
@@ -262,7 +264,7 @@ func (c *client) begin() (op *oplog.Op, rest time.Duration) {
 
 // intent returns the constraint on the client's next operation. d.mu is held.
 func (c *client) intent() Intent {
-	switch s, healed := c.d.served[c.node.Name()], c.d.phase == recovering; {
+	switch s, healed := c.d.served[c.nodeName()], c.d.phase == recovering; {
 	case healed && !s.read && (c.reader || s.wrote || c.rand.IntN(2) == 0):
 		return MustRead
 	case c.reader:
@@ -277,7 +279,7 @@ func (c *client) intent() Intent {
 func (c *client) open(steps []oplog.Step) *oplog.Op {
 	d := c.d
 	now := time.Since(d.began)
-	op := &oplog.Op{Client: c.id, Node: c.node.Name(), Final: d.phase == finishing, Call: now, Return: now, Steps: steps}
+	op := &oplog.Op{Client: c.id, Node: c.nodeName(), Final: d.phase == finishing, Call: now, Return: now, Steps: steps}
 	d.pending[c] = op
 	return op
 }

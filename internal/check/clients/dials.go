@@ -33,7 +33,7 @@ func targetsOf(test string, nodes []*dist.Node) map[*dist.Node]*target {
 	return targets
 }
 
-// watch calls the dial function of a target, which may be nil. Other clients ask for the node's name all the time, so only a dial
+// watch calls the dial function of a target, which may be nil. Other goroutines may ask for the node's name too, so only a dial
 // during which nobody has proves anything.
 func (t *target) watch(dial func() (any, error)) (any, error) {
 	if t == nil {

@@ -50,6 +50,7 @@ type Driver struct {
 
 	background background
 	targets    map[*dist.Node]*target // does not change
+	names      map[*dist.Node]string  // the clients do not call Name, since that would hide a dial that ignores its node
 
 	mu        sync.Mutex
 	rec       *Recorder
@@ -95,6 +96,10 @@ func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver 
 	t.Helper()
 	d := newDriver(t, o, workload)
 	d.nodes, d.faults, d.pending = c.Nodes(), private.Get(c), make(map[*client]*oplog.Op)
+	d.names = make(map[*dist.Node]string)
+	for _, n := range d.nodes {
+		d.names[n] = n.Name()
+	}
 	if !o.AnyNode { // its client may choose a node itself
 		d.targets = targetsOf(d.faults.Test(), d.nodes)
 	}

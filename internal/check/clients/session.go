@@ -53,7 +53,7 @@ func (s *Session) Note(step oplog.Step, at time.Time) {
 // note is Note with d.mu held.
 func (c *client) note(step oplog.Step, at time.Time) {
 	age := at.Sub(c.d.began)
-	c.d.append(&oplog.Op{Client: c.id, Node: c.node.Name(), Outcome: oplog.OK, Call: age, Return: age, Steps: []oplog.Step{step}})
+	c.d.append(&oplog.Op{Client: c.id, Node: c.nodeName(), Outcome: oplog.OK, Call: age, Return: age, Steps: []oplog.Step{step}})
 	c.d.rec.Wake()
 }
 

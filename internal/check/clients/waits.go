@@ -111,7 +111,7 @@ func (d *Driver) Within(limit time.Duration, cond func() bool) bool {
 
 // anyNode reports whether the service of any node satisfies a predicate. d.mu is held.
 func (d *Driver) anyNode(such func(*service) bool) bool {
-	return slices.ContainsFunc(d.nodes, func(n *dist.Node) bool { return such(d.served[n.Name()]) })
+	return slices.ContainsFunc(d.nodes, func(n *dist.Node) bool { return such(d.served[d.names[n]]) })
 }
 
 // shownErrors is the number of nodes whose last error a message shows.

@@ -165,7 +165,7 @@ var (
 	Verify = &Kind{
 		Name:   "verify",
 		Missed: "A storage sweep's `verify` passes even without the data that `fill` wrote. Or the check of another sweep only returns nil.",
-		Remedy: "have it look at what was written",
+		Remedy: "look at the data that was written",
 	}
 	Ack = &Kind{
 		Name:   "ack",
