@@ -969,6 +969,7 @@ func askOf(ctx context.Context, addr string) (string, error) {
 //
 //dist:nodes=2 ports=a
 func TestNetworkHost(t *testing.T) {
+	t.Setenv("DIST_ACCEPT_GAPS", "idle")
 	c := dist.Require(t)
 	if err := c.Isolate(c.Node(0)); err != nil {
 		t.Fatal(err)
@@ -1010,6 +1011,7 @@ func TestNetworkUnseen(t *testing.T) {
 //
 //dist:nodes=2 ports=a
 func TestNetworkSeen(t *testing.T) {
+	t.Setenv("DIST_ACCEPT_GAPS", "idle")
 	c := dist.Require(t)
 	_ = c.Isolate
 	if err := parter(c).Isolate(c.Node(0)); err != nil {

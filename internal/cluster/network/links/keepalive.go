@@ -72,6 +72,10 @@ func (n *Network) reviewLink(l *link) (failing bool) {
 		if h.muted && !peer.found {
 			h.src.SetReadDeadline(longAgo) // stands in for the peer's reset, which was dropped
 		}
+		if h.muted && (peer.probes > 0 || !peer.found) { // a probe has gone unanswered
+			l.up.hit(fault.Held)
+			l.down.hit(fault.Held)
+		}
 		h.mute(failing && peer.probing())
 		if l.dead != nil {
 			l.reviewHalfOpen(peer)
