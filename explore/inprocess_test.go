@@ -55,6 +55,18 @@ func startTallies(t *testing.T) (url string) {
 	return server.URL
 }
 
+// startTalliesWithJobs starts a server whose reply to each request names the one before, as a queue would.
+func startTalliesWithJobs(t *testing.T) (url string) {
+	var latest atomic.Value
+	counts := &tallies{values: make(map[string]int)}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Job", fmt.Sprint(latest.Swap(r.URL.Path)))
+		counts.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
 // A tallyClient is one copy of the code under test.
 type tallyClient struct {
 	http.Client
@@ -261,14 +273,7 @@ func TestInProcessBreaksInEveryWay(t *testing.T) {
 
 // If each copy has a worker, that of the checks could take jobs out of the sweep's reach. Here it takes all while it is open.
 func TestInProcessKeepsJobsFromTheCopyForChecks(t *testing.T) {
-	var job atomic.Value // the reply to each request names the one before, as a queue would
-	counts := &tallies{values: make(map[string]int)}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Job", fmt.Sprint(job.Swap(r.URL.Path)))
-		counts.ServeHTTP(w, r)
-	}))
-	defer server.Close()
-	url := server.URL
+	url := startTalliesWithJobs(t)
 	var copies []*tallyClient
 	service := explore.InProcess(t, func(ctx context.Context, via func(string) string) (*tallyClient, error) {
 		copies = append(copies, newTallyClient(ctx, via(url)))
@@ -531,18 +536,12 @@ func TestInProcessNoticesRequestsThatCannotConflict(t *testing.T) {
 // Only the worker that was told of a job knows of it, and it does not try again. With two copies, the other one does the job.
 func TestInProcessRepeatsATakeoverWithOneCopy(t *testing.T) {
 	testenv.NeedExtended(t)
-	var latest atomic.Value // the reply to each request names the one before, as a queue would
-	counts := &tallies{values: make(map[string]int)}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Job", fmt.Sprint(latest.Swap(r.URL.Path)))
-		counts.ServeHTTP(w, r)
-	}))
-	defer server.Close()
+	url := startTalliesWithJobs(t)
 	sweep := func(t *testing.T, tries int) *transcript {
 		var copies []*tallyClient
 		r := transcribe(t)
 		explore.InProcess(t, func(ctx context.Context, via func(string) string) (*tallyClient, error) {
-			copies = append(copies, newTallyClient(ctx, via(server.URL)))
+			copies = append(copies, newTallyClient(ctx, via(url)))
 			return copies[len(copies)-1], nil
 		}).Exchanges(r, func(ctx context.Context, c *tallyClient, id string) error {
 			for _, worker := range slices.DeleteFunc(slices.Clone(copies), func(c *tallyClient) bool { return c.closed.Load() }) {

@@ -24,10 +24,10 @@ func Decide(t testing.TB, limit time.Duration, checker func(context.Context)) (s
 	t.Helper()
 	ctx, cancel := eventually.Context(t, limit)
 	defer cancel()
-	watch, began := scope.Of(t).Measure(limit), time.Now()
-	defer watch.Stop()
-	checker(ctx)
-	return ctx.Err() == context.DeadlineExceeded && watch.Judge(time.Since(began)) == load.Starved
+	return scope.Of(t).Starves(limit, func() bool {
+		checker(ctx)
+		return ctx.Err() == context.DeadlineExceeded
+	})
 }
 
 // plenty is the number of answers from which on a history is long enough to be checked.

@@ -9,7 +9,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/sleep"
 	"github.com/distkit/dist/runtime/manager"
@@ -28,10 +27,9 @@ func OwedHits(ctx context.Context, h *tenant.Tenant) owed.List {
 		return nil
 	}
 	why := fault.Idle(faults)
-	byChance := owed.List{owed.Idle.Unmet("", owed.Chance, why)}
-	isAccepted := account.Decide(owed.Evidence{Test: h.Test(), Items: byChance}).Outcome == owed.Pass
-	if isAccepted || mayHitByChance(ctx, h, faults) {
-		return byChance
+	byChance := owed.Idle.Unmet("", owed.Chance, why)
+	if account.Accepts(h.Test(), byChance) || mayHitByChance(ctx, h, faults) {
+		return owed.List{byChance}
 	}
 	return owed.List{owed.Idle.Unmet("", owed.Always, why+", and the nodes sent nothing meanwhile")}
 }
@@ -87,12 +85,12 @@ func mayHitByChance(ctx context.Context, h *tenant.Tenant, faults []fault.Applie
 	withClient := slices.ContainsFunc(faults, func(a fault.Applied) bool { return slices.Contains(a.Op.Named(), fault.ClientName) })
 	meter := proxy.Meter()
 	meter.Listen()
-	watch := h.Scope.Measure(backgroundTime)
-	defer watch.Stop()
-	for began := time.Now(); time.Since(began) < backgroundTime; sleep.For(ctx, backgroundPoll) {
-		if ctx.Err() != nil || meter.HasHeard(withClient) {
-			return true
+	heard := false
+	starved := h.Scope.Starves(backgroundTime, func() bool {
+		for began := time.Now(); !heard && time.Since(began) < backgroundTime && sleep.For(ctx, backgroundPoll) == nil; {
+			heard = meter.HasHeard(withClient)
 		}
-	}
-	return watch.Judge(backgroundTime) == load.Starved
+		return !heard
+	})
+	return heard || starved || ctx.Err() != nil
 }

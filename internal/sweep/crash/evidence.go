@@ -11,7 +11,6 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/crash/crashstate"
 	"github.com/distkit/dist/internal/sweep/crash/verifier"
-	"github.com/distkit/dist/internal/sys/load"
 )
 
 // This file finds out whether a sweep could have failed.
@@ -52,7 +51,8 @@ func (s *sweep) testVerify(ctx context.Context) (err error) {
 	}
 	// A workload may delete what it has written, so that only some numbers of keys have any data.
 	initial := s.filled.Initial()
-	for n := len(keys); n > 0; n = min(n-1, max(1, n-(len(keys)/maxLosses|1))) { // an odd stride, in case puts and deletes alternate
+	stride := len(keys)/maxLosses | 1 // odd, in case puts and deletes alternate
+	for n := len(keys); n > 0; n = min(n-1, max(1, n-stride)) {
 		if isSettled(initial, keys[:n]) {
 			return err
 		}
@@ -94,10 +94,10 @@ func (s *sweep) oweSubsector(p *probe, gist string) {
 //
 // A recorded process sleeps while it waits for its disk, which this process serves. So on a busy machine it can seem to hang.
 func (s *sweep) starves(timeout time.Duration, f func()) bool {
-	watch, began := scope.Of(s.t).Measure(timeout), time.Now()
-	defer watch.Stop()
-	f()
-	return watch.Judge(time.Since(began)) == load.Starved
+	return scope.Of(s.t).Starves(timeout, func() bool {
+		f()
+		return true
+	})
 }
 
 // oweLoad notes that an overloaded machine has kept the sweep from something.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/account"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/sys/sleep"
 )
@@ -37,7 +36,7 @@ func isBelow(idle func() (float64, bool), cpus float64) bool {
 
 // spareFor returns maxSpare, or 0 if a test passes without an idle CPU, because the user has accepted that.
 func spareFor(t testing.TB) time.Duration {
-	if account.Decide(owed.Evidence{Test: t.Name(), Items: owed.List{owedOverlap("")}}).Outcome == owed.Pass {
+	if account.Accepts(t.Name(), owedOverlap("")) {
 		return 0
 	}
 	return maxSpare

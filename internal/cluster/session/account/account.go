@@ -60,6 +60,11 @@ func Decide(e owed.Evidence) owed.Verdict {
 	return owed.PolicyOf(c).Decide(e)
 }
 
+// Accepts reports whether a test passes although an item is unmet. Then it is not worth waiting for.
+func Accepts(test string, item owed.Item) bool {
+	return Decide(owed.Evidence{Test: test, Items: owed.List{item}}).Outcome == owed.Pass
+}
+
 // Act logs the verdict on a test, and fails t or has it skipped at its end. If t has already failed, it only logs the verdict. test
 // is the name of t, or of the test that t is a part of.
 func Act(t testing.TB, test string, v owed.Verdict) {

@@ -32,3 +32,11 @@ func (s *Scope) Stopwatch() func() load.State {
 	began := time.Now()
 	return func() load.State { return s.Load(time.Since(began)) }
 }
+
+// Starves calls wait, which has the given timeout and reports whether that has expired. The result is whether it has, and the machine
+// was overloaded meanwhile.
+func (s *Scope) Starves(limit time.Duration, wait func() (expired bool)) bool {
+	watch, began := s.Measure(limit), time.Now()
+	defer watch.Stop()
+	return wait() && watch.Judge(time.Since(began)) == load.Starved
+}
