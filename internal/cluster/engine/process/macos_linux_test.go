@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -109,7 +108,8 @@ func macOSOverlay(t *testing.T, dirs ...string) string {
 	return write("overlay.json", string(overlay))
 }
 
-// What docs/reference/limits.md says of macOS: each feature works, or fails the test and says why.
+// What docs/reference/limits.md says of macOS: each feature works, or fails the test and says why. A search does without the faults
+// that macOS lacks, and is skipped.
 func TestMacOSFeatures(t *testing.T) {
 	if !*macOS {
 		t.Skip("needs -macos")
@@ -133,13 +133,13 @@ func TestMacOSFeatures(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name, env string
-		passes    bool
+		verdict   string // "" for FAIL
 		says      string
 	}{
-		{name: "Nodes", passes: true},
-		{name: "Serve", passes: true},
-		{name: "ProgramAndDamage", passes: true},
-		{name: "Explore", passes: true, says: platform.Page},
+		{name: "Nodes", verdict: "PASS"},
+		{name: "Serve", verdict: "PASS"},
+		{name: "ProgramAndDamage", verdict: "PASS"},
+		{name: "Explore", verdict: "SKIP", says: platform.Page},
 		{name: "ExploreOnlyPartitions", says: platform.Page},
 		{name: "Partition", says: platform.Page},
 		{name: "PowerOff", says: platform.Page},
@@ -156,8 +156,9 @@ func TestMacOSFeatures(t *testing.T) {
 		}
 		out, err := cmd.CombinedOutput()
 		t.Logf("%s", out)
-		if (err == nil) != test.passes || !regexp.MustCompile(`--- (PASS|FAIL): Test`+test.name+" ").Match(out) || !bytes.Contains(out, []byte(test.says)) {
-			t.Errorf("%s %s: %v, want it to pass: %v, and to say %q", test.name, test.env, err, test.passes, test.says)
+		verdict := cmp.Or(test.verdict, "FAIL")
+		if (err == nil) == (verdict == "FAIL") || !bytes.Contains(out, []byte("--- "+verdict+": Test"+test.name+" ")) || !bytes.Contains(out, []byte(test.says)) {
+			t.Errorf("%s %s: %v, want %s, and that it says %q", test.name, test.env, err, verdict, test.says)
 		}
 	}
 }
