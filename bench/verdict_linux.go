@@ -3,14 +3,14 @@ package main
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
 // This file measures what a verdict of distkit simulate costs in CI.
 
-// firstSuiteRelease is the floor for a whole module. That release runs each test alone and caches nothing, so the ratio is
-// the price of running tests together and of recording what they read.
-const firstSuiteRelease = "cbb45583"
+// trialsOnlyRelease is the floor for a whole module. It is the last release whose command does not run go test too.
+const trialsOnlyRelease = "6a951742"
 
 // The sizes of the generated modules, in tests.
 const (
@@ -23,9 +23,15 @@ const (
 // verdictLines pass -count=1 wherever a cached pass would hide the work.
 var verdictLines = []line{{
 	name:    "unchanged_module",
-	doc:     fmt.Sprintf("CPU time of distkit simulate for %d mixed tests in %d packages (goal: ratio ≤ 1.4)", typicalPackages*typicalTests, typicalPackages),
-	floor:   "the command of " + firstSuiteRelease,
-	measure: inModule(measureModule),
+	doc:     fmt.Sprintf("CPU time of distkit simulate -real=false for %d mixed tests in %d packages (goal: ratio ≤ 1)", typicalPackages*typicalTests, typicalPackages),
+	floor:   "the command of " + trialsOnlyRelease,
+	measure: inModule(func(u *unchanged) sample { return measureModule(u, false) }),
+	rounds:  3,
+}, {
+	name:    "unchanged_real",
+	doc:     "the same without -real=false (goal: ratio ≤ 1)",
+	floor:   "that command, and go test",
+	measure: inModule(func(u *unchanged) sample { return measureModule(u, true) }),
 	rounds:  3,
 }, {
 	name:    "unchanged_cached",
@@ -47,14 +53,18 @@ var verdictLines = []line{{
 	rounds:  3,
 }}
 
-func measureModule(u *unchanged) sample {
-	released := u.buildRelease(firstSuiteRelease)
+func measureModule(u *unchanged, withReal bool) sample {
+	released := u.buildRelease(trialsOnlyRelease)
 	u.writeTypical()
-	cpu := func(program string) float64 {
-		u.run(program, "simulate", "-run=Empty", "./...") // which fills the build caches
-		return u.run(program, "simulate", "-count=1", "./...").cpu
+	cpu := func(program string, args ...string) float64 {
+		u.run(program, append(slices.Clip(args), "-run=Empty", "./...")...) // which fills the build caches
+		return u.run(program, append(args, "-count=1", "./...")...).cpu
 	}
-	return sample{ours: cpu("distkit"), floor: cpu(released)}
+	s := sample{ours: cpu("distkit", "simulate", fmt.Sprint("-real=", withReal)), floor: cpu(released, "simulate")}
+	if withReal {
+		s.floor += cpu("go", "test")
+	}
+	return s
 }
 
 // buildRelease builds the distkit of an earlier revision, and returns its path.

@@ -15,7 +15,7 @@ import (
 )
 
 func TestBubblesKeepTheirPromises(t *testing.T) {
-	r := newModule(t, "bubbles").runJSON("", "-count=4 -strict ./good", 0)
+	r := newModule(t, "bubbles").runJSON("", "-count=4 -real=false -strict ./good", 0)
 	if s := r.summary; s.Simulated != 12 || s.NotSimulated != nil || s.Notes != nil || s.Stuck != nil {
 		t.Errorf("want 12 simulated tests, and nothing else:\n%s", s.Text(""))
 	}
@@ -24,10 +24,10 @@ func TestBubblesKeepTheirPromises(t *testing.T) {
 func TestFailuresInBubbles(t *testing.T) {
 	s := newModule(t, "bubbles")
 	at := func(name string) string { return s.placeOf("bad/bad_test.go", name) }
-	r := s.runJSON("", "-count=10 -skip=Forever -timeout=20s ./bad", 1)
+	r := s.runJSON("", "-count=10 -real=false -date=2040-01-01 -skip=Forever ./bad", 1)
 	r.expect("TestRace", fateRed, at("sold")+`: sold twice`)
 	r.expect("TestSleepsTooShort", fateRed, `not done`, needsNothing)
-	r.expect("TestHurriedSocket", fateWarning, `too slow`)
+	r.expect("TestHurriedSocket", fateRed, `too slow`, `it needs a delay`)
 	r.expect("TestDeadlock", fateRed, `panic: deadlock: main bubble goroutine has exited`, `chan send \(durable\), synctest bubble`)
 	r.expect("TestChannelEscapes", fateRed, `send on synctest channel from outside bubble`)
 	r.expect("TestTimerEscapes", fateRed, `stop of synctest timer from outside bubble`)
@@ -35,8 +35,7 @@ func TestFailuresInBubbles(t *testing.T) {
 
 	text := r.summary.Text("")
 	if wrong := e2e.Wrong(text,
-		`(?s)is delayed, bad_test.go.* fails, `+at("sold"), `!is delayed for`,
-		`the wait at `+at("deadline")+` has to span a pause`,
+		`(?s)is delayed, bad_test.go.* fails, `+at("sold"),
 		`blocked forever:\n.* waits to send on reachable at `+at("left behind"),
 		`virtual time\n +it is at `+at("lock")+`.*\n +the test's process`, `time stands still .* waits for a lock at `+at("lock"),
 		`!TestHurriedSocket failed`, // synctest.Test only passes the failure on
@@ -66,7 +65,7 @@ func TestGosOwnTestsOfSynctest(t *testing.T) {
 			writeFile(t, filepath.Join(s.dir, "copied", dir+"_synctest", filepath.Base(name)), text)
 		}
 	}
-	summary := s.runJSON("", "-count=4 -strict -ldflags=-checklinkname=0 ./copied/...", 0).summary
+	summary := s.runJSON("", "-count=4 -real=false -strict -ldflags=-checklinkname=0 ./copied/...", 0).summary
 	if summary.Simulated < 50 {
 		t.Errorf("want at least 50 simulated tests:\n%s", summary.Text(""))
 	}

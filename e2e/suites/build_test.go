@@ -68,7 +68,7 @@ func goEnv(t *testing.T, name string) string {
 }
 
 // simulateFlake finds the flake of testdata/flake.txtar, which real Go never shows.
-const simulateFlake = `"$DISTKIT" simulate -count=4 `
+const simulateFlake = `"$DISTKIT" simulate -real=false -count=4 `
 
 func TestDamagedToolsAreRepaired(t *testing.T) {
 	s := newModule(t, "flake")
@@ -197,11 +197,11 @@ func allCached(*simbuild.SuitePackage) bool { return true }
 // keys returns the keys of all packages, and checks that nothing is built for them.
 func (s shop) keys(suite simbuild.Suite, env []string, flags ...string) map[string]string {
 	s.t.Helper()
-	suite.IsCached, suite.Check = allCached, true
+	suite.IsCached = allCached
 	keys := make(map[string]string)
 	for name, p := range s.buildSuite(suite, env, flags...) {
-		if keys[name] = p.Key; p.Executable != "" || p.Rejection != "" {
-			s.t.Errorf("%s is cached, but has the executable %q and the rejection %q", name, p.Executable, p.Rejection)
+		if keys[name] = p.Key; p.Executable != "" {
+			s.t.Errorf("%s is cached, but has the executable %q", name, p.Executable)
 		}
 	}
 	return keys
@@ -270,7 +270,6 @@ func TestKeyChangesWithItsFlags(t *testing.T) {
 		"-p":        {s.keys(simbuild.Suite{}, nil, "-p=1"), ""},
 		"a pattern": {s.keys(simbuild.Suite{Patterns: []string{"./app"}}, nil), ""},
 		"a secret":  {s.keys(simbuild.Suite{}, []string{"SECRET=1"}), ""},
-		"-vet":      {s.keys(simbuild.Suite{Vet: "all"}, nil), all},
 		"-debug":    {s.keys(simbuild.Suite{Debug: true}, nil), all},
 		"-cover":    {s.keys(simbuild.Suite{}, nil, "-cover"), all},
 		"GOFLAGS":   {s.keys(simbuild.Suite{}, []string{"GOFLAGS=-trimpath"}), all},
@@ -319,23 +318,21 @@ func TestRejectionsAgreeWithGoTest(t *testing.T) {
 	if goEnv(t, "CGO_ENABLED") == "1" {
 		want["cgotag"], want["cgolink"] = []string{`cgo_test.go:\d+:.*undefined: nothing`}, []string{`relocation target .*nowhere`}
 	}
-	for _, vet := range []string{"", "off", "all", "copylocks,atomic", ""} { // no run may change what Go's cache tells a later one
-		ofGoTest := s.run("go test -vet="+vet+" "+strings.Join(patterns, " "), 1)
-		packages := s.buildSuite(simbuild.Suite{Patterns: patterns, Check: true, Vet: vet}, nil)
-		for name, details := range want {
-			rejection := packages[name].Rejection
-			isRejected := regexp.MustCompile(`/` + name + ` \[(build|setup) failed\]`).MatchString(ofGoTest)
-			if isRejected != (rejection != "") {
-				t.Errorf("-vet=%s: %s has the rejection %q, but go test prints\n%s", vet, name, rejection, ofGoTest)
+	for _, vet := range []string{"", "off", "all", ""} { // no run may change what Go's cache tells a later one
+		args := " -vet=" + vet + " " + strings.Join(patterns, " ")
+		ofGoTest := s.run("go test"+args, 1)
+		for _, real := range []string{"-real=true", "-real=false"} {
+			out := s.run(`"$DISTKIT" simulate `+real+args, 2)
+			for name, details := range want {
+				rejection := regexp.MustCompile(`/` + name + ` \[(build|setup) failed\]`)
+				if name == "cgolink" && real == "-real=false" { // which links nothing
+					continue
+				}
+				isRejected := rejection.MatchString(out)
+				if wrong := e2e.Wrong(out, details...); isRejected != rejection.MatchString(ofGoTest) || vet == "" && (wrong != nil || isRejected != (details != nil)) {
+					t.Errorf("%s -vet=%s: %s: %v\n%s\nbut go test prints\n%s", real, vet, name, wrong, out, ofGoTest)
+				}
 			}
-			if wrong := e2e.Wrong(rejection, details...); vet == "" && (wrong != nil || isRejected != (details != nil)) {
-				t.Errorf("%s has the rejection %q: %v", name, rejection, wrong)
-			}
-		}
-	}
-	for name, p := range s.buildSuite(simbuild.Suite{Patterns: []string{"./bothvet", "./uncompiled"}}, nil) {
-		if p.Rejection != "" {
-			t.Errorf("without Check, %s has the rejection %q", name, p.Rejection)
 		}
 	}
 }
@@ -359,7 +356,7 @@ func newDistModule(t *testing.T) shop {
 // checkSimulated checks that a trial can list the tests of a package that imports dist.
 func (s shop) checkSimulated(p sim.Package) {
 	s.t.Helper()
-	if !p.UsesDist || p.Err != nil || p.Rejection != "" || p.Key == "" {
+	if !p.UsesDist || p.Err != nil || p.Key == "" {
 		s.t.Fatalf("got %+v", *p.SuitePackage)
 	}
 	test := sim.Test{Config: &config.Config{}}
@@ -373,7 +370,7 @@ func TestPackagesThatImportDistAreBuilt(t *testing.T) {
 	s := newDistModule(t)
 	s.run("go generate ./bootstrap", 0)
 	before := s.files()
-	packages := s.buildSuite(simbuild.Suite{Check: true}, []string{"GOFLAGS=-mod=mod"})
+	packages := s.buildSuite(simbuild.Suite{}, []string{"GOFLAGS=-mod=mod"})
 	for _, name := range []string{"bootstrap", "onlydist", "explores", "indirect"} {
 		s.checkSimulated(packages[name])
 	}

@@ -46,7 +46,7 @@ var bothSides = map[string][]string{
 func TestFailuresShowBothSides(t *testing.T) {
 	s := newModule(t, "causes")
 	// The rarest needs some 600 seeds, and a test stops at its first failure.
-	out := s.run(`"$DISTKIT" simulate -count=3000 -skip='Holder|Busy'`, 1, `… panic`, `!waitgroup.go:\d+ \+\S+\n +panic`)
+	out := s.run(`"$DISTKIT" simulate -real=false -count=3000 -skip='Holder|Busy'`, 1, `… panic`, `!waitgroup.go:\d+ \+\S+\n +panic`)
 	var replays []string
 	for test, want := range bothSides {
 		text := resultOf(t, out, test)

@@ -20,7 +20,7 @@ import (
 func TestDataRaces(t *testing.T) {
 	s := newModule(t, "races")
 	at := func(name string) string { return s.placeOf("racy_test.go", name) }
-	r := s.runJSON("", "-race -count=20", 1)
+	r := s.runJSON("", "-race -real=false -count=20", 1)
 	r.expect("TestRacyCounter", fateRed, at("add")+`: data race with `+at("get"), `write at `+at("add")+`, in races.\(\*counter\).add`,
 		`read at `+at("get")+`, in races.\(\*counter\).get, called from racy_test.go`, `by the goroutine started at racy_test.go`, `!is delayed`)
 	for _, test := range []string{"AcrossTheKernel", "AcrossTimers", "AcrossPools", "AfterItsEnd", "InParallel/racy", "CounterAgain/racy"} {
@@ -28,6 +28,7 @@ func TestDataRaces(t *testing.T) {
 	}
 	r.expect("TestRacyIfOvertaken", fateRed, `data race`, `it needs a goroutine that yields`)
 	r.expect("TestRacyBetweenLogs", fateRed, `data race`, `it needs a goroutine that yields`)
+	r.expect("TestRacyBetweenPrints", fateRed, `data race`, `it needs a goroutine that yields`)
 	r.expect("TestRacyWaitGroup", fateRed, `data race on a WaitGroup`, `Wait in the test`, `Add in the goroutine started at `+at("late"))
 	r.expect("TestRacyWithAtomic", fateRed, `racy_test.go:\d+: data race with racy_test.go`, `!sim_race`)
 	r.expect("TestRacyInShortSubtests", fateParent, `data race with racy_test.go`, `-seed=1,`)
@@ -49,8 +50,8 @@ func TestDataRaces(t *testing.T) {
 	replay := r.replayOf("TestRacyIfOvertaken")
 	first := report.FindString(s.run(replay, 1, report.String()))
 	s.run(replay, 1, regexp.QuoteMeta(first))
-	s.run(`"$DISTKIT" simulate -race -run='TestRacyCounter$'`, 1, `… a report of the race detector`, `!created at`)
-	s.run(`"$DISTKIT" simulate -race -timeout=2h ./setup`, 1, `data race with setup_test.go`, `!real Go`)
+	s.run(`"$DISTKIT" simulate -race -real=false -run='TestRacyCounter$'`, 1, `… a report of the race detector`, `!created at`)
+	s.run(`"$DISTKIT" simulate -race -real=false -timeout=2h ./setup`, 1, `data race with setup_test.go`, `!real Go`)
 	s.run(`"$DISTKIT" simulate -run='TestRacyCounter$'`, 0)
 	s.run(`CGO_ENABLED=0 "$DISTKIT" simulate -race`, 2, `CGO_ENABLED=1`)
 }
@@ -89,7 +90,7 @@ func TestGoTestsOfTheDetector(t *testing.T) {
 		}
 	}
 	writeFile(t, filepath.Join(s.dir, "go.mod"), []byte("module example.com/detector\n\ngo 1.26\n"))
-	r := s.runJSON("", "-race -vet=off -count=1 -run='^Test(No)?Race'", 1)
+	r := s.runJSON("", "-race -real=false -vet=off -count=1 -run='^Test(No)?Race'", 1)
 	if len(r.actions) < 300 {
 		t.Errorf("only %d tests have run", len(r.actions))
 	}

@@ -8,12 +8,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 )
 
 // rareSeeds gives each faulty fixture a wide margin.
-const rareSeeds = "-count=60 "
+const rareSeeds = "-real=false -count=60 "
 
 // expectReplays checks that the replay of a failure repeats it, with -shrunk and without, and that switching a kind off ends that.
 func (r jsonRun) expectReplays(test, kind string, says ...string) {
@@ -31,16 +30,18 @@ func (r jsonRun) expectReplays(test, kind string, says ...string) {
 func TestStall(t *testing.T) {
 	s := newModule(t, "rare")
 	r := s.runJSON("", rareSeeds+"-with=stall -run=Stall", 1)
-	spans := func(test string) string {
-		return `it needs a slow machine: the wait at ` + s.placeOf("stall_test.go", test) + ` has to span a pause of \d`
-	}
-	r.expect("TestStallSleep", fateWarning, spans("TestStallSleep"), `a goroutine stalled for 32ms at store.go:`)
-	r.expect("TestStallTwoSleeps", fateWarning, spans("TestStallTwoSleeps"), `stalled for 256ms`)
-	r.expect("TestStallTimeoutOfTheCode", fateRed, `it needs a goroutine that stalls`, `stalled for 32ms`, needsNothing)
+	r.expect("TestStallSleep", fateRed, `it needs a delay of 32ms`, `a goroutine stalled for 32ms at store.go:`)
+	r.expect("TestStallTimeoutOfTheCode", fateRed, `it needs a goroutine that stalls`, `stalled for 32ms`)
+	r.expect("TestStallTwoSleeps", fatePass)
 	r.expect("TestStallFixed", fatePass)
 	r.expect("TestStallNotInInit", fatePass)
-	r.expectReplays("TestStallSleep", "stall", spans("TestStallSleep"), `stalled for 32ms`)
+	r.expectReplays("TestStallSleep", "stall", `stalled for 32ms`)
 	r.expectReplays("TestStallTimeoutOfTheCode", "pause", `timed out`, `it needs a goroutine that stalls`)
+
+	r = s.runJSON("", rareSeeds+"-with=long-stall -run='TwoSleeps|StallFixed'", 1)
+	r.expect("TestStallTwoSleeps", fateRed, `stalled for 256ms`, `it needs a delay of 256ms`)
+	r.expect("TestStallFixed", fatePass)
+	r.expectReplays("TestStallTwoSleeps", "long-stall", `stalled for 256ms`)
 }
 
 func TestNewSecondAndNewDay(t *testing.T) {
@@ -68,14 +69,14 @@ func TestOnlyForDrawsRareVariations(t *testing.T) {
 	for _, test := range faulty {
 		run := "-run=^" + test + "$ "
 		s.runJSON("", rareSeeds+run, 0).expect(test, fatePass)
-		s.runJSON("", run+"-for=1h", 1).expect(test, fateRed, `replay: .* -with=`)
+		s.runJSON("", run+"-real=false -for=1h", 1).expect(test, fateRed, `replay: .* -with=`)
 	}
 }
 
 func TestKnownFailureKeepsItsRareVariation(t *testing.T) {
 	s := newModule(t, "rare")
 	const test = "TestStallTimeoutOfTheCode"
-	flags := "-run=" + test + " -known='" + filepath.Join(t.TempDir(), "known.toml") + "' "
+	flags := "-real=false -run=" + test + " -known='" + filepath.Join(t.TempDir(), "known.toml") + "' "
 	s.runJSON("", flags+rareSeeds+"-with=stall -accept", 0).expect(test, fateKnown)
 	s.runJSON("", flags, 0).expect(test, fateKnown)
 }
@@ -84,12 +85,9 @@ func TestForRepeatsOnRealGo(t *testing.T) {
 	s := newModule(t, "rare")
 	env, _ := newMarks(t)
 	r := s.runJSON(env, "-for=1h -run='Fails|Panics' ./real", 1)
-	r.expect("TestFailsLate", fateRealRed, `the seventh run`, `failed once in 7 runs`)
-	r.expect("TestFailsAtOnce", fateRealRed, `the second run`, `failed once in 3 runs`)
-	r.expect("TestPanics/real", fateRealRed, `failed once in 4 runs`)
-	if !strings.Contains(r.logs[""], "panic: the fourth run") {
-		t.Errorf("the panic is not shown:\n%s", r.logs[""])
-	}
+	r.expect("TestFailsLate", fateRealRed, `the seventh run`, `flaky on real Go`)
+	r.expect("TestFailsAtOnce", fateRealRed, `the second run`, `flaky on real Go`)
+	r.expect("TestPanics/real", fateRealRed, `flaky on real Go`, `panic: the fourth run`)
 	if want := 6 + 2 + 3; r.summary.Repetitions != want {
 		t.Errorf("got %d repetitions, want %d", r.summary.Repetitions, want)
 	}

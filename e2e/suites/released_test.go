@@ -66,6 +66,9 @@ func TestReleasedCommands(t *testing.T) {
 			if !ok || !regexp.MustCompile(failure).Match(printed) {
 				t.Fatalf("the release has not printed %q", failure)
 			}
+			if test == "TestShortRead" { // the upgrade step in CHANGELOG.md
+				args += " -strict"
+			}
 			s := s
 			s.t = t
 			s.run(`"$DISTKIT" `+args, 1, `--- FAIL: `+test, failure)
@@ -73,7 +76,7 @@ func TestReleasedCommands(t *testing.T) {
 	}
 }
 
-// The file that distkit simulate -accept wrote in 6a951742 still covers a failure, a warning and a failure on real Go.
+// The file that distkit simulate -accept wrote in 6a951742 still covers a failure, one that was only a warning, and one on real Go.
 func TestReleasedKnownFailures(t *testing.T) {
 	s := newReleasedShop(t, "6a951742/known.txtar")
 	writeFile(t, filepath.Join(s.dir, "known.toml"), readFile(t, released+"6a951742/known.toml"))
@@ -82,10 +85,10 @@ func TestReleasedKnownFailures(t *testing.T) {
 
 	r := s.runJSON("", flags, 1)
 	r.expect("TestDeposits", fateRed, `a deposit is lost`)
-	r.expect("TestFlush", fateWarning, `the flush has not ended`)
+	r.expect("TestFlush", fateRed, `the flush has not ended`)
 	r.expect("TestTool", fateRealRed, `the tool has failed`)
 
-	r = s.runJSON("", flags+" -strict -known=known.toml", 0)
+	r = s.runJSON("", flags+" -known=known.toml", 0)
 	r.expect("TestDeposits", fateKnown, `known: .*a deposit is lost`)
 	r.expect("TestFlush", fateKnown, `known: .*the flush has not ended`)
 	r.expect("TestTool", fateKnown+", real Go", `known: .*the tool has failed`)

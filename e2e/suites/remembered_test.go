@@ -5,10 +5,12 @@ package suites
 // This file tests what distkit simulate takes from earlier runs: known failures, and cached passes.
 
 import (
+	"bufio"
 	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -28,7 +30,7 @@ func TestKnownFailures(t *testing.T) {
 	source := filepath.Join(s.dir, "known_test.go")
 	writeFile(t, source, bytes.Replace(readFile(t, source), []byte("\nfunc "), []byte("\nfunc TestAdded(t *testing.T) {\n\tt.Log(1)\n}\n\nfunc "), 1))
 	simulated, onReal := []string{"TestTwoChecks", "TestRows", "TestSubtests/old", "TestVictim"}, []string{"TestProgram", "TestProgramAgain"}
-	r := s.runJSON("", flags+" -strict", 0)
+	r := s.runJSON("", flags, 0)
 	for _, test := range simulated {
 		r.expect(test, fateKnown)
 	}
@@ -55,6 +57,44 @@ func TestKnownFailures(t *testing.T) {
 	}
 	if now := readFile(t, filepath.Join(s.dir, "known.toml")); !bytes.Equal(now, accepted) {
 		t.Errorf("without -accept, the file has changed from\n%s\nto\n%s", accepted, now)
+	}
+}
+
+func TestKnownFailuresHideNothingWorse(t *testing.T) {
+	s := newModule(t, "known")
+	const flags = "-count=2 -known=known.toml ./worse"
+	s.run(`"$DISTKIT" simulate -accept `+flags, 0)
+	r := s.runJSON("", flags, 0)
+	if r.summary.Absent != nil || r.summary.Unfinished > 0 {
+		t.Errorf("after -accept:\n%s", r.summary.Text(""))
+	}
+	r = s.runJSON("WORSE=1", flags, 1)
+	r.expect("TestTable", fateRed, `worse than the known failure`)
+	r.expect("TestFlake", fateRed, `worse than the known failure`)
+	r.expect("TestParent", fateRealRed, `all orders are lost`)
+	r.expect("TestSettings", fateRealRed, `the level is off`)
+	r.expect("TestAfterThePanic", fateRealRed, `it is worse`)
+	r.expect("TestLatin", fateKnown)
+}
+
+func TestAcceptKeepsItsFindings(t *testing.T) {
+	s := newModule(t, "known")
+	cmd := s.command(`"$DISTKIT" simulate -real=false -for=1h -run=TwoChecks -accept -known=known.toml`)
+	pipe, err := cmd.StderrPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for lines := bufio.NewScanner(pipe); lines.Scan(); {
+		if strings.Contains(lines.Text(), "fails with -seed") {
+			cmd.Process.Signal(os.Interrupt)
+		}
+	}
+	cmd.Wait() // it has no verdict
+	if text := readFile(t, filepath.Join(s.dir, "known.toml")); !bytes.Contains(text, []byte("the total is wrong")) {
+		t.Errorf("after Ctrl-C, the file has:\n%s", text)
 	}
 }
 
@@ -86,7 +126,11 @@ type cachedModule struct {
 }
 
 func newCachedModule(t *testing.T) cachedModule {
-	return cachedModule{newModule(t, "cached"), rand.Text(), time.Now().UTC().Day()}
+	s := newModule(t, "cached")
+	filepath.Walk(s.dir, func(name string, _ fs.FileInfo, _ error) error { // go test caches nothing that has read a new file
+		return os.Chtimes(name, time.Time{}, time.Now().Add(-time.Hour))
+	})
+	return cachedModule{s, rand.Text(), time.Now().UTC().Day()}
 }
 
 // check runs distkit simulate with some variables and arguments, and checks whether it has used a cached result.
@@ -147,9 +191,9 @@ func TestCacheHasNoSecrets(t *testing.T) {
 
 func TestCacheHidesNoFailure(t *testing.T) {
 	m := newCachedModule(t)
-	m.check("at first", false, "", "-run='Plain|Program'", 0)
+	m.check("at first", false, "", "-run='Plain|Program' -shuffle=1", 0) // which keeps go test from using its cache
 	m.appendTo("testdata/broken", "")
-	m.check("with a broken program", true, "", "-run='Plain|Program'", 1, `the tool is broken`, `!\t\(cached\)`)
+	m.check("with a broken program", true, "", "-run='Plain|Program' -shuffle=1", 1, `the tool is broken`, `!\t\(cached\)`)
 	m.check("a failure", false, "", "-run=Fails", 1)
 	m.check("the failure again", false, "", "-run=Fails", 1, `out of stock`)
 }
@@ -163,6 +207,6 @@ func TestCostlyTestIsNamed(t *testing.T) {
 		sha256.Sum256(block)
 		least = min(least, time.Since(began))
 	}
-	s.run(fmt.Sprintf(`BLOCKS=%d "$DISTKIT" simulate -count=1 -p=1 -run=Costly`, time.Second/least), 0,
+	s.run(fmt.Sprintf(`BLOCKS=%d "$DISTKIT" simulate -real=false -count=1 -p=1 -run=Costly`, time.Second/least), 0,
 		`costly tests have had fewer seeds.*\n  TestCostly in example.com/cached: only [234] seeds`)
 }

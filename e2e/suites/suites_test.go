@@ -136,21 +136,21 @@ func TestNoTestIsDropped(t *testing.T) {
 		logs[e.Test] += e.Output
 	}
 	for test, want := range map[string]struct{ verdict, obstacle, log string }{
-		"TestSleeps":        {"pass", "", `(?s)5 trials.*warning: .*it takes 1h0m0s of virtual time`},
+		"TestSleeps":        {"pass", "", `5 trials`},
 		"TestOpens":         {"pass", "", `1 trial in`},
 		"TestAsItIs":        {"pass", "", `fingerprint`},
 		"TestDate":          {"pass", "", `fingerprint`},
 		"FuzzPrice":         {"pass", "", `fingerprint`},
 		"TestA":             {"pass", "", `fingerprint`},
-		"TestLeak":          {"pass", "", `leaked.*util_test.go:16`},
+		"TestLeak":          {"pass", "", `leaked.*util_test.go:21`},
 		"TestSkips":         {"skip", "", `not today`},
 		"TestStartsProgram": {"pass", "program", `not simulated`},
-		"TestAllocations":   {"pass", "(?i)alloc", `not simulated`},
+		"TestAllocations":   {"pass", "", `fingerprint`},
 		"TestNeedsAnother":  {"pass", "without the package's other tests", `!not opened`},
 		"TestNeedsServer":   {"pass", "skips", `not simulated`},
 		"Example":           {"pass", "Example", `not simulated`},
 		"TestB":             {"pass", "program", `not simulated`},
-		"TestMeantToFail":   {"pass", "TestMain lets the package pass", `not simulated`},
+		"TestMeantToFail":   {"pass", "program", `not simulated`},
 		"TestFlakyTickets":  {},
 	} {
 		isListed := (obstacles[test] == "") == (want.obstacle == "") && e2e.Wrong(obstacles[test], want.obstacle) == nil
@@ -158,7 +158,7 @@ func TestNoTestIsDropped(t *testing.T) {
 			t.Errorf("%s: got %q and the obstacle %q, want %+v\n%s", test, verdicts[test], obstacles[test], want, logs[test])
 		}
 	}
-	if got := report.Summary; got.Simulated != 8 || got.Real != 6 || got.Warned != 1 || got.Both != 1 || got.Skipped != 2 || len(got.Stuck) != 1 {
+	if got := report.Summary; got.Simulated != 9 || got.Real != 5 || got.Skipped != 2 || len(got.Stuck) != 1 {
 		t.Errorf("the summary is %s", lines[len(lines)-1])
 	}
 
@@ -174,11 +174,11 @@ func TestFlakesAreGroupedAndReplayed(t *testing.T) {
 	s := newShop(t)
 	summary := filepath.Join(t.TempDir(), "summary.md")
 	// A test stops at its first failure, so a wide margin of 50 seeds costs little.
-	out := s.run("GITHUB_ACTIONS=true GITHUB_STEP_SUMMARY='"+summary+"' "+simulate+"-count=10 -run=Flaky", 1,
+	out := s.run("GITHUB_ACTIONS=true GITHUB_STEP_SUMMARY='"+summary+"' "+simulate+"-real=false -count=10 -run=Flaky", 1,
 		`TestFlakyTickets in example.com/shop: the test fails with -seed=\d+, .*\n  flaky_test.go:27: sold twice: \d+\nit needs a goroutine that yields\n`,
 		`the same line fails TestFlakyTicketsAgain/sub \(-seed=\d+\), TestFlakyOnAFake`,
-		`warning: TestFlakyHurry .*\n  flaky_test.go:48: too slow\nit needs a slow machine: .* at flaky_test.go:47 .* quick machine`,
-		`earlier lines`, `!noise 10\n`, `::error file=.*flaky_test.go,line=27,`, `::warning file=.*flaky_test.go,line=48,`, `found a failure in 3 tests.* 1 with a warning`)
+		`TestFlakyHurry .*\n  flaky_test.go:48: too slow\nit needs a goroutine that yields\n`,
+		`earlier lines`, `!noise 10\n`, `::error file=.*flaky_test.go,line=27,`, `::error file=.*flaky_test.go,line=48,`, `found a failure in 4 tests`)
 	if text, _ := os.ReadFile(summary); !bytes.Contains(text, []byte("sold twice")) {
 		t.Errorf("the summary of the step is %q", text)
 	}
@@ -192,22 +192,22 @@ func TestFlakesAreGroupedAndReplayed(t *testing.T) {
 
 func TestRealVerdictsCount(t *testing.T) {
 	newShop(t).run("BROKEN=1 "+simulate+"-run='Program|Allocations|Example|Opens'", 1,
-		`--- FAIL: TestStartsProgram`, `it allocates`, `--- FAIL: Example`, `found a failure in 3 tests: 1 test simulated`)
+		`--- FAIL: TestStartsProgram`, `it allocates`, `--- FAIL: Example`, `found a failure in 3 tests: 2 tests simulated`)
 }
 
 func TestSeedNeverFallsBack(t *testing.T) {
 	s := newShop(t)
 	s.run(simulate+"-seed=1 -run='NeedsAnother|Program|Example' . ./b/...", 1,
 		`--- FAIL: TestNeedsAnother`, `not simulated: .*program`, `\n    example.com/shop.TestStartsProgram at`, `!os/exec\.`,
-		`2 tests simulated in 2 trials and 1 together, 1 without a verdict`)
+		`2 tests simulated in 2 trials and 1 together, 1 not run`)
 	s.run(`MAIN_FILE="$TMPDIR/main has run" `+simulate+"-seed=1 ./b/...", 2, `TestB`, `not all tests have run`) // which leaves no file
 }
 
 // The fixture's dist is a stand-in, since the real one would double the time of the build.
 func TestOwnVersionOfDist(t *testing.T) {
-	newShop(t).run(simulate+"-C=withdist -seed=7 -leaks", 1,
-		`DIST_SIMULATE=all DIST_SEED=7`, `TestFails in example.com/withdist: the package's own version`,
-		`not simulated: the package imports another version of dist.*\n  TestPlain in`, `2 tests simulated.* 1 run on real Go`)
+	newShop(t).run(simulate+"-C=withdist", 1,
+		`TestFails in example.com/withdist: it fails on real Go`,
+		`not simulated: the package imports another version of dist.*\n  TestFails, TestPlain in`, `2 only on real Go`)
 }
 
 func TestLeaksFailOnRequest(t *testing.T) {
@@ -225,13 +225,13 @@ func TestBuildErrorsAndCgo(t *testing.T) {
 	}
 	s.run(`"$DISTKIT" simulate -tags=broken,withc -run='TestA$|TestC' ./a/... ./broken ./withc ./missing`, 2,
 		`broken_test.go:5:.*cannot use`, `FAIL\texample.com/shop/broken \[build failed\]`, `ok  \texample.com/shop/a/util`,
-		`not simulated: package example.com/shop/withc uses cgo.*\n  TestC`, `2 packages did not build: 1 test simulated.* 1 run on real Go`)
+		`not simulated: package example.com/shop/withc uses cgo.*\n  TestC`, `2 packages did not build: 1 test simulated.* 1 only on real Go`)
 }
 
 // Only TestSleeps can use the time, and Ctrl-C ends its hunt with what it has.
 func TestHuntUntilInterrupt(t *testing.T) {
 	s := newShop(t)
-	cmd := s.command(simulate + "-for=1h -p=2 -run='Opens|Sleeps|FlakyTickets$' . ./a/...")
+	cmd := s.command(simulate + "-for=1h -real=false -p=2 -run='Opens|Sleeps|FlakyTickets$' . ./a/...")
 	pipe, err := cmd.StdoutPipe()
 	if cmd.Stderr = cmd.Stdout; err == nil {
 		err = cmd.Start()
@@ -316,6 +316,8 @@ func TestRefusals(t *testing.T) {
 		simulate + "-shuffle=maybe":           `on, off or a whole number`,
 		simulate + "-without=pauses":          `no variation "pauses": use some of yield,`,
 		simulate + "-accept":                  `name one with -known`,
+		simulate + "-omit=TestOpens":          `-omit needs the -seed`,
+		simulate + "-accept -known=no/such":   `cannot write to no/such`,
 		simulate + "-seed=0":                  `from 1`,
 		simulate + "-date=tomorrow":           `such as 2027`,
 		simulate + "shop.go shop_test.go":     `name their package`,

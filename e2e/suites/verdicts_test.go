@@ -8,9 +8,9 @@ package suites
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -27,16 +27,14 @@ import (
 type fate string
 
 const (
-	fatePass     fate = "pass"
-	fateSkip     fate = "skip"
-	fateParent   fate = "fail" // because of a subtest
-	fateRed      fate = "fail, failure"
-	fateWarning  fate = "pass, warning"
-	fateNote     fate = "pass, note"
-	fateKnown    fate = "pass, known"
-	fateReal     fate = "pass, real Go"
-	fateRealRed  fate = "fail, failure, real Go"
-	fateRealNote fate = "pass, note, real Go"
+	fatePass    fate = "pass"
+	fateSkip    fate = "skip"
+	fateParent  fate = "fail" // because of a subtest
+	fateRed     fate = "fail, failure"
+	fateNote    fate = "pass, note"
+	fateKnown   fate = "pass, known"
+	fateReal    fate = "pass, real Go"
+	fateRealRed fate = "fail, failure, real Go"
 )
 
 // A jsonRun is the result of a command with -json.
@@ -94,7 +92,7 @@ func (r jsonRun) fateOf(test string) (_ fate, said string) {
 		return word
 	}
 	s := r.summary
-	worst := cmp.Or(add("failure", s.Failures), add("warning", s.Warnings), add("known", s.Known), add("absent", s.Absent))
+	worst := cmp.Or(add("failure", s.Failures), add("known", s.Known), add("absent", s.Absent))
 	words = append(words, worst, add("note", s.Notes), add("real Go", s.NotSimulated))
 	return fate(strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), ", ")), said
 }
@@ -108,10 +106,10 @@ func (r jsonRun) expect(test string, want fate, says ...string) {
 	}
 }
 
-// replayOf returns the command that repeats the failure or the warning of a test.
+// replayOf returns the command that repeats the failure of a test.
 func (r jsonRun) replayOf(test string) string {
 	r.t.Helper()
-	for _, g := range groupsOf(test, slices.Concat(r.summary.Failures, r.summary.Warnings)) {
+	for _, g := range groupsOf(test, r.summary.Failures) {
 		if g.Tests[0].Test == test && g.Command != "" {
 			return g.Command
 		}
@@ -144,90 +142,114 @@ func newMarks(t *testing.T) (env string, list func() []string) {
 
 const (
 	hasSeed      = `fails with -seed=\d+`
-	needsNothing = `!it needs a slow machine|splits a small write`
+	needsNothing = `!it needs a delay`
 )
 
-var slowTests = map[string]string{
-	"TestSleep": "slow_test.go", "TestAfter": "slow_test.go", "TestContext": "slow_test.go", "TestConnDeadline": "slow_test.go",
-	"TestStopwatch": "slow_test.go", "TestMockPackage": "clocktest/clock.go", "TestFakeType": "jobs.go",
-}
+var slowTests = []string{"TestSleep", "TestAfter", "TestContext", "TestConnDeadline", "TestStopwatch", "TestLease"}
 
-func TestSlowMachineAndSplitWriteOnlyWarn(t *testing.T) {
-	s := newModule(t, "warnings")
-	r := s.runJSON("", "-count=4 -skip='Red|Edge'", 0)
-	for test, file := range slowTests {
-		r.expect(test, fateWarning, `it needs a slow machine: .* at `+s.placeOf(file, test)+` has to span a pause of \d`)
+func TestFailuresSayTheirDelay(t *testing.T) {
+	s := newModule(t, "delays")
+	r := s.runJSON("", "-real=false -count=20", 1)
+	for _, test := range slowTests {
+		r.expect(test, fateRed, `it needs a delay of [1-8][.\d]*ms`)
 	}
-	r.expect("TestSmallWrite", fateWarning, `splits a small write`)
-	s.run(r.replayOf("TestSleep"), 1, `not done after a sleep`, `it needs a slow machine`)
-
-	s.run(`"$DISTKIT" simulate -count=4 -strict -run='TestSleep|TestSmallWrite'`, 1,
-		`--- FAIL: TestSleep`, `--- FAIL: TestSmallWrite`, `found a failure in 2 tests`)
-}
-
-func TestEdgesOfATimeoutOnlyWarn(t *testing.T) {
-	r := newModule(t, "warnings").runJSON("", "-count=4 -run=Edge", 0)
-	for _, edge := range []string{"Tie1", "Tie2", "Tie4", "Parent"} {
-		r.expect("TestEdge"+edge, fateWarning)
-	}
-}
-
-func TestWithoutSilencesWarnings(t *testing.T) {
-	s := newModule(t, "warnings")
-	r := s.runJSON("", "-count=4 -without=pause -run='RedOrder|SmallWrite|"+strings.Join(slices.Sorted(maps.Keys(slowTests)), "|")+"'", 1)
-	for test := range slowTests {
-		r.expect(test, fatePass)
-	}
-	r.expect("TestSmallWrite", fateWarning)
-	r.expect("TestRedOrder", fateRed, `replay: .* -without=pause `)
-
-	r = s.runJSON("", "-count=4 -without=short-read -run='TestSleep|Write$' -skip=Behind", 0)
-	r.expect("TestSleep", fateWarning)
-	r.expect("TestSmallWrite", fatePass)
-	r.expect("TestRedLargeWrite", fatePass)
-}
-
-// A search ends at its first red failure, so the wide margin of seeds costs little.
-func TestLookAlikesOfWarningsAreRed(t *testing.T) {
-	r := newModule(t, "warnings").runJSON("", "-count=20 -run=Red", 1)
-	r.expect("TestRedLease", fateRed, `the lease has expired`, needsNothing)
-	r.expect("TestRedTimer", fateRed, `the timer has fired`, needsNothing)
-	r.expect("TestRedSleepOfTheCode", fateRed, `not flushed`, needsNothing)
 	r.expect("TestRedOrder", fateRed, `an update is lost`, needsNothing)
 	r.expect("TestRedSelect", fateRed, `select has never`, needsNothing)
-	r.expect("TestRedPanicOnSlowMachine", fateRed, `panic: not done`, needsNothing)
 	r.expect("TestRedLargeWrite", fateRed, `half a header`, needsNothing)
 	r.expect("TestRedTwoWrites", fateRed, `half a message`, needsNothing)
-	r.expect("TestRedBehindWarning", fateRed, `failure: .*an update is lost`, `!failure: .*not done`)
-	r.expect("TestRedOnTheLineOfWarning", fateRed, `the count is wrong`)
-	r.expect("TestRedBehindSplitWrite", fateRed, `failure: .*half a header`, `!failure: .*half a greeting`)
-	r.expect("TestRedLaterOnTheLineOfWarning", fateRed, `failure: .*bad luck: true`)
-	r.run(r.replayOf("TestRedOnTheLineOfWarning"), 1, `the count is wrong`, needsNothing)
+	r.expect("TestSmallWrite", fatePass)
+	r.expect("TestSafeWait", fatePass)
+	if first, last := r.summary.Failures[0], r.summary.Failures[len(r.summary.Failures)-1]; first.Delay != 0 || last.Delay == 0 {
+		t.Errorf("those that need no delay are to come first:\n%s", r.summary.Text(""))
+	}
+	s.run(r.replayOf("TestSleep"), 1, `not done after a sleep`, `it needs a delay`)
+	s.runJSON("", "-real=false -count=20 -with=stall -run=SafeWait", 0).expect("TestSafeWait", fatePass)
+}
+
+func TestSwitchesOfVariations(t *testing.T) {
+	s := newModule(t, "delays")
+	r := s.runJSON("", "-real=false -count=4 -strict -without=pause -run='RedOrder|SmallWrite|"+strings.Join(slowTests, "|")+"'", 1)
+	for _, test := range slowTests {
+		r.expect(test, fatePass)
+	}
+	r.expect("TestSmallWrite", fateRed, `it needs a short read`, `replay: .* -strict `)
+	r.expect("TestRedOrder", fateRed, `replay: .* -without=pause `)
+	s.run(r.replayOf("TestSmallWrite"), 1, `half a greeting`)
+	s.runJSON("", "-real=false -count=4 -strict -without=short-read -run='Write$'", 0)
 }
 
 func TestFailuresWithEverySeed(t *testing.T) {
 	s := newModule(t, "dropped")
-	env, marks := newMarks(t)
-	r := s.runJSON(env, "-count=1 -run=Always", 1)
-	r.expect("TestAlwaysFailsHere", fateWarning, `with every seed`, `passed once on real Go`)
-	r.expect("TestAlwaysFailsAnywhere", fateRed, `on real Go too`)
-	r.expect("TestAlwaysPanics", fateRed, `panic: the licence`)
-	r.expect("TestAlwaysPanicsBesideFake/panic", fateRed, `panic: the licence`)
-	r.expect("TestAlwaysDeadlocks", fateRed, `constant_test.go:\d+`)
-	r.expect("TestAlwaysTakesAnHour", fateWarning, `1h0m0s of virtual time.* -timeout of 10m`)
-	if got := marks(); !slices.Equal(got, []string{"TestAlwaysFailsHere"}) {
-		t.Errorf("real Go has run %q, want only the test whose check fails", got)
+	for flags, onReal := range map[string]int{"-real=true": 4, "-real=false": 2} {
+		env, marks := newMarks(t)
+		r := s.runJSON(env, flags+" -count=1 -run=Always", 1)
+		r.expect("TestAlwaysFailsHere", fateReal, `it fails in every trial, but not on real Go`, `the licence has expired`)
+		r.expect("TestAlwaysFailsAnywhere", fateRed, hasSeed, `on real Go too`)
+		r.expect("TestAlwaysPanics", fateReal, `panic: the licence`)
+		r.expect("TestAlwaysPanicsBesideFake/panic", fateReal, `panic: the licence`)
+		r.expect("TestAlwaysDeadlocks", fateRed, `constant_test.go:\d+`, `waits for its own lock`)
+		r.expect("TestAlwaysTakesAnHour", fatePass)
+		if got := marks(); len(got) != onReal {
+			t.Errorf("%s: real Go has run %q, want %d tests", flags, got, onReal)
+		}
+		s.run(groupsOf("TestAlwaysFailsHere", r.summary.NotSimulated)[0].Command, 1, `the licence has expired`)
+	}
+	s.runJSON("", "-date=2040-01-01 -run=AlwaysFailsHere", 1).expect("TestAlwaysFailsHere", fateRed, hasSeed)
+}
+
+// go test would take ten minutes to agree.
+func TestHangIsShownAtOnce(t *testing.T) {
+	env, _ := newMarks(t)
+	r := newModule(t, "dropped").runJSON(env, "-count=1 -timeout=15s -run='ProgramBeforeDeadlock|DeadlockAfterProgram'", 1)
+	r.expect("TestDeadlockAfterProgram", fateRed, hasSeed, `help_test.go:\d+`, `on real Go too`)
+	if wrong := e2e.Wrong(r.stderr, `TestDeadlockAfterProgram of .* `+hasSeed); wrong != nil {
+		t.Errorf("%v\n%s", wrong, r.stderr)
 	}
 }
 
-// The program might have set up what the other test waits for, so real Go is asked, but not for ten minutes.
-func TestDeadlockAfterProgramIsShownAtOnce(t *testing.T) {
-	s := newModule(t, "dropped")
-	env, marks := newMarks(t)
-	r := s.runJSON(env, "-count=1 -run='ProgramBeforeDeadlock|DeadlockAfterProgram'", 1)
-	r.expect("TestDeadlockAfterProgram", fateRed, hasSeed, `help_test.go:\d+`)
-	if wrong := e2e.Wrong(r.stderr, `TestDeadlockAfterProgram of .* `+hasSeed); wrong != nil || marks() != nil {
-		t.Errorf("%v; real Go has left %q\n%s", wrong, marks(), r.stderr)
+func TestNeverGreenerThanGoTest(t *testing.T) {
+	s := newModule(t, "greener")
+	r := s.runJSON("", "-count=1 .", 1)
+	r.expect("TestComputesTooLong", fateRed, `takes too long`, `it fails on real Go`)
+	r.expect("TestSiblingOfAProgram/checks", fateRed, `a line has 100 columns`)
+	r.expect("TestReadsItsExecutable", fateReal, `the contents of its executable`)
+	r.expect("TestDeepRecursion", fateReal, `a stack of more than 128 MiB`)
+	s.runJSON("", "-count=1 -real=false .", 0).expect("TestComputesTooLong", fatePass)
+}
+
+func TestFailureOnRealGoGetsAReplay(t *testing.T) {
+	s := newModule(t, "greener")
+	env := "UNIQUE=" + rand.Text()
+	s.runJSON(env, "./rare", 0).expect("TestRare", fatePass)
+	r := s.runJSON(env+" UNLUCKY=1", "./rare", 1) // the trials are cached by now
+	r.expect("TestRare", fateRed, hasSeed, `bad luck`)
+	s.run(r.replayOf("TestRare"), 1, `bad luck`)
+}
+
+// The trials may see the directory while go test has it.
+func TestGoTestDisturbsNoTrial(t *testing.T) {
+	newModule(t, "greener").runJSON("", "-count=20 ./scratch", 0).expect("TestScratch", fatePass)
+}
+
+func TestTheMachineIsTheUsers(t *testing.T) {
+	s := newModule(t, "greener")
+	temp := filepath.Join(t.TempDir(), "for go")
+	if err := os.Mkdir(temp, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	r := s.runJSON(fmt.Sprintf("TZ=America/Chicago GOTMPDIR='%s' LENGTH=%d", temp, len(temp)), "-count=20 ./machine", 1)
+	for _, test := range []string{"TestZone", "TestTempDir", "TestPrivateAddress", "TestLoopback"} {
+		r.expect(test, fatePass)
+	}
+	r.expect("TestWritesDuringCleanup", fateRed, `directory not empty`, `replay: TZ=America/Chicago `)
+	r.expect("TestLocksInTwoOrders", fateRed, `deadlock: each of these goroutines`)
+	r.expect("TestLeavesALockAndATimer", fatePass)
+	r.expect("TestHashesAPointer", fateRed, `the last shard`)
+	for _, variables := range []int{30, 3000} {
+		s.run(fmt.Sprintf("$(seq -f UNRELATED_%%g=1 %d) %s", variables, r.replayOf("TestHashesAPointer")), 1, `the last shard`)
+	}
+	if left, _ := os.ReadDir(temp); len(left) > 0 {
+		t.Errorf("it has left %v", left)
 	}
 }
 
@@ -238,9 +260,9 @@ func TestNoFlakeIsForgiven(t *testing.T) {
 	for i := range 6 {
 		r.expect(fmt.Sprint("TestFlakeLikely", i), fateRed, hasSeed, `!with every seed`)
 	}
-	r.expect("TestFlakeOnRealGo", fateRealRed, `answered too late`, `flaky on real Go`)
+	r.expect("TestFlakeOnRealGo", fateRealRed, `answered too late`, `it fails on real Go`)
 	r.expect("TestFlakeBeforeProgram", fateRealRed, hasSeed, `sold twice`)
-	r.expect("TestFlakeBeforeFake", fateRealRed, hasSeed, `sold twice`)
+	r.expect("TestFlakeBeforeFake", fateRed, hasSeed, `sold twice`)
 	r.expect("TestFlakeBesideLimits/race", fateRed, `sold twice`, `!has lacked`)
 	r.expect("TestFlakeAfterProgram/race", fateRed, `sold twice`)
 }
@@ -253,17 +275,17 @@ func TestDependenceOnPredecessorPasses(t *testing.T) {
 	for _, test := range []string{"TestSimulatedChecks", "TestSimulatedWouldPanic", "TestSimulatedWouldHang"} {
 		r.expect(test, fateNote, note)
 	}
-	r.expect("TestRealChecks", fateNote, note)
-	r.expect("TestRealWouldPanic", fateNote, note)
-	r.expect("TestRealWouldHang", fateNote, note)
-	r.expect("TestRealStartsProgramToo", fateRealNote, note)
+	for _, test := range []string{"TestRealChecks", "TestRealWouldPanic", "TestRealWouldHang", "TestRealStartsProgramToo"} {
+		r.expect(test, fateReal)
+	}
 	if got := marks(); got != nil {
 		t.Errorf("real Go has left %q", got)
 	}
+	s.runJSON(env, "-count=1 -real=false -run='TestSimulated|TestRealSetsUp|TestRealChecks'", 0).expect("TestRealChecks", fateReal)
 }
 
 func TestFailuresAfterTheTestAreRed(t *testing.T) {
-	r := newModule(t, "dropped").runJSON("", "-count=1 -run=Late", 1)
+	r := newModule(t, "dropped").runJSON("", "-count=1 -real=false -run=Late", 1)
 	r.expect("TestLatePanic", fateRed, hasSeed, `the pool is closed`, `after the test had returned`)
 	r.expect("TestLateError", fateRed, hasSeed, `the reply is wrong`)
 	r.expect("TestLateLog", fateRed, hasSeed, `Log in goroutine after`)
@@ -274,7 +296,7 @@ func TestFailuresAfterTheTestAreRed(t *testing.T) {
 }
 
 func TestCrashAfterTeardownIsNotRed(t *testing.T) {
-	newModule(t, "dropped").run(`"$DISTKIT" simulate -count=1 ./teardown`, 0, `no failure found: 2 tests simulated`, `!warning`)
+	newModule(t, "dropped").run(`"$DISTKIT" simulate -count=1 ./teardown`, 0, `no failure found: 2 tests simulated`)
 }
 
 func TestOddTestsKeepTheirVerdicts(t *testing.T) {
@@ -293,7 +315,7 @@ func TestLostOutputIsTrouble(t *testing.T) {
 }
 
 func TestTestsThatDisturbEachOtherAreRed(t *testing.T) {
-	r := newModule(t, "together").runJSON("", "-count=1 -skip=idy", 1)
+	r := newModule(t, "together").runJSON("", "-count=1 -real=false -skip=idy", 1)
 	r.expect("TestVictim", fateRed, `the currency is USD`, `together with TestPolluter\n`, `!Bystander|TestInvoice|TestReceipt`)
 	r.run(r.replayOf("TestVictim"), 1, `the currency is USD`, `TestPolluter`, `2 tests simulated`)
 
@@ -308,6 +330,16 @@ func TestTestsThatDisturbEachOtherAreRed(t *testing.T) {
 	}
 }
 
+// Each copy is flaky by itself, and some first fail in a shared trial.
+func TestNeighboursAreNotBlamed(t *testing.T) {
+	r := newModule(t, "together").runJSON("", "-count=1 -real=false ./copies", 1)
+	for test, log := range r.logs {
+		if strings.Contains(log, "together with") {
+			t.Errorf("%s blames others:\n%s", test, log)
+		}
+	}
+}
+
 func TestCleanerOnRealGoCounts(t *testing.T) {
 	s := newModule(t, "together")
 	s.runJSON("", "-count=1 -run=Untidy", 1).expect("TestUntidyChecks", fateRed, `the locale is fr`, `TestUntidyLitters`)
@@ -317,16 +349,14 @@ func TestCleanerOnRealGoCounts(t *testing.T) {
 // In each of these, go test has the same verdict every time.
 func TestTestsThatAffectEachOther(t *testing.T) {
 	s := newModule(t, "related")
-	r := s.runJSON("", "-count=2 -timeout=90s -run='Warned|Spoils|Skip|Many' .", 1)
-	r.expect("TestWarnedVictim", fateRed, `TestWarnedCulprit`)
+	r := s.runJSON("", "-count=2 -timeout=90s -run='Spoils|Skip|Many' .", 1)
 	for _, test := range []string{"TestSpoilsVictim", "TestSkipUses", "TestMany/last"} {
 		if r.actions[test] != "fail" {
 			t.Errorf("%s: got %q, want a failure", test, r.actions[test])
 		}
 	}
 	s.run(`"$DISTKIT" simulate -count=4 -run=Stack .`, 0, `no failure found`)
-	s.run(`"$DISTKIT" simulate -count=1 -strict -run=Parallel .`, 0, `note: `)
-	s.run(`"$DISTKIT" simulate -count=1 -timeout=90s -run=Minute .`, 0, `warning: example.com/related: .*\n  it takes 2m0s of virtual time`)
+	s.run(`"$DISTKIT" simulate -count=1 -run=Parallel .`, 0, `no failure found`)
 }
 
 func TestShuffleChangesTheOrder(t *testing.T) {
@@ -342,7 +372,7 @@ func TestShuffleChangesTheOrder(t *testing.T) {
 
 func TestOnlyTheSubtestFallsBack(t *testing.T) {
 	r := newModule(t, "subtests").runJSON("", "-count=1 -run=FallsBack", 1)
-	r.expect("TestFallsBack", fatePass, `simulated: true`, `!simulated: false`, `!fatal error`)
+	r.expect("TestFallsBack", fatePass, `fingerprint`, `!fatal error`)
 	for test, want := range map[string]fate{
 		"first": fatePass, "a_program_(true)": fateReal, "profile": fateReal, "skips": fateSkip, "last": fatePass,
 		"parallel": fatePass, "parallel/a": fateReal, "parallel/b": fateReal, "parallel/c": fateReal, "parallel/plain": fatePass,
@@ -361,7 +391,7 @@ func TestSubtestOnRealGoKeepsItsSiblings(t *testing.T) {
 		"TestRelatedBySetUp": "pass", "TestRelatedByCount": "pass",
 		"TestRelatedByOrder": "fail", "TestRelatedByPath": "fail", "TestRelatedBySkip": "fail", "TestRelatedByReturn": "fail",
 	} {
-		if got, said := r.fateOf(test); r.actions[test] != want || strings.Contains(string(got), "warning") {
+		if got, said := r.fateOf(test); r.actions[test] != want {
 			t.Errorf("%s: got %q, want %q as under go test\n%s", test, got, want, said)
 		}
 	}
@@ -369,7 +399,9 @@ func TestSubtestOnRealGoKeepsItsSiblings(t *testing.T) {
 
 func TestFailingSubtestIsNamed(t *testing.T) {
 	s := newModule(t, "subtests")
-	r := s.runJSON("", "-count=6 -run='Red|^Test$'", 1)
+	r := s.runJSON("", "-count=6 -real=false -run='Red|^Test$'", 1)
+	r.expect("TestRedBehindItsPrefix//orders/7", fateRed, `sold twice`)
+	s.run(r.replayOf("TestRedBehindItsPrefix//orders/7"), 1, `sold twice`)
 	r.expect("TestRedAfterPanic/panics", fateRed, `out of stock`)
 	r.expect("TestRedAfterPanic/passes", fatePass)
 	r.expect("TestRedAfterPanic/race", fateRed, `sold twice`)
@@ -409,7 +441,7 @@ func TestLeaksIn2031(t *testing.T) {
 	for _, search := range []string{"-count=6", "-for=1s"} {
 		r := s.runJSON("", flags+search+" ./bootstrap", 1)
 		r.expect("TestLeaksIn2031", fateRed, `leak_test.go:10`, `replay: .* -date=2031-06-01`, quiet)
-		r.expect("TestNodes", fatePass, `fingerprint`, quiet)
+		r.expect("TestNodes", fatePass, `fingerprint`, `!not simulated`, quiet)
 		if search == "-count=6" { // a busy machine has few seeds in a second
 			r.expect("TestPlain", fateRed, `sold twice`, quiet)
 		}

@@ -46,7 +46,8 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 		j.HangsAt = 2*o.Hang.Since + 10*time.Minute
 	}
 	j.MaxCPU = min(spareCPU+slowdown*first.CPU, job.MaxCPU)
-	yields, isMinimal, spent := first.Yields, false, time.Duration(0)
+	yields, isMinimal := first.Yields, false
+	var spent, delay time.Duration
 	if len(yields) < vary.MaxSingles {
 		limited, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -60,6 +61,9 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 		}
 		yields, isMinimal = shrink.Singles(limited, yields, failsWith)
 		yields = shrink.Stalls(limited, yields, failsWith)
+		if j.Ordinary && isMinimal {
+			delay = shrink.Delay(limited, yields, failsWith)
+		}
 		j.Singles = &yields
 	}
 	j.Records = !failure.ShowsBothSides
@@ -67,7 +71,7 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 	if !fails || j.Records && last.Record == nil {
 		return nil
 	}
-	c := &cause.Cause{Record: last.Record, Failure: failure, Yields: yields, Yielded: last.Facts.Yielded, IsMinimal: isMinimal, Source: source.Lines}
+	c := &cause.Cause{Record: last.Record, Failure: failure, Yields: yields, Yielded: last.Facts.Yielded, IsMinimal: isMinimal, Delay: delay, Source: source.Lines}
 	if saves && j.Records {
 		const name = "events.txt"
 		if dir := s.store(map[string][]byte{name: c.Dump()}, ""); dir != "" {
@@ -87,12 +91,11 @@ func (s *Simulator) Explain(ctx context.Context, spec trial.Spec, as judge.Judgm
 }
 
 // ExplainPlain is like Explain, for a failure in a trial of plain tests.
-func (s *Simulator) ExplainPlain(ctx context.Context, t PlainTrial, f PlainFailure, saves bool) *cause.Cause {
-	isHang := func(how How) bool { return how == Hang || how == Deadlock }
+func (s *Simulator) ExplainPlain(ctx context.Context, t PlainTrial, f Failure, saves bool) *cause.Cause {
 	return s.explain(ctx, s.plainJob(t), saves, func(ctx context.Context, j job.Job) (job.Report, cause.Failure, bool) {
 		run, report, err := s.runPlain(ctx, j)
 		for _, again := range run.Failures {
-			if isHang(f.How) && isHang(again.How) { // a shorter wait cannot tell them apart
+			if f.How.IsHang() && again.How.IsHang() { // a shorter wait cannot tell them apart
 				again.How = f.How
 			}
 			if err == nil && (again.Test == f.Test || again.Test == "") && again.Origin() == f.Origin() {

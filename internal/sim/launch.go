@@ -20,6 +20,16 @@ type Launch struct {
 	Args, Env []string // Args lacks the name of the binary
 }
 
+// lookup returns the value of one of its variables.
+func (l Launch) lookup(name string) (value string, ok bool) {
+	for _, v := range l.Env {
+		if value, ok := strings.CutPrefix(v, name+"="); ok {
+			return value, true
+		}
+	}
+	return "", false
+}
+
 // A Selection is the values of -run and -skip.
 type Selection struct{ Run, Skip string }
 

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -25,7 +28,7 @@ import (
 type PlainTrial struct {
 	Plan    faultplan.Plan // its seed, its schedule and what it varies
 	Without []vary.Kind    // see job.Job
-	Timing  *job.Timing    // may be nil
+	Omit    []string       // see job.Plain
 	Singles *[]vary.Single // see job.Job
 }
 
@@ -48,11 +51,10 @@ func (t PlainTrial) Shrunk(to vary.Shrunk) PlainTrial {
 // A PlainRun is the result of a PlainTrial. A test is named as by testing.T.Name, and "" stands for TestMain.
 type PlainRun struct {
 	Log      *transcript.Test // has no name; its subtests are the top-level tests
-	Failures []PlainFailure   // in their order
+	Failures []Failure        // in their order
 	Stop     *Stop            // nil unless a limit has ended the trial
 	Limits   []job.Limit      // those that have not
-	Spans    []job.Span
-	Inputs   *job.Inputs // nil if they are not known
+	Inputs   *job.Inputs      // nil if they are not known
 
 	SelectsNothing bool // -run or -skip has left out all subtests
 	Facts          facts.Simulation
@@ -74,23 +76,19 @@ func (s *Simulator) RunPlain(ctx context.Context, t PlainTrial) (PlainRun, error
 }
 
 func (s *Simulator) runPlain(ctx context.Context, j job.Job) (PlainRun, job.Report, error) {
-	records := j.Records // a trial that records does not tell of a crash after its tests
+	records := j.Records // a trial that records does not tell of a crash after its tests, nor of stuck goroutines
 	j.Records = false
 	j, report, err := s.executePlain(ctx, j)
 	if err == nil && report.Plain.CrashedAfter > 0 {
-		// A real process would be gone by then, unless another test kept it alive. TestMain would not have cleaned up in that case.
-		longer := j
-		longer.Plain = new(*j.Plain)
-		longer.Plain.Linger = report.Plain.CrashedAfter + time.Second
-		if lingering, lingerErr := s.execute(ctx, longer); lingerErr == nil && isLateCrash(lingering) {
-			lingering.CPU += report.CPU
-			j, report = longer, lingering
-		} else if trouble.IsMarked(lingerErr) {
-			err = lingerErr
-		}
+		j, report, err = s.linger(ctx, j, report)
 	}
-	if j.Records = records; records && err == nil {
-		report, err = s.execute(ctx, j)
+	if err == nil && (records || waitsForLock(report)) {
+		j.Records = true
+		recorded, recordErr := s.execute(ctx, j)
+		report.Record, report.CPU = recorded.Record, report.CPU+recorded.CPU
+		if trouble.IsMarked(recordErr) {
+			err = recordErr
+		}
 	}
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
@@ -100,6 +98,33 @@ func (s *Simulator) runPlain(ctx context.Context, j job.Job) (PlainRun, job.Repo
 	}
 	return s.plainRun(j, report, err), report, nil
 }
+
+// linger follows a trial that has crashed after its tests. A real process would be gone by then, unless another test kept it alive, and
+// TestMain would not have cleaned up in that case. So it returns a trial that waits before TestMain goes on, if that crashes too.
+func (s *Simulator) linger(ctx context.Context, j job.Job, report job.Report) (job.Job, job.Report, error) {
+	longer := j
+	longer.Plain = new(*j.Plain)
+	longer.Plain.Linger = report.Plain.CrashedAfter + time.Second
+	lingering, err := s.execute(ctx, longer)
+	switch {
+	case err == nil && isLateCrash(lingering):
+		lingering.CPU += report.CPU
+		return longer, lingering, nil
+	case trouble.IsMarked(err):
+		return j, report, err
+	}
+	return j, report, nil
+}
+
+// waitsForLock reports whether some goroutine of a trial has waited for a lock for long. Only a record shows who holds that.
+func waitsForLock(r job.Report) bool {
+	if hang := r.Ordinary.Hang; hang != nil && !r.Ordinary.IsCutOff {
+		return slices.ContainsFunc(stack.Parse(hang.Test), func(g stack.Goroutine) bool { return g.HasState("sync.Mutex", "sync.RWMutex") })
+	}
+	return slices.ContainsFunc(r.Facts.Stuck, isDeadlocked)
+}
+
+func isDeadlocked(s facts.Stuck) bool { return s.Kind == facts.Deadlocked }
 
 // watchdogTime is the time after the tests from which a crash that none of them has started is taken for a watchdog of TestMain.
 const watchdogTime = 5 * time.Second
@@ -118,10 +143,31 @@ func (s *Simulator) DebugPlain(ctx context.Context, t PlainTrial, fingerprint st
 	return s.debug(ctx, j, fingerprint, tell)
 }
 
+// plainJob keeps those settings of the user's environment that tests with nodes do without.
 func (s *Simulator) plainJob(t PlainTrial) job.Job {
-	j := s.newJob(trial.Spec{Plan: t.Plan, Without: t.Without, Discard: true})
-	j.Plain, j.Singles = &job.Plain{Timing: t.Timing}, t.Singles
+	j := s.newJob(trial.Spec{Plan: t.Plan, Discard: true})
+	j.Plain, j.Without, j.Singles = &job.Plain{Omit: t.Omit}, t.Without, t.Singles
+	j.Env = slices.DeleteFunc(j.Env, func(v string) bool { return strings.HasPrefix(v, "TMPDIR=") })
+	if zone, ok := s.launch.lookup("TZ"); ok {
+		j.Env = append(j.Env, "TZ="+zone)
+	}
+	addTempDir := func(variable, real string) {
+		dir := tempDirLike(real)
+		j.Env, j.Plain.TempDirs = append(j.Env, variable+"="+dir), append(j.Plain.TempDirs, dir)
+	}
+	dir, _ := s.launch.lookup("TMPDIR")
+	addTempDir("TMPDIR", cmp.Or(dir, "/tmp"))
+	if dir, _ := s.launch.lookup("GOTMPDIR"); dir != "" {
+		addTempDir("GOTMPDIR", dir)
+	}
 	return j
+}
+
+// tempDirLike returns the directory that stands for a real temporary one. It has none of that one's files, but a name of the same
+// length, since the path of a socket has to fit into 107 bytes.
+func tempDirLike(real string) string {
+	const shortest, longest = "/sim", 255
+	return shortest + strings.Repeat("_", min(max(len(path.Clean(real)), len(shortest)), longest)-len(shortest))
 }
 
 // plainRun returns the result of a job. err is that of its execution.
@@ -136,7 +182,7 @@ func (s *Simulator) plainRun(j job.Job, report job.Report, err error) PlainRun {
 		Races: report.Races, length: report.Facts.Length, hasLingered: j.Plain.Linger > 0,
 	}
 	o.log = transcript.Parse("", o.text, o.cutFraming)
-	r.Log, r.Limits, r.Spans, r.Inputs, r.Failures = o.log, o.Limits, o.Spans, o.Inputs, o.checks()
+	r.Log, r.Limits, r.Inputs, r.Failures = o.log, o.Limits, o.Inputs, o.checks()
 	r.SelectsNothing = strings.HasSuffix(o.text[:strings.LastIndex(o.text, "\n\x16PASS")+1], "\ntesting: warning: no tests to run\n")
 	switch {
 	case report.Problem != "":
@@ -149,12 +195,31 @@ func (s *Simulator) plainRun(j job.Job, report job.Report, err error) PlainRun {
 	default:
 		r.Failures = o.withEnd(r.Failures)
 	}
-	if r.Failures != nil || r.Stop != nil { // which may have left them
-		r.Facts.Stuck = nil
-	} else if s.test.Leaks {
-		r.Failures = o.stuck(r.Facts.Stuck)
+	r.addStuck(o, s.test.Leaks, cause.HasCycle(report.Record))
+	for _, f := range r.Failures {
+		if f.How == Panic && strings.Contains(f.Message, "stack overflow") {
+			r.Limits = append(r.Limits, job.Limit{Test: f.Test, Request: "a stack of more than 128 MiB"})
+		}
 	}
 	return r
+}
+
+// addStuck makes failures of the goroutines that are stuck for good: with leaks of all, and otherwise of a cycle of locks.
+func (r *PlainRun) addStuck(o plainOutput, leaks, hasCycle bool) {
+	stuck, first := r.Facts.Stuck, slices.IndexFunc(r.Facts.Stuck, isDeadlocked)
+	switch n := len(r.Failures); {
+	case n > 0 && r.Failures[n-1].How.IsHang():
+		r.Failures[n-1].HasCycle = hasCycle
+	case n > 0, r.Stop != nil: // which may have left them
+	case leaks:
+		r.Failures = o.stuck(stuck)
+	case hasCycle && first >= 0:
+		r.Failures = o.stuck(stuck[first : first+1])
+		r.Failures[0].Text, r.Failures[0].HasCycle = stuck[first].Place+": deadlock: goroutines wait for each other's locks", true
+	default:
+		return
+	}
+	r.Facts.Stuck = nil
 }
 
 const tooSlow = "a trial takes longer than -timeout"

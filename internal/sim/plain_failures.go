@@ -8,61 +8,15 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/datarace"
-	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/text/ginkgo"
-	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // This file finds the failures in a trial of plain tests.
-
-// A How is a way in which a test can fail. The identities of known failures begin with these texts, so they can never change.
-type How string
-
-// The ways.
-const (
-	Check    How = "a check failed"
-	Panic    How = "a panic"
-	Race     How = "a data race"
-	Exit     How = "an exit"
-	MainExit How = "TestMain fails"
-	Hang     How = "a hang"
-	Deadlock How = "a deadlock" // a hang that no more time could end
-	Stuck    How = "a goroutine is stuck"
-	TooLong  How = "it takes longer than the timeout"
-	OnReal   How = "it fails on real Go"
-)
-
-// A PlainFailure is one failure of a test.
-type PlainFailure struct {
-	Test    string
-	How     How
-	Text    string        // begins with its place, if it has one: "kv_test.go:12: lost"
-	Message string        // the part of that which tells it from other failures of the same callers
-	Callers []stack.Frame // in the user's code, the innermost first
-	At      time.Duration // of virtual time
-
-	IsFatal    bool // it has ended the trial
-	IsAfterEnd bool // the test had returned
-}
-
-// Origin returns a text that is equal for the failures of one build that come from the same code in the same way.
-func (f PlainFailure) Origin() string {
-	origin := string(f.How)
-	for _, frame := range f.Callers {
-		origin += " " + frame.Position()
-	}
-	return origin
-}
-
-// Identity returns what tells the failure from others even after unrelated edits. It reads the source.
-func (f PlainFailure) Identity() finding.Identity {
-	return finding.Identify(string(f.How), finding.Gist(f.Message), f.Callers)
-}
 
 // plainOutput is a report, with its output parsed.
 type plainOutput struct {
@@ -92,22 +46,22 @@ func (o plainOutput) isBlamedForRace(f job.Failure) bool {
 }
 
 // checks returns the data races, and the failures that the tests have reported to package testing.
-func (o plainOutput) checks() (all []PlainFailure) {
+func (o plainOutput) checks() (all []Failure) {
 	for _, r := range o.Races {
-		race := PlainFailure{Test: r.Test, How: Race, Text: r.String(), Callers: r.Sites(), At: o.length}
+		race := Failure{Test: r.Test, How: Race, Text: r.String(), Callers: r.Sites(), At: o.length}
 		if i := slices.IndexFunc(o.Failures, o.isBlamedForRace); race.Test == "" && i >= 0 { // TestMain has started its goroutine
 			race.Test = o.Failures[i].Test
 		}
-		if !slices.ContainsFunc(all, func(old PlainFailure) bool { return old.Test == race.Test && old.Origin() == race.Origin() }) {
+		if !slices.ContainsFunc(all, func(old Failure) bool { return old.Test == race.Test && old.Origin() == race.Origin() }) {
 			all = append(all, race)
 		}
 	}
 	for _, f := range slices.DeleteFunc(slices.Clone(o.Failures), o.isBlamedForRace) {
 		text := transcript.LastMessage(o.text[:min(f.Printed, len(o.text))], o.cutFraming)
 		_, message, _ := strings.Cut(text, ": ")
-		next := PlainFailure{
+		next := Failure{
 			Test: f.Test, How: Check, At: f.At, Callers: userFrames(f.Callers),
-			Text: trial.Failure{Text: cmp.Or(text, f.Test+" failed")}.Line(), Message: testify.Summary(message), // the log has the rest
+			Text: trial.Failure{Text: cmp.Or(text, f.Test+" failed")}.Line(), Message: messageOf(message), // the log has the rest
 		}
 		if i := slices.IndexFunc(f.Callers, stack.Frame.IsPanic); i > 0 {
 			if strings.HasPrefix(f.Callers[i-1].Function, "testing.") { // which lets the panic go on
@@ -115,7 +69,7 @@ func (o plainOutput) checks() (all []PlainFailure) {
 			}
 			next.How = Panic // a framework has recovered from it
 		}
-		isRepeat := slices.ContainsFunc(all, func(old PlainFailure) bool { // as FailNow after Error
+		isRepeat := slices.ContainsFunc(all, func(old Failure) bool { // as FailNow after Error
 			return old.Test == next.Test && old.Origin() == next.Origin() && (text == "" || old.Text == next.Text)
 		})
 		switch specs := ginkgoFailures(next, o.text, text); {
@@ -129,12 +83,12 @@ func (o plainOutput) checks() (all []PlainFailure) {
 }
 
 // hasFailedJustBefore reports whether a failure without a message only ends a test that has said what is wrong.
-func hasFailedJustBefore(earlier []PlainFailure, f PlainFailure) bool {
-	return slices.ContainsFunc(earlier, func(old PlainFailure) bool { return old.Test == f.Test && old.At == f.At && old.How != Race })
+func hasFailedJustBefore(earlier []Failure, f Failure) bool {
+	return slices.ContainsFunc(earlier, func(old Failure) bool { return old.Test == f.Test && old.At == f.At && old.How != Race })
 }
 
 // ginkgoFailures returns those of the specs, if a failure has no message of its own.
-func ginkgoFailures(f PlainFailure, output, message string) (all []PlainFailure) {
+func ginkgoFailures(f Failure, output, message string) (all []Failure) {
 	if message != "" {
 		return nil
 	}
@@ -155,15 +109,15 @@ func userFrames(frames []stack.Frame) []stack.Frame {
 }
 
 // withEnd adds to the failed checks of a trial what has ended it, and what else has failed.
-func (o plainOutput) withEnd(checks []PlainFailure) []PlainFailure {
+func (o plainOutput) withEnd(checks []Failure) []Failure {
 	running := o.log.Innermost((*transcript.Test).IsRunning)
-	end := PlainFailure{Test: o.workedFor(o.EndedBy), How: Exit, At: o.length, IsFatal: true}
+	end := Failure{Test: o.workedFor(o.EndedBy), How: Exit, At: o.length, IsFatal: true}
 	status := cmp.Or(o.Exit, "exit status 0")
-	crash, hasCrashed := o.crash()
+	crash, hasPanicked := panicOf(o.afterTests())
 	switch {
 	case o.Hang != nil:
 		return append(checks, o.hang(running))
-	case hasCrashed:
+	case hasPanicked && o.Exit == "exit status 2":
 		end.How, end.Text, end.Message, end.Callers = Panic, crash.Text, crash.Message, crash.Callers
 		if n := len(checks); n > 0 && strings.Contains(end.Message, checks[n-1].Test+" has completed") { // that check has raised the panic
 			end.Text, checks = checks[n-1].Text+"\n"+end.Message, checks[:n-1]
@@ -188,16 +142,16 @@ func (o plainOutput) withEnd(checks []PlainFailure) []PlainFailure {
 }
 
 // withSilentFailures adds the failures of tests that have ended, and of TestMain, which have called no method of testing.T.
-func (o plainOutput) withSilentFailures(checks []PlainFailure) []PlainFailure {
+func (o plainOutput) withSilentFailures(checks []Failure) []Failure {
 	for _, t := range o.log.Innermost(func(t *transcript.Test) bool { return t.Verdict == transcript.Fail }) { // as an Example does
 		isBystander := slices.ContainsFunc(o.Failures, func(f job.Failure) bool { return f.Test == t.Name && o.isBlamedForRace(f) })
-		if !isBystander && !slices.ContainsFunc(checks, func(f PlainFailure) bool { return transcript.Contains(t.Name, f.Test) }) {
-			checks = append(checks, PlainFailure{Test: t.Name, How: Check, Text: t.Name + " failed", At: o.length})
+		if !isBystander && !slices.ContainsFunc(checks, func(f Failure) bool { return transcript.Contains(t.Name, f.Test) }) {
+			checks = append(checks, Failure{Test: t.Name, How: Check, Text: t.Name + " failed", At: o.length})
 		}
 	}
 	if o.Exit != "" && checks == nil {
 		text := "the test binary ended with " + o.Exit + " outside the test" + o.lastWords()
-		checks = append(checks, PlainFailure{How: MainExit, Text: text, Message: strings.TrimSpace(o.lastWords()), At: o.length})
+		checks = append(checks, Failure{How: MainExit, Text: text, Message: strings.TrimSpace(o.lastWords()), At: o.length})
 	}
 	return checks
 }
@@ -221,21 +175,8 @@ func (o plainOutput) lastWords() string {
 	return strings.TrimRight("\n"+strings.TrimSpace(line), "\n")
 }
 
-// crash returns the panic that has ended the process. Only its innermost function counts: the others depend on who got there first.
-func (o plainOutput) crash() (f PlainFailure, ok bool) {
-	message, frames := firstPanic(o.afterTests())
-	if message == "" || o.Exit != "exit status 2" {
-		return f, false
-	}
-	f.Text, f.Message = message, message
-	if len(frames) > 0 {
-		f.Text, f.Callers = frames[0].Place()+": "+message, frames[:1]
-	}
-	return f, true
-}
-
-func (o plainOutput) hang(running []*transcript.Test) PlainFailure {
-	f := PlainFailure{How: Hang, Text: describeHang(o.Hang), At: o.length, IsFatal: true}
+func (o plainOutput) hang(running []*transcript.Test) Failure {
+	f := Failure{How: Hang, Text: describeHang(o.Hang), At: o.length, IsFatal: true}
 	if o.Hang.IsForGood {
 		f.How = Deadlock
 	}
@@ -253,10 +194,10 @@ func (o plainOutput) hang(running []*transcript.Test) PlainFailure {
 }
 
 // stuck returns the failures for goroutines that a trial has left stuck for good.
-func (o plainOutput) stuck(found []facts.Stuck) (all []PlainFailure) {
+func (o plainOutput) stuck(found []facts.Stuck) (all []Failure) {
 	for i, f := range failuresOf(found) {
 		at := stack.Frame{Function: found[i].Function, File: found[i].Place}
-		all = append(all, PlainFailure{How: Stuck, Text: f.Text, Message: found[i].Wait, Callers: []stack.Frame{at}, At: o.length, IsAfterEnd: true})
+		all = append(all, Failure{How: Stuck, Text: f.Text, Message: found[i].Wait, Callers: []stack.Frame{at}, At: o.length, IsAfterEnd: true})
 	}
 	return all
 }

@@ -46,7 +46,7 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 		j.Seed += uint64(crc32.ChecksumIEEE([]byte(s.test.ID.Top))) << 32
 		// Many tests seed their own generator with the time.
 		j.Epoch = j.Epoch.Add(time.Duration(rand.New(rand.NewPCG(j.Seed, 0)).IntN(1e6)) * time.Microsecond)
-		j.Vary, j.Yields, j.Without = spec.Plan.Vary, spec.Plan.Yields, spec.Without
+		j.Vary, j.Yields = spec.Plan.Vary, spec.Plan.Yields
 		if spec.Shrunk != nil {
 			j.Singles = &spec.Shrunk.Yields
 		}

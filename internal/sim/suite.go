@@ -10,7 +10,6 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/gobuild"
-	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/support"
@@ -66,8 +65,8 @@ var testName = lazy.Regexp(`(?m)^(Test|Fuzz|Example)[\pL\pN_]*$`)
 func (p Package) List(ctx context.Context, t Test, l Launch) ([]string, *job.Inputs, error) {
 	l.Args = slices.Concat([]string{"-test.list=."}, l.Args)
 	s := p.Simulator(t, l)
-	j := s.newJob(trial.Spec{Discard: true})
-	j.Plain, j.FindStuck = new(job.Plain), false
+	j := s.plainJob(PlainTrial{})
+	j.FindStuck = false
 	report, err := s.execute(ctx, j)
 	if err != nil {
 		return nil, nil, err

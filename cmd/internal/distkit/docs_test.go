@@ -48,9 +48,9 @@ All distkit commands below except ` + "`search`, `merge`, `preset`, `completion`
 // formats describes the output of commands for other programs.
 var formats = map[string]string{
 	"simulate": "[The reference](simulation.md#tests-without-dist) has the outcomes, the known failures and the cache. With `-json`, standard output has the events of `go test -json`, and the last line of standard error is an object with the field `summary`. " +
-		"That has the counts `simulated`, `trials`, `together` (shared trials), `cached`, `real`, `both` (those of `real` that were simulated too), `real_subtests`, `skipped`, `failed`, `warned` and `unfinished`; `interrupted`; `not_built`, a list of packages; " +
-		"and `failures`, `warnings`, `known`, `absent` (known failures that have not occurred), `stuck`, `not_simulated`, `notes` and `costly`, " +
-		"lists of `text`, `details`, `command`, `file`, `line` and `tests` (`package`, `test`, `seed`). On GitHub Actions, failures and warnings are also annotations, and the summary is on the page of the job.",
+		"That has the counts `simulated`, `trials`, `together` (shared trials), `cached`, `real` (only on real Go), `real_subtests`, `left_out` (run nowhere), `skipped`, `failed` and `unfinished`; `interrupted`; `not_built`, a list of packages; " +
+		"and `failures`, `known`, `absent` (known failures that have not occurred), `stuck`, `not_simulated`, `notes` and `costly`, " +
+		"lists of `text`, `details`, `command`, `file`, `line`, `delay` (in seconds) and `tests` (`package`, `test`, `seed`). On GitHub Actions, failures are also annotations, and the summary is on the page of the job.",
 	"test": `One line on standard error summarizes the run:
 
     dist: 4 tests on clusters: 12 nodes started, 3 reused, 0 replaced, ready in 0.4ms (p50), 9.8ms (p95); cached: example.com/shop/cart

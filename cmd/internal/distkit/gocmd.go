@@ -79,6 +79,3 @@ func inOurGroup(cmd *exec.Cmd, _ chan<- os.Signal) (forward func(os.Signal)) {
 func endSignals() []os.Signal {
 	return slices.DeleteFunc([]os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}, signal.Ignored)
 }
-
-// execBound is the hidden command for go test's -exec. With it a test binary that knows nothing of dist ends with the go command.
-const execBound = "__exec"

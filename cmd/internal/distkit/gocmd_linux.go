@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"syscall"
 	"time"
 )
@@ -30,11 +29,4 @@ func endWithGoRun() {
 		}
 		syscall.Kill(os.Getpid(), syscall.SIGTERM)
 	}()
-}
-
-// execWithParent replaces this process with a command, which the kernel kills when its parent ends. It returns only an error.
-func execWithParent(command []string) error {
-	runtime.LockOSThread() // the setting is this thread's
-	syscall.RawSyscall(syscall.SYS_PRCTL, syscall.PR_SET_PDEATHSIG, uintptr(syscall.SIGKILL), 0)
-	return fmt.Errorf("start %s: %w", command[0], syscall.Exec(command[0], command, os.Environ()))
 }

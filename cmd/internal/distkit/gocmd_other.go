@@ -3,7 +3,6 @@
 package distkit
 
 import (
-	"errors"
 	"os/exec"
 )
 
@@ -12,5 +11,3 @@ func dieWithParent(*exec.Cmd) {}
 
 // endWithGoRun does nothing: who runs dist is not known.
 func endWithGoRun() {}
-
-func execWithParent([]string) error { return errors.ErrUnsupported }

@@ -15,9 +15,9 @@ var terms = []struct {
 }{
 	{"simulation", nil, `A simulation runs a test deterministically. dist replaces the scheduler, the clocks, the network and the disks, so sleeps take no time and a failure repeats exactly. It works for pure Go on Linux. A run without the simulation is said to be on real Go.
 
-To simulate the tests that a project already has, run go tool distkit simulate. Each test then fails, passes, gets a warning, or is not simulated and runs on real Go. To have go test simulate a test with nodes, add the word simulate to its directive.
+To simulate the tests that a project already has, run go tool distkit simulate. It runs go test too. Each test then fails, passes, or is not simulated, in which case only real Go counts. To have go test simulate a test with nodes, add the word simulate to its directive.
 
-Run go tool distkit help <topic> for simulate, trial, seed, yield, warning, known, leaks or fingerprint. The guide is docs/simulation.md.`},
+Run go tool distkit help <topic> for simulate, trial, seed, yield, delay, known, leaks or fingerprint. The guide is docs/simulation.md.`},
 
 	{"trial", []string{"trials"}, `A trial is one run of a simulated test, or of a search's function, with its own seed. A simulated test runs five trials by default. Each is a new process, which runs TestMain and that one test. Under go tool distkit simulate, the tests of a package then share two more trials, as they share a process under go test.`},
 
@@ -25,22 +25,19 @@ Run go tool distkit help <topic> for simulate, trial, seed, yield, warning, know
 
 To run one seed, pass -seed=N to go tool distkit simulate, or set DIST_SEED=N for go test. To try new seeds for a minute, pass -for=1m, or set DIST_EXPLORE=1m. Confirm a fix with new seeds, because after an edit the old seed may give another run.`},
 
-	{string(vary.Yield), []string{"yields", "yielded"}, `A yield is a point at which a simulated goroutine lets others overtake it. It either lets them go first, or pauses for up to 4 ms. Go's scheduler could switch goroutines there too, so a failure that needs a yield is also possible without the simulation. If a sleep or a timeout in test code has to span the pause, go tool distkit simulate only gives a warning. Its flag -without=pause switches pauses off.
+	{string(vary.Yield), []string{"yields", "yielded"}, `A yield is a point at which a simulated goroutine lets others overtake it. It either lets them go first, or pauses for up to 4 ms. Go's scheduler could switch goroutines there too, so a failure that needs a yield is also possible without the simulation. The flag -without=pause of go tool distkit simulate switches pauses off.
 
 Goroutines yield at locks, channels, contexts, timers, map writes and system calls. In instrumented code, which by default is your module, they also yield at atomic operations. They never yield between two plain reads or writes of a variable, so add -race to find data races.
 
 The table below a line that begins with "a goroutine yielded at" shows what other goroutines did meanwhile to its locks, channels and atomics. It leaves out unlocks and plain variables. With -v, the line "events:" names a file with all operations.`},
 
-	{"warning", []string{"warnings", string(vary.SplitWrite)}, `A warning is a failure that does not fail go tool distkit simulate, unless you pass -strict or replay it with -seed. There are four kinds:
+	{"delay", []string{"delays"}, `A failure needs a delay if some goroutine has to be late for it, as on a busy machine. The test then probably sleeps, or sets a short timeout, instead of waiting for what it expects.
 
-- The failure needs a slow machine: a sleep, a timeout or a measurement of time in the tests or their mocks has to span the pause of a goroutine. Wait for what the test expects, instead of sleeping. To switch pauses off, pass -without=pause.
-- The failure needs a read that ends inside a write of at most 4 KiB from the same host. TCP allows that, but Linux does not do it on loopback. Use io.ReadFull, or pass -without=split-write.
-- A check fails with every seed, but passes on real Go.
-- The test takes more virtual time than -timeout, so it would time out under go test.
+Under go tool distkit simulate, delays fill at most 40 ms of any 50 ms, so a wait of 50 ms is safe. -with=long-stall lifts that bound, and -without=pause switches delays off. To accept a failure for now, see go tool distkit help known.`},
 
-A panic or a deadlock is never a warning, and tests with nodes get no warnings. To accept a failure or a warning for now, see go tool distkit help known.`},
+	{string(vary.SplitWrite), nil, `A split write is a read that ends inside a write of at most 4 KiB from the same host. TCP allows that, but Linux does not do it on loopback, so go tool distkit simulate does it only with -strict. The fix is io.ReadFull.`},
 
-	{"known", []string{"accept"}, `A known failure is one that you have accepted for now. go tool distkit simulate -known=FILE does not fail for the failures and warnings that FILE lists. With -accept, it appends those that would fail this run to the file. Commit the file, and say why in each entry's "reason".
+	{"known", []string{"accept"}, `A known failure is one that you have accepted for now. go tool distkit simulate -known=FILE does not fail for the failures that FILE lists. With -accept, it appends those that would fail this run to the file. Commit the file, and say why in each entry's "reason".
 
 An entry survives edits elsewhere, and hides no other failure of its test. The summary lists the entries that no longer occur, even with their own seed. They fail nothing; delete them once they are fixed. The format is in docs/reference/simulation.md#known-failures.
 
@@ -51,7 +48,7 @@ For a search, add a field "known" to the saved plan instead: see docs/reference/
 - A goroutine has leaked if it waits for a channel, WaitGroup or Cond that no other goroutine can reach any more.
 - It is probably deadlocked if it has waited for a Mutex or RWMutex for a virtual minute.
 
-Goroutines that a timer or I/O could wake are not reported. A finding fails no test, unless you pass -leaks to go tool distkit simulate, or set leaks = true in the section [simulation] of distributed.toml.`},
+Goroutines that a timer or I/O could wake are not reported. A cycle of locks fails a test without nodes. Any other finding fails no test, unless you pass -leaks to go tool distkit simulate, or set leaks = true in the section [simulation] of distributed.toml.`},
 
 	{"fingerprint", []string{"fingerprints"}, `A fingerprint is a hash of what a simulated trial did: the starts and exits of its processes, their network traffic and their disk writes, each with its virtual time. dist compares fingerprints to check that a replay was exact. An edit of the code can change them.`},
 }

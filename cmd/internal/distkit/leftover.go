@@ -1,8 +1,10 @@
 package distkit
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -62,7 +64,7 @@ func findLeftovers(ctx context.Context, d *daemon) ([]*leftover, error) {
 		}
 		found = append(found, &leftover{Kind: "run", Path: path, Processes: r.Processes, remove: unlessInUse(r.Remove)})
 	}
-	found = append(found, deadTests()...)
+	found = append(found, deadTests(os.Getenv("GOTMPDIR"))...)
 	owners, ownersErr := remote.Registry.Dead()
 	for _, file := range owners {
 		found = append(found, &leftover{Kind: "owner", Path: file, remove: unlessInUse(func() bool { return usersocket.RemoveDead(file) })})
@@ -98,12 +100,37 @@ const (
 // makeTestDir makes the directory of a dist test. It first removes those of commands that were killed: they may hold the test
 // binaries of a whole module, and few users run distkit clean.
 func makeTestDir() (dir string, lock *lockfile.File, err error) {
-	for _, dead := range deadTests() {
-		dead.remove() // distkit clean reports what cannot be removed
-	}
+	removeDeadTests("")
 	if dir, err = os.MkdirTemp("", testDirPrefix); err != nil {
 		return "", nil, err
 	}
+	return lockTestDir(dir)
+}
+
+// makeSteadyTestDir is like makeTestDir, in some directory or with "" in the usual one. The name is the same as in the last run, unless
+// that is taken: it becomes the GOTMPDIR of go test, which caches the result of a test that uses t.TempDir only for the same value.
+func makeSteadyTestDir(parent string) (dir string, lock *lockfile.File, err error) {
+	removeDeadTests(parent)
+	const steadyNames = 8
+	for n := range steadyNames {
+		dir = filepath.Join(cmp.Or(parent, os.TempDir()), fmt.Sprintf("%s%d-%d", testDirPrefix, os.Getuid(), n))
+		if os.Mkdir(dir, 0o700) == nil {
+			return lockTestDir(dir)
+		}
+	}
+	if dir, err = os.MkdirTemp(parent, testDirPrefix); err != nil {
+		return "", nil, err
+	}
+	return lockTestDir(dir)
+}
+
+func removeDeadTests(other string) {
+	for _, dead := range deadTests(other) {
+		dead.remove() // distkit clean reports what cannot be removed
+	}
+}
+
+func lockTestDir(dir string) (_ string, lock *lockfile.File, err error) {
 	if lock, err = lockfile.Create(dir, testLock, nil); err != nil {
 		os.RemoveAll(dir)
 		return "", nil, err
@@ -111,15 +138,16 @@ func makeTestDir() (dir string, lock *lockfile.File, err error) {
 	return dir, lock, nil
 }
 
-// deadTests finds the directories of dist tests that were killed.
-func deadTests() []*leftover {
-	dirs, err := filepath.Glob(filepath.Join(escapeGlob(os.TempDir()), testDirPrefix+"*"))
-	if err != nil {
-		return nil
+// deadTests finds the directories of dist tests that were killed, in the usual directory and in another, unless that is "".
+func deadTests(other string) []*leftover {
+	var dirs []string
+	for _, parent := range []string{os.TempDir(), cmp.Or(other, os.TempDir())} {
+		matches, _ := filepath.Glob(filepath.Join(escapeGlob(parent), testDirPrefix+"*"))
+		dirs = append(dirs, matches...)
 	}
 	slices.Sort(dirs)
 	var found []*leftover
-	for _, dir := range dirs {
+	for _, dir := range slices.Compact(dirs) {
 		release := claimTest(dir)
 		if release == nil {
 			continue

@@ -40,10 +40,6 @@ func Main() {
 	if c := process.Inherited(); c != nil {
 		beNode(c)
 	}
-	if len(os.Args) > 2 && os.Args[1] == execBound {
-		fmt.Fprintln(os.Stderr, execWithParent(os.Args[2:]))
-		os.Exit(exitTrouble)
-	}
 	if asked, err := vettool.Identify(os.Args[1:], "dist", os.Stdout); asked {
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)

@@ -22,7 +22,6 @@ import (
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sys/epoch"
-	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/trouble"
@@ -33,25 +32,26 @@ import (
 
 const simulateHelp = `usage: go tool distkit simulate [flags] [packages] [-- go test flags]
 
-Runs the tests that a project already has in a deterministic simulation, to find their
-flakes, leaks and deadlocks. Sleeps take no time, each seed gives the goroutines another
-schedule, and a failure prints a command that replays it exactly. The module need not
-mention dist, and none of its files changes. In such a module, go tool cannot find this
-command. Run "go install ./cmd/distkit" in dist's checkout, and use the installed copy.
+Runs go test, and also runs the same tests in a deterministic simulation, to find their
+flakes, leaks and deadlocks. Sleeps take no time there, each seed gives the goroutines
+another schedule, and a failure prints a command that replays it exactly. The module need
+not mention dist, and dist changes none of its files. In such a module, go tool cannot
+find this command. Run "go install ./cmd/distkit" in dist's checkout, and use that copy.
 
-Each test runs alone, with five seeds, and then the tests of a package run together.
-What cannot be simulated runs on real Go, and that verdict counts. A failure that needs a
-slow machine is only a warning. Passes are cached.
+Each test is simulated alone, with five seeds, and then with the other tests of its
+package. The command fails whenever go test does, and for each flake. Passes are cached.
 
   -for DURATION   for that long in all, try new seeds and rare variations, and repeat
-                  what runs on real Go
+                  on real Go what cannot be simulated
+  -real=false     leave go test out, except for the tests that fail every trial
   -seed N         run only this seed, and nothing on real Go
   -shrunk TEXT    with -seed: run only the yields that a replay command lists
+  -omit TEST      with -seed: leave out exactly this test or subtest; may be repeated
   -race           also find data races, with Go's detector
-  -strict         let warnings fail
+  -strict         also split small writes within one host, which Linux does not do
   -known FILE     do not fail for the failures that FILE lists
   -accept         add this run's failures to that file
-  -with LIST      add rare variations, such as stall, to -seed or to every other seed
+  -with LIST      add rare variations, such as long-stall, to -seed or to every other seed
   -without LIST   switch variations off, such as pause,short-read
   -date DATE      when the simulated clock starts; by default, at noon tomorrow in UTC
   -leaks          fail a test that leaves a goroutine stuck for good
@@ -81,7 +81,7 @@ type simulateRun struct {
 	printer suite.Printer
 
 	knownFile string
-	hasCount  bool // -count was given, which as for go test asks for a fresh run
+	goTempDir string // what go env prints for GOTMPDIR
 }
 
 func setupSimulate(own *flag.FlagSet) action {
@@ -109,6 +109,11 @@ func setupSimulate(own *flag.FlagSet) action {
 	})
 	own.Func("with", "", readKinds(&r.With, "rare variation", vary.Rare()))
 	own.Func("without", "", readKinds(&r.Without, "variation", vary.Switches()))
+	own.Func("omit", "", func(name string) error {
+		r.Omit = append(r.Omit, name)
+		return nil
+	})
+	own.BoolVar(&r.Real, "real", true, "")
 	own.StringVar(&r.knownFile, "known", "", "")
 	own.BoolVar(&r.Accept, "accept", false, "")
 	own.BoolVar(&r.Strict, "strict", false, "")
@@ -168,19 +173,17 @@ func (r *simulateRun) start(ctx context.Context) (err error) {
 	if r.Dir, err = os.Getwd(); err != nil {
 		return fmt.Errorf("find the working directory: %w", err)
 	}
-	tmp, lock, err := makeTestDir()
+	tmp, lock, err := makeSteadyTestDir(r.goTempDir)
 	if err != nil {
 		return fmt.Errorf("make a directory for this run: %w", err)
 	}
 	defer lock.Remove()
 	defer nodefiles.RemoveAll(tmp)
-	r.Env, r.TempDir, r.Exec = os.Environ(), tmp, goflags.Join([]string{self, execBound})
-	if !r.hasCount {
-		r.CacheDir, r.Version = resultCache(self)
-	}
+	r.Env, r.TempDir = os.Environ(), tmp
+	r.CacheDir, r.Version = resultCache(self)
 	r.Progress = func(line string) { fmt.Fprintf(r.err, "distkit simulate: %s\n", inert.Text(line)) }
 
-	var summary suite.Summary
+	summary := suite.Summary{IsReplay: r.Seed != 0}
 	var coverage suite.Profile
 	var unwritten error
 	err = suite.Run(ctx, r.Options, func(p *suite.Package) {
@@ -189,18 +192,12 @@ func (r *simulateRun) start(ctx context.Context) (err error) {
 		coverage.Add(p.Coverage)
 		p.Tests = nil
 	})
-	if err != nil && ctx.Err() != nil {
-		return errors.New("interrupted before any test has run")
-	} else if err != nil {
+	if acceptErr := r.accept(summary.Accepted); err != nil && ctx.Err() != nil {
+		return cmp.Or(acceptErr, errors.New("interrupted before any test has run"))
+	} else if err = errors.Join(err, acceptErr); err != nil {
 		return err
 	}
 	summary.IsInterrupted = ctx.Err() != nil
-	if summary.Accepted != nil {
-		if err := known.Add(r.knownFile, summary.Accepted); err != nil {
-			return err
-		}
-		r.Progress(fmt.Sprintf("added %s to %s", plural.Of(len(summary.Accepted), "failure"), r.knownFile))
-	}
 	// A reader such as head may have had enough.
 	if err := cmp.Or(unwritten, r.tell(&summary)); err != nil && !errors.Is(err, syscall.EPIPE) {
 		return trouble.Mark(fmt.Errorf("write the output: %w", err))
@@ -215,6 +212,19 @@ func (r *simulateRun) start(ctx context.Context) (err error) {
 		return failed(exitFailed)
 	}
 	return failed(exitTrouble)
+}
+
+// accept adds entries to the file of known failures. If that fails, it prints them, since their search may have taken hours.
+func (r *simulateRun) accept(entries []known.Entry) error {
+	if entries == nil {
+		return nil
+	}
+	if err := known.Add(r.knownFile, entries); err != nil {
+		fmt.Fprintf(r.err, "%s\n", inert.Text(string(known.Format(entries))))
+		return fmt.Errorf("%w: add the entries above to the file yourself", err)
+	}
+	r.Progress(fmt.Sprintf("added %s to %s", plural.Of(len(entries), "failure"), r.knownFile))
+	return nil
 }
 
 // resultCache returns the directory of cached results, and what tells an executable from all others; "" if either is not known.

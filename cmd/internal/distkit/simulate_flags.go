@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"regexp"
 	"runtime"
 	"slices"
@@ -38,15 +39,22 @@ func (r *simulateRun) readFlags(ctx context.Context) error {
 	if r.Shrunk != nil && r.Seed == 0 {
 		return errors.New("-shrunk needs the -seed of its replay command: add that, or leave -shrunk out")
 	}
+	if r.Omit != nil && r.Seed == 0 {
+		return errors.New("-omit needs the -seed of its replay command: add that, or use -skip")
+	}
+	if zone, ok := os.LookupEnv("TZ"); ok {
+		r.Command = r.Command.With("TZ", zone)
+	}
 	if r.For < 0 {
 		return fmt.Errorf("-for=%v: it must not be negative", r.For)
 	}
 
-	variable, err := goFlags(ctx)
+	env, err := goEnv(ctx)
 	if err != nil {
 		return err
 	}
-	r.GoFlags = variable
+	variable := env.GOFLAGS
+	r.GoFlags, r.GoEnvFile, r.goTempDir = variable, env.GOENV, env.GOTMPDIR
 	var defaults goflags.Line
 	_, ofTests := goflags.Partition(goflags.Split(variable)) // the go command reads the others itself
 	for _, flag := range ofTests {
@@ -94,7 +102,7 @@ func (r *simulateRun) readFlag(f goflags.Flag) (err error) {
 		r.Timeout, err = time.ParseDuration(f.Value)
 	case "count":
 		r.Seeds, err = positive(f.Value)
-		r.Seeds, r.hasCount = r.Seeds*search.PlainTrials, true
+		r.Seeds, r.HasCount = r.Seeds*search.PlainTrials, true
 	case "p":
 		r.Parallel, err = positive(f.Value)
 		r.BuildFlags = append(r.BuildFlags, word)
@@ -141,12 +149,14 @@ func (r *simulateRun) readKnown() (err error) {
 	} else if r.knownFile == "" {
 		return nil
 	}
-	if r.Known, err = known.Read(r.knownFile); !errors.Is(err, fs.ErrNotExist) {
-		return err
-	} else if !r.Accept {
+	r.Known, err = known.Read(r.knownFile)
+	switch isMissing := errors.Is(err, fs.ErrNotExist); {
+	case r.Accept && (err == nil || isMissing):
+		return known.CheckWritable(r.knownFile)
+	case isMissing:
 		return fmt.Errorf("%w: correct the name, or create the file with -accept", err)
 	}
-	return nil
+	return err
 }
 
 func checkPattern(pattern string) error {

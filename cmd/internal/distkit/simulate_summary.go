@@ -26,8 +26,7 @@ func (r *simulateRun) tell(s *suite.Summary) (err error) {
 		_, err = fmt.Fprintf(r.out, "\n%s\n", s.Text(r.moreCommand()))
 	}
 	if os.Getenv("GITHUB_ACTIONS") == "true" && !r.printer.JSON {
-		annotateGroups(r.out, "error", s.Failures)
-		annotateGroups(r.out, "warning", s.Warnings)
+		annotateGroups(r.out, s.Failures)
 	}
 	if err := addStepSummary(simulationMarkdown(s)); err != nil {
 		r.Progress(err.Error())
@@ -47,6 +46,9 @@ func (r *simulateRun) moreCommand() string {
 	if r.Strict {
 		args = append(args, "-strict")
 	}
+	if !r.Real {
+		args = append(args, "-real=false")
+	}
 	for _, name := range []string{"run", "skip"} {
 		if pattern := r.line.value(name); pattern != "" {
 			args = append(args, "-"+name, pattern)
@@ -61,7 +63,7 @@ func (r *simulateRun) moreCommand() string {
 	return strings.Join(words, " ")
 }
 
-func annotateGroups(w io.Writer, level string, groups []*suite.Group) {
+func annotateGroups(w io.Writer, groups []*suite.Group) {
 	for _, g := range groups[:min(len(groups), annotationsMost)] {
 		at := ""
 		if g.File != "" {
@@ -71,7 +73,7 @@ func annotateGroups(w io.Writer, level string, groups []*suite.Group) {
 		if g.Command != "" {
 			text += "; replay: " + g.Command
 		}
-		fmt.Fprintf(w, "::%s %stitle=%s::%s\n", level, at, property(g.Tests[0].String()), message(text))
+		fmt.Fprintf(w, "::error %stitle=%s::%s\n", at, property(g.Tests[0].String()), message(text))
 	}
 }
 
@@ -90,7 +92,6 @@ func simulationMarkdown(s *suite.Summary) string {
 		table(&b, rows, head, "tests", "command")
 	}
 	add(s.Failures, "failed")
-	add(s.Warnings, "warning")
 	add(s.Known, "known")
 	add(s.Absent, "known, but no longer occurs")
 	add(s.Costly, "costly")

@@ -2,6 +2,7 @@ package distkit
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -269,16 +270,26 @@ func (r *testRun) loadingEnv(ctx context.Context) ([]string, error) {
 	return append(os.Environ(), "GOFLAGS="+strings.TrimSpace(value+" "+goflags.Join(flags))), nil
 }
 
-// goFlags returns GOFLAGS, which may be set in a file of the go command's own.
-func goFlags(ctx context.Context) (string, error) {
-	out, err := exec.CommandContext(ctx, "go", "env", "GOFLAGS").Output()
+// goSettings are some of the go command's, which may come from the environment or from go env -w.
+type goSettings struct{ GOFLAGS, GOENV, GOTMPDIR string }
+
+func goEnv(ctx context.Context) (env goSettings, _ error) {
+	out, err := exec.CommandContext(ctx, "go", "env", "-json", "GOFLAGS", "GOENV", "GOTMPDIR").Output()
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && len(exit.Stderr) > 0 {
-		return "", errors.New(strings.TrimSpace(string(exit.Stderr)))
+		return env, errors.New(strings.TrimSpace(string(exit.Stderr)))
+	}
+	if err == nil {
+		err = json.Unmarshal(out, &env)
 	}
 	if err != nil {
-		return "", fmt.Errorf("ask the go command for its flags: %w", err)
+		return env, fmt.Errorf("ask the go command for its flags: %w", err)
 	}
-	return strings.TrimSpace(string(out)), nil
+	return env, nil
+}
+
+func goFlags(ctx context.Context) (string, error) {
+	env, err := goEnv(ctx)
+	return strings.TrimSpace(env.GOFLAGS), err
 }
 
 // shown is a file's name as people would type it.

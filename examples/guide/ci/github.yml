@@ -54,7 +54,7 @@ jobs:
             ~/go/pkg/mod
           key: simulate-${{ runner.os }}-${{ github.run_id }} # an entry is never updated, so each run saves a new one
           restore-keys: simulate-${{ runner.os }}-
-      - run: go tool distkit simulate ./...
+      - run: go tool distkit simulate -real=false ./... # another job runs go test
       - run: go tool distkit simulate -for=30m ./...
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
 

@@ -10,7 +10,6 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/search/vary"
 )
 
 // This file has what differs for an ordinary test, whose trials are only seeds.
@@ -61,35 +60,4 @@ func (c *Campaign) explainSeed(ctx context.Context, f *Failure) {
 	stage := c.stageOf(f)
 	best := shrink.Variations(ctx, stage, f.Trial, c.shrinkBudget(f), time.Now, c.reporter(stage, f))
 	f.Plan, f.Needs, f.Yielded = best.Plan, best.Needs, best.Yielded
-	f.NeedsPause = len(f.Plan.Vary) == 1 && f.Plan.Vary[vary.Yield] > 0 && passesWithoutPauses(ctx, stage, f)
-}
-
-// The number of tries without pauses, and the time for them.
-const (
-	pauselessTries = 10
-	pauselessTime  = 3 * time.Second
-)
-
-// passesWithoutPauses reports whether a failure goes away if its goroutines yield often, but for no time. Then it is not enough that
-// they run in another order.
-func passesWithoutPauses(ctx context.Context, stage search.Stage, f *Failure) bool {
-	ctx, cancel := context.WithTimeout(ctx, pauselessTime)
-	defer cancel()
-	often := f.Plan
-	often.Vary = f.Plan.Vary.With(vary.Yield, 2)
-	started, passes := 0, 0
-	stage.Each(ctx, false, func() (trial.Spec, bool) {
-		spec := trial.Spec{Plan: often, Replay: true, Try: started, Without: []vary.Kind{vary.Pause}, Discard: true}
-		if started == 0 {
-			spec.Plan = f.Plan // which has failed with this very schedule
-		}
-		started++
-		return spec, started <= pauselessTries
-	}, func(_ trial.Spec, o search.Outcome) bool {
-		if o.Verdict == judge.Passed {
-			passes++
-		}
-		return o.Verdict == judge.Passed
-	})
-	return passes == pauselessTries
 }

@@ -83,7 +83,6 @@ type Failure struct {
 	ShrunkFrom  int            // the number of steps before shrinking
 	Unshrunk    bool           // shrinking has not finished
 	Needs       []vary.Kind    // the variations that shrinking has shown to matter
-	NeedsPause  bool           // of an ordinary test: it needs only yields, and only those that take time
 	Yielded     []vary.Yielded // where Plan yields; needed if Trial is a run of another plan
 	Cause       *cause.Cause   // nil if it is not known
 	Repeats     Repeats

@@ -2,7 +2,9 @@ package shrink
 
 import (
 	"context"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/distkit/dist/internal/failure/ddmin"
 	"github.com/distkit/dist/internal/search/vary"
@@ -35,4 +37,34 @@ func Stalls(ctx context.Context, yields []vary.Single, fails func([]vary.Single)
 		}
 	}
 	return yields
+}
+
+// Delay returns about how much delay the yields of a failed trial have to add up to; 0 if another order of the goroutines is enough.
+// If ctx ends early, the result may be too high.
+func Delay(ctx context.Context, yields []vary.Single, fails func([]vary.Single) bool) (sum time.Duration) {
+	const (
+		manyTurns  = 64
+		negligible = 64 * time.Microsecond // which only lets some messages over loopback overtake
+	)
+	shortened := func(by time.Duration) []vary.Single {
+		shorter := slices.Clone(yields)
+		for i, y := range shorter {
+			if y.Pause > 0 {
+				shorter[i].Turns, shorter[i].Pause = manyTurns, y.Pause/by
+			}
+		}
+		return shorter
+	}
+	for _, y := range yields {
+		sum += y.Pause
+	}
+	if sum <= negligible || ctx.Err() == nil && fails(shortened(math.MaxInt64)) {
+		return 0
+	}
+	for by := time.Duration(2); ctx.Err() == nil && fails(shortened(by)); by *= 2 {
+		if sum /= 2; sum <= negligible {
+			return 0
+		}
+	}
+	return sum
 }

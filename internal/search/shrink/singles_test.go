@@ -61,3 +61,13 @@ func TestStallsGetAsShortAsTheFailureAllows(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestDelay(t *testing.T) {
+	yields := []vary.Single{{Site: 1, Pause: 4 * time.Millisecond}, {Site: 2, Turns: 8}, {Site: 3, Pause: 4 * time.Millisecond}}
+	for needed, want := range map[time.Duration]time.Duration{0: 0, time.Microsecond: 0, 1500 * time.Microsecond: 2 * time.Millisecond, 5 * time.Millisecond: 8 * time.Millisecond} {
+		fails := func(some []vary.Single) bool { return some[0].Pause+some[2].Pause >= needed }
+		if got := Delay(t.Context(), yields, fails); got != want {
+			t.Errorf("a failure that needs %v: got %v, want %v", needed, got, want)
+		}
+	}
+}

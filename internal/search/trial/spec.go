@@ -32,8 +32,7 @@ type Spec struct {
 	Keep    bool // keep the trial's artifacts, even if it passes
 	Discard bool // discard the trial's artifacts, even if it fails
 
-	Without []vary.Kind  `json:",omitempty"` // what a simulation of an ordinary test leaves out, whatever the plan says
-	Shrunk  *vary.Shrunk `json:",omitempty"` // what that varies instead of what its seed draws; may be nil
+	Shrunk *vary.Shrunk `json:",omitempty"` // what that varies instead of what its seed draws; may be nil
 
 	NoCode bool `json:",omitempty"` // crash points have no calls in their names, as in the release that has saved this Spec
 

@@ -14,6 +14,24 @@ const (
 	ShortestStall, LongestStall = 2 * LongestPause, 128 * LongestPause
 )
 
+// Unless a trial of plain tests has LongStall, its pauses and stalls fill at most MostDelay of any SafeWait. So a test that waits
+// for that long is safe.
+const MostDelay, SafeWait = 40 * time.Millisecond, 50 * time.Millisecond
+
+// StallTime returns the sum of the stalls that a trial may have.
+func (o Odds) StallTime() time.Duration {
+	switch {
+	case o[LongStall] > 0:
+		return LongestStall
+	case o[Stall] > 0:
+		return 4 * ShortestStall // the longest that leaves room for pauses within MostDelay
+	}
+	return 0
+}
+
+// IsStall reports whether the row's kind has goroutines stall.
+func (r Row) IsStall() bool { return r.Kind == Stall || r.Kind == LongStall }
+
 // IsRare reports whether a trial has the row's kind only if that is added to what its seed draws.
 func (r Row) IsRare() bool { return r.rareOdds > 0 }
 
@@ -64,7 +82,7 @@ func (o Odds) Without(kinds []Kind) Odds {
 
 // ForYields returns a copy that has Yield and Stall only if a trial with exactly some yields has those.
 func (o Odds) ForYields(yields []Single) Odds {
-	o = o.With(Yield, 0).With(Stall, 0)
+	o = o.With(Yield, 0).With(Stall, 0).With(LongStall, 0)
 	for _, y := range yields {
 		if y.Pause > LongestPause {
 			o = o.With(Stall, 1)
@@ -73,12 +91,4 @@ func (o Odds) ForYields(yields []Single) Odds {
 		}
 	}
 	return o
-}
-
-// Stalled returns the sum of the stalls among the yields of a trial.
-func Stalled(yielded []Yielded) (sum time.Duration) {
-	for _, y := range yielded {
-		sum += y.Stall
-	}
-	return sum
 }

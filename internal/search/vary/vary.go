@@ -34,6 +34,7 @@ const (
 	NewSecond  Kind = "new-second"
 	NewDay     Kind = "new-day"
 	ReusedPort Kind = "reused-port"
+	LongStall  Kind = "long-stall"
 )
 
 // These are the parts of two kinds that only a slow machine, or another network, would have. They are not drawn, but can be
@@ -102,7 +103,7 @@ var Table = []Row{
 	},
 	{
 		Kind: SmallBuffer, Need: "a write that fills the buffer of a socket", odds: []int{0, 1},
-		Effect: "Buffers have their first size on Linux, instead of 1 or 2 MiB: 144 KiB for TCP, and 208 KiB for UDP. A Unix socket queues about 10 datagrams, instead of 512. Beyond that a write blocks, or a UDP datagram is lost.",
+		Effect: "Buffers have their first size on Linux, instead of 1 or 2 MiB: 144 KiB for TCP, and 208 KiB for UDP. A Unix socket queues about 10 datagrams, instead of 512. Beyond that a write blocks, or a UDP datagram is lost. TCP's buffer grows during a transfer.",
 		Source: "tcp(7)",
 		Quote:  "TCP dynamically adjusts the size of the send buffer … depending on memory available.",
 	},
@@ -132,7 +133,7 @@ var Table = []Row{
 	},
 	{
 		Kind: Stall, Need: "a goroutine that stalls", rareOdds: 1, caseOf: []Kind{Yield, Pause},
-		Effect: "Goroutines pause for 8 ms or more, and 512 ms in all. If that outlasts a timeout of the code under test, the failure is not a [warning](#warnings).",
+		Effect: "Goroutines pause for 8 ms or more, and 32 ms in all.",
 		Source: "sched(7)",
 		Quote:  "All scheduling is preemptive",
 	},
@@ -153,6 +154,12 @@ var Table = []Row{
 		Effect: "A socket that asks for any port gets the one that was closed last, if that has had no connection.",
 		Source: "ip(7)",
 		Quote:  "An ephemeral port is allocated to a socket … [if] the port number in a socket address is specified as 0 when calling bind(2)",
+	},
+	{
+		Kind: LongStall, Need: "a goroutine that stalls", rareOdds: 1, caseOf: []Kind{Yield, Pause, Stall},
+		Effect: "Goroutines pause for 8 ms or more, and 512 ms in all.",
+		Source: "sched(7)",
+		Quote:  "All scheduling is preemptive",
 	},
 }
 

@@ -48,6 +48,20 @@ func (w wording) blocked(since time.Duration) (lines []string) {
 	return slices.Insert(slices.Concat(shown...), 0, heading)
 }
 
+// HasCycle reports whether some goroutines wait for each other's locks when a record ends. The record may be nil.
+func HasCycle(r *record.Record) bool {
+	if r == nil {
+		return false
+	}
+	w := wording{Record: r}
+	for i := range r.Goroutines {
+		if w.cycleFrom([]int{i}) != nil {
+			return true
+		}
+	}
+	return false
+}
+
 // A blockage says how sure it is that a goroutine never goes on.
 type blockage int
 

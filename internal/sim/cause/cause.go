@@ -23,6 +23,7 @@ type Cause struct {
 	Yields    []vary.Single  // all that the trial has
 	Yielded   []vary.Yielded // their lines
 	IsMinimal bool           // the failure needs each of them
+	Delay     time.Duration  // that they have to add up to; 0 for none, and if that is not known
 
 	// Source returns the lines of a file, by its name in a stack trace, or nil. They give locks and channels their names.
 	Source func(file string) []string
@@ -52,13 +53,16 @@ func (c *Cause) Lines(rest result.Text) (lines []string) {
 	if c == nil || c.Record == nil {
 		return nil
 	}
+	if c.Delay > 0 {
+		lines = append(lines, fmt.Sprintf("it needs a delay of %v: the code probably assumes a quick machine", c.Delay.Round(10*time.Microsecond)))
+	}
 	l, w := newLog(c.Record, c.Failure), newWording(c.Record, c.Source)
 	below := w.blocked(l.failedAt())
 	if c.File != "" {
 		below = append(below, result.Item{Label: "events", Text: c.File}.String())
 	}
 	const aboveRows = 2 // a doubt, and the heads
-	rows, doubt := l.selectRows(c, min(max(screen-rest.Lines()-len(below)-aboveRows, minRows), maxRows))
+	rows, doubt := l.selectRows(c, min(max(screen-rest.Lines()-len(lines)-len(below)-aboveRows, minRows), maxRows))
 	if table := w.table(l, rows); len(table.Heads) > 1 || len(rows) > 1 && len(c.Yields) > 0 {
 		if doubt != "" {
 			lines = append(lines, doubt+":")

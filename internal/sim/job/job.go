@@ -32,7 +32,7 @@ type Job struct {
 	Ordinary     bool              // instead, the whole test is the trial
 	Vary         vary.Odds         // of an ordinary test; a search's trial has them in Spec, and begins to vary later
 	Yields       []string          // likewise
-	Without      []vary.Kind       // of an ordinary test: vary.Pause or vary.SplitWrite
+	Without      []vary.Kind       // of plain tests: vary.Pause or vary.SplitWrite
 	Plain        *Plain            // nil unless the ordinary tests are plain ones
 	Spec         json.RawMessage   // a trial.Spec
 	NamesCode    bool              // the names of crash points have the calls that have led to them

@@ -13,34 +13,18 @@ import (
 type Plain struct {
 	// Linger is the virtual time for which the process stays after its last test, before TestMain goes on.
 	Linger time.Duration
-	// Timing is nil unless the trial is to show how the tests depend on the speed of the machine.
-	Timing *Timing
+	// Omit has the tests and subtests that do not run, although they are selected.
+	Omit []string
+	// TempDirs are empty at the start, and exist only in the simulation.
+	TempDirs []string
 	// HasTurnover says that Job.Epoch fits the Report.TurnoverAt of an earlier run.
 	HasTurnover bool
-}
-
-// Timing has a trial report its [Span]s, and makes the tests more patient.
-type Timing struct {
-	Places []string      // those of some waits, or Clock; may be empty
-	Slack  time.Duration // by which a wait there gets longer or shorter, and by which the clock of the tests lags at most
-}
-
-// Clock stands for all readings of the clock by the tests. With it, their clock stands still while a goroutine is paused.
-const Clock = "clock"
-
-// A Span is a wait of the tests, or a look at the clock, that a pause of some goroutine may have spoiled.
-type Span struct {
-	Place   string        // "kv_test.go:12"
-	IsClock bool          // it is a reading of the clock, and spans the time since the one before
-	Paused  time.Duration // for how much of it some goroutine was paused
-	End     time.Duration // of virtual time
 }
 
 // Observed is what the machine has seen of plain tests. A test is named as by testing.T.Name, and "" stands for none.
 type Observed struct {
 	Failures []Failure
 	Limits   []Limit
-	Spans    []Span // in the order of their ends; only with Timing
 	Inputs   *Inputs
 
 	EndedBy      string        // the test whose goroutine has crashed, exited with an error, or met the Problem
@@ -56,11 +40,13 @@ type Failure struct {
 	Callers []stack.Frame // the innermost first
 }
 
+// MaxRepeats is how many failures of a test are kept that have the same callers. A loop can have any number.
+const MaxRepeats = 100
+
 // A Limit is a thing that the model has denied to a test, or has faked.
 type Limit struct {
 	Test    string
 	Request string // a facts.Request
-	IsFaked bool   // the test has asked for it itself, so that even a pass is no evidence
 
 	IsAfterFailure bool // the test had failed already
 }

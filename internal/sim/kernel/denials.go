@@ -47,6 +47,13 @@ func (p *Process) noteMissing(dir *memfs.Inode, name string, errno syscall.Errno
 	}
 }
 
+// noteOpen follows each call that has opened a file by a name.
+func (p *Process) noteOpen(name string) {
+	if name == p.command.Executable || name == "/proc/self/exe" {
+		p.deny("the contents of its executable")
+	}
+}
+
 // lacks is for a feature that programs may do without. With the error 0, the call is ignored.
 func lacks(feature string, errno syscall.Errno) call {
 	return func(p *Process, _ Args) (int, syscall.Errno) {
@@ -73,4 +80,10 @@ func (t target) noteDial(to netstack.Addr) {
 	if _, has := slices.BinarySearch(k.listened, to.IP.Port()); k.DeniesServers && !has && t.socket.Protocol() == unix.IPPROTO_TCP {
 		t.process.deny("a server at " + to.IP.String())
 	}
+}
+
+// getppid names a process that does not exist.
+func getppid(p *Process, _ Args) (int, syscall.Errno) {
+	p.deny("the parent process")
+	return 1, 0
 }

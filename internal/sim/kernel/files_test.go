@@ -298,6 +298,66 @@ func TestInotifyAgainstLinux(t *testing.T) {
 	})
 }
 
+// The watches are on a file, on an empty directory, and on the directory that has both.
+func TestInotifyOnAttributesAgainstLinux(t *testing.T) {
+	const cwd = unix.AT_FDCWD
+	touch := func(s system, name string, access int64) {
+		s.must(unix.SYS_UTIMENSAT, cwd, name, &[2]unix.Timespec{{Nsec: access}, {Sec: 1}}, 0)
+	}
+	for name, change := range map[string]func(s system, dir string){
+		"both times":          func(s system, dir string) { touch(s, dir+"/f", 0) },
+		"only one time":       func(s system, dir string) { touch(s, dir+"/f", unix.UTIME_OMIT) },
+		"times of a folder":   func(s system, dir string) { touch(s, dir+"/d", 0) },
+		"the same mode":       func(s system, dir string) { s.must(unix.SYS_FCHMODAT, cwd, dir+"/f", 0o600) },
+		"the same owner":      func(s system, dir string) { s.must(unix.SYS_FCHOWNAT, cwd, dir+"/f", os.Getuid(), -1, 0) },
+		"a link":              func(s system, dir string) { s.must(unix.SYS_LINKAT, cwd, dir+"/f", cwd, dir+"/g", 0) },
+		"removing a file":     func(s system, dir string) { s.must(unix.SYS_UNLINKAT, cwd, dir+"/f", 0) },
+		"removing a folder":   func(s system, dir string) { s.must(unix.SYS_UNLINKAT, cwd, dir+"/d", unix.AT_REMOVEDIR) },
+		"renaming":            func(s system, dir string) { s.must(unix.SYS_RENAMEAT2, cwd, dir+"/f", cwd, dir+"/g", 0) },
+		"replacing":           func(s system, dir string) { s.must(unix.SYS_RENAMEAT2, cwd, dir+"/other", cwd, dir+"/f", 0) },
+		"removing while open": removeWhileOpen,
+	} {
+		run := func(s system, dir string, settle func()) (log string) {
+			s.must(unix.SYS_CLOSE, s.open(dir+"/f", unix.O_CREAT))
+			s.must(unix.SYS_CLOSE, s.open(dir+"/other", unix.O_CREAT))
+			s.must(unix.SYS_MKDIRAT, cwd, dir+"/d", 0o700)
+			fd := s.call(unix.SYS_INOTIFY_INIT1, unix.IN_NONBLOCK)
+			if fd == failure(unix.EMFILE) {
+				t.Skip("the user has no inotify instance left")
+			}
+			defer s.must(unix.SYS_CLOSE, fd)
+			for _, watched := range []string{dir + "/f", dir + "/d", dir} {
+				s.must(unix.SYS_INOTIFY_ADD_WATCH, fd, watched, unix.IN_ALL_EVENTS&^(unix.IN_ACCESS|unix.IN_OPEN|unix.IN_CLOSE))
+			}
+			change(s, dir)
+			settle()
+			b := make([]byte, 4096)
+			for b = b[:max(0, s.call(unix.SYS_READ, fd, b))]; len(b) > 0; b = b[unix.SizeofInotifyEvent+int(b[12]):] {
+				log += fmt.Sprintf("%s: watch %d, mask %x\n", name, b[0], b[4:8])
+			}
+			return log + fmt.Sprintln("removing the watch:", s.call(unix.SYS_INOTIFY_RM_WATCH, fd, 1))
+		}
+		k := newKernel(1)
+		sameLines(t, run(start(k.NewHost("a", false)).system, dataDir, func() { k.Queue.Sleep(time.Second) }), run(linux, t.TempDir(), func() {}))
+	}
+}
+
+// removeWhileOpen changes another file before the close, which shows when the events of the removal come.
+func removeWhileOpen(s system, dir string) {
+	fd := s.open(dir+"/f", unix.O_RDONLY)
+	s.must(unix.SYS_UNLINKAT, unix.AT_FDCWD, dir+"/f", 0)
+	s.must(unix.SYS_FCHMODAT, unix.AT_FDCWD, dir+"/other", 0o400)
+	s.must(unix.SYS_CLOSE, fd)
+}
+
+func TestLongPathsAgainstLinux(t *testing.T) {
+	for _, length := range []int{unix.PathMax - 1, unix.PathMax} {
+		name := strings.Repeat("/", length)
+		access := func(s system) result { return s.call(unix.SYS_FACCESSAT, unix.AT_FDCWD, name, 0) }
+		expect(t, fmt.Sprint("a path of ", length, " bytes"), access(newPair().a.system), access(linux))
+	}
+}
+
 func TestRealFilesAreOnlyRead(t *testing.T) {
 	dir := t.TempDir()
 	if strings.HasPrefix(dir, "/dev/") {

@@ -3,6 +3,7 @@
 package kernel
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math"
 	"syscall"
@@ -52,4 +53,9 @@ func uname(p *Process, a Args) (int, syscall.Errno) {
 	copy(u.Machine[:], machineName)
 	*at[unix.Utsname](a[0]) = u
 	return 0, 0
+}
+
+// privateAddress returns that of the caller's host, as a number.
+func privateAddress(p *Process, _ Args) (int, syscall.Errno) {
+	return int(binary.BigEndian.Uint32(p.Host.Net.Private().AsSlice())), 0
 }

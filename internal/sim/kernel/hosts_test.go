@@ -291,3 +291,19 @@ func TestNameServer(t *testing.T) {
 	}
 	expect(t, "denials", l.denied, "the name db.test")
 }
+
+func TestEachHostHasAPrivateAddress(t *testing.T) {
+	for _, kind := range []int{unix.SOCK_STREAM, unix.SOCK_DGRAM} {
+		l := newLab(kind)
+		private := func(n node) string { return n.process.Host.Net.Private().String() }
+		l.listen(l.a, "0.0.0.0", fixedPort)
+		l.listen(l.b, private(l.b), fixedPort)
+		expect(t, "a asks itself", l.ask(l.a, private(l.a), fixedPort), "a")
+		expect(t, "a asks b", l.ask(l.a, private(l.b), fixedPort), "b")
+		expect(t, "the test asks a", l.ask(l.test, private(l.a), fixedPort), "a")
+		expect(t, "a asks c", l.ask(l.a, private(l.c), fixedPort), "refused")
+		l.cut(l.a, l.b)
+		expect(t, "across a cut", l.ask(l.a, private(l.b), fixedPort), "silence")
+		expect(t, "the kind of address", l.a.process.Host.Net.Private().IsPrivate(), true)
+	}
+}

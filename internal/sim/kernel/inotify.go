@@ -71,11 +71,10 @@ func inotifyAddWatch(t target, a Args) (int, syscall.Errno) {
 
 func inotifyRemoveWatch(t target, a Args) (int, syscall.Errno) {
 	if in := t.inotify; in != nil {
-		for i, w := range in.watches {
+		for _, w := range in.watches {
 			if w.id == a[1].int() {
 				w.inode.Unwatch(w)
 				w.Notify(unix.IN_IGNORED, 0, "")
-				in.watches = slices.Delete(in.watches, i, i+1)
 				return 0, 0
 			}
 		}
@@ -85,7 +84,7 @@ func inotifyRemoveWatch(t target, a Args) (int, syscall.Errno) {
 
 // Notify implements memfs.Watcher. As in Linux, an event is merged with an equal one before it that has not been read.
 func (w *watch) Notify(mask, cookie uint32, name string) {
-	if mask&(w.mask|unix.IN_IGNORED) == 0 {
+	if mask&(w.mask|unix.IN_IGNORED)&^syscall.IN_ISDIR == 0 {
 		return
 	}
 	in, event := w.owner, make([]byte, unix.SizeofInotifyEvent+min(len(name), 1)*((len(name)+16)&^15))
@@ -93,6 +92,9 @@ func (w *watch) Notify(mask, cookie uint32, name string) {
 		binary.LittleEndian.PutUint32(event[4*i:], field)
 	}
 	copy(event[unix.SizeofInotifyEvent:], name)
+	if mask == unix.IN_IGNORED {
+		in.watches = slices.DeleteFunc(in.watches, func(other *watch) bool { return other == w })
+	}
 	if isUnread := in.pending.Pending() || in.socket.CanRead(); !isUnread || !bytes.Equal(event, in.last) {
 		in.last, in.pending = event, in.queue.At(in.queue.Now()+notifyDelay, func() { in.socket.Post(event) })
 	}

@@ -21,15 +21,12 @@ func eachChannel(t *testing.T, f func(t *testing.T, k *Kernel, c *channel)) {
 	}
 }
 
-func TestLatencyWithinAHost(t *testing.T) {
+func TestNoLatencyWithinAHost(t *testing.T) {
 	eachChannel(t, func(t *testing.T, k *Kernel, c *channel) {
 		began := k.Queue.Now()
 		c.write(c.fds[0], "x")
 		c.awaitInput(c.fds[1])
-		took := k.Queue.Now() - began
-		if (took > 0) != (c.family == unix.AF_INET) || took > 20*time.Microsecond {
-			t.Errorf("a byte took %v", took)
-		}
+		expect(t, "the time of a byte", k.Queue.Now()-began, 0)
 	})
 }
 

@@ -22,7 +22,7 @@ func (t target) send(b []byte, h *netstack.Header, flags int) (sent int, errno s
 	if flags&^supported != 0 {
 		return 0, Unsupported
 	}
-	if protocol != unix.IPPROTO_TCP && !t.isChannel { // those two have to wait for their buffers or their peers in the end
+	if hasLatency := protocol == unix.IPPROTO_TCP && !t.socket.IsLoopback() || t.isChannel; !hasLatency { // or it has to wait in the end
 		defer t.process.spin()
 	}
 	for {

@@ -22,17 +22,17 @@ type pair struct {
 	*Kernel
 	a, b           node
 	client, server result
+	listener       result
 	addr           []byte // of b's listener
 }
 
 func newPair() *pair {
 	k := newKernel(1)
 	p := &pair{Kernel: k, a: start(k.NewHost("a", false)), b: start(k.NewHost("b", false))}
-	var listener result
-	listener, p.addr = p.b.bound(unix.AF_INET, unix.SOCK_STREAM, "")
-	p.b.must(unix.SYS_LISTEN, listener)
+	p.listener, p.addr = p.b.bound(unix.AF_INET, unix.SOCK_STREAM, "")
+	p.b.must(unix.SYS_LISTEN, p.listener)
 	p.client = p.dial(p.a)
-	p.server = p.b.must(unix.SYS_ACCEPT4, listener, 0, 0, unix.SOCK_NONBLOCK)
+	p.server = p.b.must(unix.SYS_ACCEPT4, p.listener, 0, 0, unix.SOCK_NONBLOCK)
 	return p
 }
 

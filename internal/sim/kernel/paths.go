@@ -93,8 +93,10 @@ func (p *Process) open(dir *memfs.Inode, name string, flags int, mode uint32) (i
 		return 0, errno
 	}
 	if f.Inode.Is(unix.S_IFIFO) && flags&unix.O_PATH == 0 {
+		f.Close()
 		return p.openFIFO(f.Inode, flags)
 	}
+	p.noteOpen(name)
 	return p.install(&description{file: f}, flags), 0
 }
 
@@ -261,15 +263,25 @@ func chmod(p *Process, n *memfs.Inode, mode Arg) syscall.Errno {
 func chown(p *Process, n *memfs.Inode, _ Arg) syscall.Errno { return p.files.Chown(n) }
 
 func utimens(p *Process, n *memfs.Inode, times Arg) syscall.Errno {
-	errno := p.files.ChangeAttributes(n)
-	switch t := at[[2]unix.Timespec](times); {
-	case errno != 0:
-	case t == nil, t[1].Nsec == unix.UTIME_NOW:
-		n.Modified = p.kernel.FS.Now()
-	case t[1].Nsec != unix.UTIME_OMIT:
-		n.Modified = time.Duration(t[1].Nano() - p.kernel.Queue.Epoch.UnixNano())
+	if errno := p.files.ChangeAttributes(n); errno != 0 {
+		return errno
 	}
-	return errno
+	access, modified := unix.Timespec{Nsec: unix.UTIME_NOW}, unix.Timespec{Nsec: unix.UTIME_NOW}
+	if t := at[[2]unix.Timespec](times); t != nil {
+		access, modified = t[0], t[1]
+	}
+	setsAccess := access.Nsec != unix.UTIME_OMIT
+	if setsAccess && access != modified {
+		p.deny("the access time of a file")
+	}
+	switch modified.Nsec {
+	case unix.UTIME_OMIT:
+	case unix.UTIME_NOW:
+		n.SetModified(p.kernel.FS.Now(), setsAccess)
+	default:
+		n.SetModified(time.Duration(modified.Nano()-p.kernel.Queue.Epoch.UnixNano()), setsAccess)
+	}
+	return 0
 }
 
 func truncate(p *Process, n *memfs.Inode, size Arg) syscall.Errno {

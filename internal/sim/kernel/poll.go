@@ -135,5 +135,11 @@ func pollWait(t target, a Args) (int, syscall.Errno) {
 			return result, 0
 		}
 		t.process.kernel.Queue.Await(signal, t.deadline(mode))
+		if result, _ := pollReset(t, a); result == pollReady && t.isSocket() && t.mayProceed(mode) {
+			if late := t.socket.WakeTime(); late > 0 {
+				t.process.kernel.Queue.Sleep(late)
+				return pollReady, 0
+			}
+		}
 	}
 }

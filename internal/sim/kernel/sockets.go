@@ -204,6 +204,10 @@ func bind(t target, a Args) (int, syscall.Errno) {
 	if errno == unix.EADDRNOTAVAIL {
 		t.process.deny("the address " + addr.IP.String())
 	}
+	const firstUnprivileged = 1024 // by default; containers have 0
+	if port := addr.IP.Port(); port > 0 && port < firstUnprivileged && t.process.kernel.uid != 0 {
+		t.process.deny("the machine's rule for privileged ports")
+	}
 	return 0, errno
 }
 

@@ -23,17 +23,18 @@ func hasCall(trap uintptr) bool { return trap < uintptr(len(calls)) && calls[tra
 
 type call func(*Process, Args) (int, syscall.Errno)
 
-// The calls by which the edited package internal/poll replaces the runtime's poller.
+// The calls by which the edited standard library replaces the runtime's poller, and netlink.
 const (
 	trapPollOpen = 500 + iota
 	trapPollUnblock
 	trapPollReset
 	trapPollWait
 	trapPollSetDeadline
+	trapPrivateAddress
 )
 
 // A table has calls by their numbers.
-type table [trapPollSetDeadline + 1]call
+type table [trapPrivateAddress + 1]call
 
 var calls = merge(&commonCalls, &socketCalls, &legacyCalls)
 
@@ -70,6 +71,7 @@ var commonCalls = table{
 	trapPollReset:       onDescriptor(pollReset),
 	trapPollWait:        onDescriptor(pollWait),
 	trapPollSetDeadline: onDescriptor(pollSetDeadline),
+	trapPrivateAddress:  privateAddress,
 
 	// Events.
 	unix.SYS_PPOLL:           ppoll,
@@ -140,7 +142,7 @@ var commonCalls = table{
 	unix.SYS_GETTID:       getpid,
 	unix.SYS_GETPGID:      getpid,
 	unix.SYS_GETSID:       getpid,
-	unix.SYS_GETPPID:      returns(1),
+	unix.SYS_GETPPID:      getppid,
 	unix.SYS_GETUID:       getuid,
 	unix.SYS_GETEUID:      getuid,
 	unix.SYS_GETGID:       getgid,

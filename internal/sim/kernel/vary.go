@@ -44,6 +44,7 @@ func (k *Kernel) sizeBuffers(s *netstack.Socket) {
 	// These options are doubled: see socket(7).
 	s.SetOption(option(unix.SOL_SOCKET, unix.SO_SNDBUF), send/2)
 	s.SetOption(option(unix.SOL_SOCKET, unix.SO_RCVBUF), receive/2)
+	s.LetBufferGrow()
 }
 
 // isInterrupted draws whether a signal arrives just as a wait begins.

@@ -21,9 +21,10 @@ const (
 	eventVariable                 // the variable that the text names is looked up
 	eventEnvironment              // all variables are read
 	eventTestsEnd                 // the last test has ended; the answer is how long to linger
-	eventWait                     // a sleep, a timer or a deadline is set to n; the answer is added to it
-	eventClock                    // the clock is read; the answer is subtracted from it
+	eventWait                     // a sleep, a timer or a deadline is set to n
+	eventClock                    // the clock is read
 	eventOperation                // the one that the text names, on the object at the address n
+	eventSelected                 // the test that the text names is about to run; the answer 1 leaves it out
 )
 
 // watchEvents is called before the test's process starts.
@@ -33,8 +34,8 @@ func watchEvents() {
 		Kernel.DeniesServers, Kernel.Net.ScattersPorts = true, true
 		wanted |= 1<<eventFailure | 1<<eventVariable | 1<<eventEnvironment | 1<<eventTestsEnd
 	}
-	if isTimed() {
-		wanted |= 1<<eventWait | 1<<eventClock
+	if Job.Plain != nil && Job.Plain.Omit != nil {
+		wanted |= 1 << eventSelected
 	}
 	if wantsTurnover() {
 		wanted |= 1 << eventClock
@@ -45,8 +46,6 @@ func watchEvents() {
 	}
 	setObserver((*body).observe, wanted)
 }
-
-func isTimed() bool { return Job.Plain != nil && Job.Plain.Timing != nil }
 
 // observe runs on the goroutine that has the event. callers has its return addresses, the innermost first.
 func (b *body) observe(e event, text string, n time.Duration, callers []uintptr) (answer time.Duration) {
@@ -68,15 +67,11 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 		return Job.Plain.Linger
 	case eventWait:
 		withRecorder(func(r *recorder) { r.noteWait(b, n, callers) })
-		if isTimed() && !isInBubble() { // no pause moves the clock of a bubble
-			return noteWait(n, callers)
-		}
 	case eventClock:
-		if wantsTurnover() {
-			offerTurnover(callers)
-		}
-		if isTimed() {
-			return noteReading(callers)
+		offerTurnover(callers)
+	case eventSelected:
+		if slices.Contains(Job.Plain.Omit, text) {
+			return 1
 		}
 	case eventOperation:
 		withRecorder(func(r *recorder) { r.noteOperation(b, text, uint64(n), callers) })

@@ -89,6 +89,11 @@ func run() (r job.Report) {
 		Kernel.FS.Code = new(places).code
 	}
 	Kernel.FS.Install(job.TempDir, syscall.S_IFDIR|0o777, nil)
+	if Job.Plain != nil {
+		for _, dir := range Job.Plain.TempDirs {
+			Kernel.FS.Install(dir, syscall.S_IFDIR|0o777, nil)
+		}
+	}
 	Kernel.FS.Install(Job.Args[0], syscall.S_IFREG|0o755, Job.Sites[job.TestProgram])
 	testLog = Kernel.FS.Install(testLogName, syscall.S_IFREG|0o600, nil)
 	artifactsDir = Kernel.FS.Install(job.ArtifactsDir, syscall.S_IFDIR|0o700, nil)

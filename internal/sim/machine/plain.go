@@ -18,9 +18,6 @@ var (
 	readsEnvironment bool
 )
 
-// maxRepeats is how many failures of a test are kept that have the same callers. A loop can have any number.
-const maxRepeats = 8
-
 func noteVariable(name string) {
 	if i, has := slices.BinarySearch(variables, name); !has {
 		variables = slices.Insert(variables, i, name)
@@ -29,12 +26,12 @@ func noteVariable(name string) {
 
 func noteFailure(test string, callers []uintptr) {
 	frames, repeats := framesOf(callers), 0
-	for _, f := range plain.Failures {
+	for _, f := range slices.Backward(plain.Failures[max(len(plain.Failures)-4*job.MaxRepeats, 0):]) { // a table can have thousands of subtests
 		if f.Test == test && slices.Equal(f.Callers, frames) {
 			repeats++
 		}
 	}
-	if repeats == maxRepeats {
+	if repeats == job.MaxRepeats {
 		return
 	}
 	printed, _ := testLog.Usage()
@@ -57,11 +54,11 @@ func completePlain(r *job.Report) {
 		stopped.Output = testLog.Tail(job.MaxOutput)
 	}
 	run := plain
-	for i, d := range slices.Concat(faked, used, denials) {
+	for _, d := range slices.Concat(faked, used, denials) {
 		request := facts.Request(d.what, d.asker)
-		run.Limits = append(run.Limits, job.Limit{Test: d.test, Request: request, IsFaked: i < len(faked), IsAfterFailure: d.isAfterFailure})
+		run.Limits = append(run.Limits, job.Limit{Test: d.test, Request: request, IsAfterFailure: d.isAfterFailure})
 	}
-	run.Spans, run.Inputs = spans(), inputs()
+	run.Inputs = inputs()
 	r.Plain = &run
 }
 

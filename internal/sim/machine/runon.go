@@ -79,10 +79,11 @@ func turns() uint64 {
 // runOnAfterExit resumes the test's process, and returns what becomes of it.
 func runOnAfterExit() (e job.Epilogue) {
 	pause(bodyOf(Test).handle, false)
+	endedAt := now()
 	e.Stuck = runOn(settling(), Kernel.Processes()...)
 	if Job.Plain != nil {
 		e.Inputs = inputs()
-		if crashedAt > 0 {
+		if crashedAt > 0 && crashedAt <= endedAt+settlingTime { // the wait for a lock's holder may have run on for much longer
 			e.CrashedAfter = crashedAt - plain.TestsEndAt
 		}
 	}

@@ -133,9 +133,6 @@ func hide()
 //go:linkname show runtime.simShow
 func show()
 
-//go:linkname isInBubble runtime.simIsInBubble
-func isInBubble() bool
-
 //go:linkname bubbleTime runtime.simBubbleTime
 func bubbleTime() (elapsed time.Duration, ok bool)
 

@@ -28,14 +28,15 @@ func Vary(odds vary.Odds, sites []string) {
 	if chooser.ListsYields = Job.ListsYields; Job.Singles != nil {
 		chooser.TakeOnly(*Job.Singles)
 	}
-	mayStall := odds[vary.Stall] > 0
+	chooser.BoundsDelays = Job.Plain != nil && odds[vary.LongStall] == 0
+	mayStall, stallTime := odds.StallTime() > 0, odds.StallTime()
 	if odds[vary.Yield] > 0 || mayStall || Job.Singles != nil && len(*Job.Singles) > 0 {
 		setYields(func(b *body, o *yield.Offer) (int, time.Duration) {
 			if mayStall && currentTest() != "" { // the initialization of packages would use them up, where there is nobody to overtake
-				chooser.BeginStalls()
+				chooser.BeginStalls(stallTime)
 			}
 			turns, pause := chooser.Choose(o, &b.budget)
-			if notePause(pause); turns > 0 || pause > 0 {
+			if turns > 0 || pause > 0 {
 				withRecorder(func(r *recorder) { r.note(b, record.Event{Op: record.Yield, Length: pause}, ownCallers()) })
 			}
 			return turns, pause
@@ -58,7 +59,7 @@ func yielded() []vary.Yielded {
 func unused() (kinds []vary.Kind) {
 	for _, row := range Job.Vary.Rows() {
 		hasYielded := slices.ContainsFunc(yielded(), func(y vary.Yielded) bool {
-			return row.Kind == vary.Yield && y.Stall == 0 || row.Kind == vary.Stall && y.Stall > 0
+			return row.Kind == vary.Yield && y.Stall == 0 || row.IsStall() && y.Stall > 0
 		})
 		if !hasYielded && !hasTurnedOver(row.Kind) && !Kernel.Queue.HasVaried(row.Kind) {
 			kinds = append(kinds, row.Kind)

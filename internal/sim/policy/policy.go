@@ -1,7 +1,7 @@
-// Package policy decides what the trials of an ordinary test amount to, and when real Go has to be asked. It is pure. distkit
-// simulate asks it about tests without nodes, and a test binary about those with nodes, for which no failure has an excuse.
+// Package policy decides what the trials of a test without nodes, and its run on real Go, amount to. It is pure, and has every rule by
+// which distkit simulate gives a verdict.
 //
-// The verdict is never greener than that of go test, and red only for what a maintainer would fix.
+// The verdict is never greener than that of go test. It is redder only with evidence that the model is not to blame.
 package policy
 
 import "cmp"
@@ -12,90 +12,103 @@ type Outcome int
 // The outcomes, from the best to the worst.
 const (
 	Passes       Outcome = iota
-	NotSimulated         // a trial has met a limit of the model, so real Go decides
-	Warns
+	NotSimulated         // the trials are no evidence, so only real Go counts
+	Open                 // there is no verdict yet, since some trials or the run on real Go are missing
 	Fails
 )
 
-// A Kind is a way to fail.
-type Kind int
+// A Source says where a failure comes from.
+type Source int
 
-// The kinds.
+// The sources.
 const (
-	// Check is a call of t.Error or the like, an exit, or a hang that more time might end.
-	Check Kind = iota
-	// Crash is a panic, a fatal error of the runtime, or a deadlock.
-	Crash
-	// Afterwards is a crash after the test has returned or, if the user asks for that, a goroutine that it has left stuck. A run of
-	// the test on real Go would show neither.
-	Afterwards
-	// Race is a data race. One run on real Go may well miss it, and no limit of the model can cause one.
-	Race
-	// TooLong is a pass that takes more virtual time than go test allows.
-	TooLong
-	// OnReal is any failure on real Go that the test's predecessors do not explain.
-	OnReal
+	// Trial is any failure in a trial that is no Proof.
+	Trial Source = iota
+	// Proof is one that no gap of the model explains, and that go test may well miss: a data race, a cycle of locks, or whatever
+	// happens after the test has returned.
+	Proof
+	// RealGo is any failure under go test.
+	RealGo
 )
 
-// A Need is a circumstance without which a failure does not occur, and in which few tests are meant to pass.
-type Need int
+// Known says how far the user has accepted a failure.
+type Known int
 
-// The needs.
+// The degrees.
 const (
-	NoNeed      Need = iota
-	SlowMachine      // a sleep, a timeout or a stopwatch of the tests has to span a pause
-	SplitWrite       // a read has to end within a small write from the same host
+	New Known = iota
+	KnownAsFlake
+	KnownAlways
 )
 
-// A Failure is what is known about one failure of a test.
+// A Failure is the evidence on one failure of a test.
 type Failure struct {
-	Kind  Kind
-	Needs Need
-	// IsConstant says that no seed has let the test get past it, in a trial that has lacked the same things and the same tests.
-	IsConstant bool
-	// PassesWithOthers says that the test has passed in a trial with the other tests of its package.
+	Source Source
+	Known  Known
+
+	FailedTrials int  // of its test, at any line
+	IsUnvaried   bool // no other seed could have changed those
+	InCalm       bool // it has occurred in a calm trial
+
+	// HasPassed says that the test has passed in a trial of the same tests, apart from other failures that are known.
+	HasPassed  bool
+	CalmPasses int
+	// Denial names something that the model has denied to the test whenever it has failed so, and never when it has passed.
+	Denial string
+	// PassesWithOthers says that the test, which has failed alone, has passed in a trial with the other tests of its package.
 	PassesWithOthers bool
-	// IsKnown says that the user has accepted it for now.
-	IsKnown bool
 }
+
+const (
+	// SteadyTrials is how many trials a test has to fail, and pass none, before it counts as always failing.
+	SteadyTrials = 5
+	// calmEvidence is how many calm trials have to pass to show that a variation has led to a denial, and not a random choice.
+	calmEvidence = 6
+)
+
+// IsFlake reports whether some trials have the failure and others do not, for a reason other than a limit.
+func (f Failure) IsFlake() bool {
+	return f.HasPassed && (f.Denial == "" || !f.InCalm && f.CalmPasses >= calmEvidence)
+}
+
+// IsSteady reports whether enough trials have failed, and none has passed.
+func (f Failure) IsSteady() bool {
+	return !f.HasPassed && (f.FailedTrials >= SteadyTrials || f.IsUnvaried)
+}
+
+// FailsAnyway reports whether the failure fails its test, whatever further trials and real Go may show.
+func (f Failure) FailsAnyway() bool { return f.Known == New && (f.Source != Trial || f.IsFlake()) }
+
+// WantsSeeds reports whether further trials could change its outcome.
+func (f Failure) WantsSeeds() bool { return f.Known != KnownAlways && !f.FailsAnyway() && !f.IsFlake() }
 
 // Real is what real Go has made of a test.
 type Real int
 
-// The results on real Go.
+// The results on real Go. A failure counts even if it is known, but not if TestMain has let the package pass.
 const (
 	NotRun Real = iota
 	Passed
 	Skipped
 	Failed
-	NeedsOthers // it has failed alone, passed after its predecessors, and failed alone again
-	Forgiven    // it has failed, but TestMain has let the package pass
 )
 
 // Evidence is all that is known about a test or a subtest.
 type Evidence struct {
-	// HasDirective says that the test has nodes. It stands for a distributed system, which has to work on any machine and network.
-	HasDirective bool
-	// IsReplay says that the user has asked for one seed, which means nothing on real Go.
-	IsReplay bool
-	// WantsAnyOrder says that the user looks for tests that depend on others, by -shuffle=on.
-	WantsAnyOrder bool
-
-	// Limit names what has ended a trial, or has been faked for the test. Then not even a pass is evidence.
-	Limit string
-	// Denial names what the model has denied to the test. That explains only a skip, or a failure with every seed.
-	Denial string
-	// LacksPredecessor says that the trials have left out an earlier test or subtest, which may set something up for this one. On
-	// real Go the two run together.
-	LacksPredecessor bool
-	// MayNeedOthers says that some earlier test of the package could not run with this one in a trial. Real Go first runs it alone.
-	MayNeedOthers bool
-	// Skips says that the test has skipped itself in all trials, and MaySkipForLack that it had first looked at something that may
-	// differ on a real machine.
-	Skips, MaySkipForLack bool
+	Limit  string // what has ended one of its trials
+	Skips  bool   // it has skipped itself in all trials
+	Denial string // what the model had denied to it before that
 
 	Failures []Failure
 	Real     Real
+}
+
+// Rules are what the command line changes.
+type Rules struct {
+	RunsReal      bool // go test runs all tests
+	IsReplay      bool // the user has asked for one seed, which means nothing on real Go
+	HasDate       bool // likewise for a date
+	WantsAnyOrder bool // the user looks for tests that depend on others, by -shuffle=on
 }
 
 // A Decision is what follows from some Evidence.
@@ -103,83 +116,84 @@ type Decision struct {
 	Outcome  Outcome
 	Failures []Outcome // of each failure; a known one Passes
 
-	// AwaitsReal says that the outcome may get worse, or a failure better, once the test has run on real Go. Without that run, only
-	// Fails is a verdict.
-	AwaitsReal bool
 	// Cause says why the test does not count as simulated; "" if it does. It is the same for all tests that have it.
 	Cause string
-	// Note says what is odd about a pass; "" if nothing is.
-	Note string
+	// DependsOnOthers says that the test passes, but not alone.
+	DependsOnOthers bool
 }
 
-// The notes.
-const (
-	DependsOnOthers = "it fails when it runs without the package's other tests"
-	IsForgiven      = "it fails on real Go too, but its TestMain lets the package pass"
-)
-
 // Decide applies the policy.
-func Decide(e Evidence) Decision {
-	d := Decision{Cause: e.Limit}
-	if e.Skips && !e.IsReplay && !e.HasDirective {
-		if e.Denial != "" {
-			d.Cause = cmp.Or(d.Cause, "it skips after the simulation has denied it "+e.Denial)
-		} else if e.MaySkipForLack {
-			d.Cause = cmp.Or(d.Cause, "it skips itself in a simulation")
-		}
-	}
+func (r Rules) Decide(e Evidence) Decision {
+	d := Decision{Cause: r.limit(e)}
 	for _, f := range e.Failures {
-		outcome, asksReal := e.judge(f)
-		if outcome == NotSimulated && e.Denial != "" {
-			d.Cause = cmp.Or(d.Cause, "it fails whenever the simulation denies it "+e.Denial)
-		} else if outcome == NotSimulated {
-			d.Cause = cmp.Or(d.Cause, "it fails with every seed, and may need an earlier test that is not simulated")
+		outcome := r.judge(e, f)
+		if outcome == NotSimulated {
+			d.Cause = cmp.Or(d.Cause, causeOf(f))
 		}
-		if outcome == Passes && f.PassesWithOthers && !f.IsKnown {
-			d.Note = DependsOnOthers
-		}
+		d.DependsOnOthers = d.DependsOnOthers || outcome == Passes && f.Known == New
 		d.Failures, d.Outcome = append(d.Failures, outcome), max(d.Outcome, outcome)
-		d.AwaitsReal = d.AwaitsReal || asksReal
 	}
-	switch e.Real {
-	case NotRun:
-		d.AwaitsReal = d.AwaitsReal || d.Cause != ""
-	case Skipped: // so the simulation has missed nothing
+	switch {
+	case d.Cause == "":
+	case e.Real == Skipped: // so the trials have missed nothing
 		d.Cause = ""
-	case NeedsOthers:
-		d.Note = DependsOnOthers
-	case Forgiven:
-		d.Note = IsForgiven
-	}
-	if d.Cause != "" {
+	case e.Real == NotRun && r.RunsReal:
+		d.Outcome = max(d.Outcome, Open)
+	default:
 		d.Outcome = max(d.Outcome, NotSimulated)
 	}
 	return d
 }
 
-// judge returns the outcome of one failure, and whether real Go has yet to be asked about it.
-func (e Evidence) judge(f Failure) (_ Outcome, asksReal bool) {
+// limit returns what keeps the trials of a test from counting even if none has failed, or "".
+func (r Rules) limit(e Evidence) string {
 	switch {
-	case f.IsKnown:
-		return Passes, false
-	case e.HasDirective, f.Kind == OnReal, f.Kind == Race:
-		return Fails, false
-	case f.Kind == TooLong, f.Kind == Check && f.Needs != NoNeed:
-		return Warns, false
-	case !f.IsConstant, f.Kind == Afterwards, e.WantsAnyOrder && (f.PassesWithOthers || e.Real == NeedsOthers):
-		return Fails, false
-	case f.PassesWithOthers:
-		return Passes, false
-	case e.IsReplay, f.Kind == Crash && e.Real == Failed:
-		return Fails, false
-	case e.Limit != "" || e.Denial != "" || e.LacksPredecessor:
-		return NotSimulated, false
-	case e.Real == NeedsOthers, e.Real == Forgiven:
-		return Passes, false
-	case f.Kind == Crash && e.MayNeedOthers && e.Real == NotRun:
-		return Passes, true
-	case f.Kind == Crash, e.Real == Failed:
-		return Fails, false
+	case e.Limit != "" || !e.Skips || r.IsReplay:
+		return e.Limit
+	case e.Denial != "":
+		return "it skips after the simulation has denied it " + e.Denial
+	case e.Real != NotRun:
+		return "it skips itself in a simulation"
 	}
-	return Warns, e.Real == NotRun
+	return ""
+}
+
+func causeOf(f Failure) string {
+	if f.Denial != "" {
+		return "it fails whenever the simulation denies it " + f.Denial
+	}
+	return "it fails in every trial, but not on real Go"
+}
+
+// judge returns the outcome of one failure.
+func (r Rules) judge(e Evidence, f Failure) Outcome {
+	switch {
+	case f.Known == KnownAlways, f.Known == KnownAsFlake && (f.Source == RealGo || f.HasPassed || r.IsReplay):
+		return Passes
+	case f.FailsAnyway():
+		return Fails
+	case f.PassesWithOthers && !r.WantsAnyOrder && f.Source == Trial:
+		return Passes
+	case f.PassesWithOthers, r.IsReplay:
+		return Fails
+	case f.HasPassed: // unless it is denied something
+		return NotSimulated
+	}
+	return r.judgeSteady(e, f)
+}
+
+// judgeSteady returns the outcome of a failure of a test that has passed no trial. Only real Go can tell a bug from a gap of the model.
+func (r Rules) judgeSteady(e Evidence, f Failure) Outcome {
+	hasLimit := f.Denial != "" || e.Limit != ""
+	switch {
+	case e.Real == Failed && !hasLimit:
+		return Fails
+	case !f.IsSteady() && e.Limit == "":
+		return Open
+	case f.Source == Proof, r.HasDate && !hasLimit:
+		return Fails
+	case e.Real == NotRun:
+		return Open
+	}
+	return NotSimulated
 }

@@ -7,74 +7,83 @@ import (
 
 func TestDecide(t *testing.T) {
 	var (
-		flake    = Failure{}
-		constant = Failure{IsConstant: true}
-		crash    = Failure{Kind: Crash, IsConstant: true}
-		slow     = Failure{Needs: SlowMachine}
-		onReal   = Failure{Kind: OnReal}
+		usual    = Rules{RunsReal: true}
+		noReal   = Rules{}
+		replay   = Rules{IsReplay: true}
+		dated    = Rules{RunsReal: true, HasDate: true}
+		shuffled = Rules{RunsReal: true, WantsAnyOrder: true}
+
+		flake     = Failure{HasPassed: true, FailedTrials: 1}
+		steady    = Failure{FailedTrials: SteadyTrials}
+		early     = Failure{FailedTrials: SteadyTrials - 1}
+		unvaried  = Failure{FailedTrials: 1, IsUnvaried: true}
+		denied    = Failure{FailedTrials: SteadyTrials, Denial: "netlink"}
+		dependent = Failure{FailedTrials: SteadyTrials, PassesWithOthers: true}
+		race      = Failure{Source: Proof, FailedTrials: 1}
+		onReal    = Failure{Source: RealGo}
 	)
-	of := func(failures ...Failure) []Failure { return failures }
-	const awaitsReal = "awaits real Go"
+	known := func(degree Known, f Failure) Failure {
+		f.Known = degree
+		return f
+	}
+	of := func(real Real, failures ...Failure) Evidence { return Evidence{Real: real, Failures: failures} }
+	const note = "depends on others"
 	for name, test := range map[string]struct {
+		Rules
 		Evidence
 		want Outcome
-		says string // in the cause or the note, or awaitsReal; "" for none of those
+		says string // in the cause, or note; "" for neither
 	}{
-		"a pass":                   {Evidence{}, Passes, ""},
-		"a pass despite a denial":  {Evidence{Denial: "netlink"}, Passes, ""},
-		"a limit":                  {Evidence{Limit: "exec"}, NotSimulated, awaitsReal},
-		"a limit, and a real pass": {Evidence{Limit: "exec", Real: Passed}, NotSimulated, "exec"},
-		"a limit, and a real skip": {Evidence{Limit: "exec", Real: Skipped}, Passes, ""},
-		"a failure on real Go":     {Evidence{Limit: "exec", Real: Failed, Failures: of(onReal)}, Fails, "exec"},
+		"a pass":                       {usual, of(Passed), Passes, ""},
+		"a failure only on real Go":    {usual, of(Failed, onReal), Fails, ""},
+		"a limit, before real Go":      {usual, Evidence{Limit: "exec"}, Open, "exec"},
+		"a limit, without real Go":     {noReal, Evidence{Limit: "exec"}, NotSimulated, "exec"},
+		"a limit, and a real pass":     {usual, Evidence{Limit: "exec", Real: Passed}, NotSimulated, "exec"},
+		"a limit, and a real skip":     {usual, Evidence{Limit: "exec", Real: Skipped}, Passes, ""},
+		"a limit, and a real failure":  {usual, Evidence{Limit: "exec", Real: Failed, Failures: []Failure{onReal}}, Fails, "exec"},
+		"a flake before a limit":       {usual, Evidence{Limit: "exec", Real: Passed, Failures: []Failure{flake}}, Fails, "exec"},
+		"every seed, and then a limit": {usual, Evidence{Limit: "exec", Real: Passed, Failures: []Failure{early}}, NotSimulated, "exec"},
 
-		"a flake":                     {Evidence{Failures: of(flake)}, Fails, ""},
-		"a flake after a denial":      {Evidence{Denial: "netlink", Failures: of(flake)}, Fails, ""},
-		"a flake before a limit":      {Evidence{Limit: "exec", Real: Passed, Failures: of(flake)}, Fails, "exec"},
-		"a flake that real Go lacks":  {Evidence{Real: Passed, Failures: of(flake)}, Fails, ""},
-		"a flake among other tests":   {Evidence{Failures: of(Failure{PassesWithOthers: true})}, Fails, ""},
-		"a slow machine":              {Evidence{Failures: of(slow)}, Warns, ""},
-		"a split write":               {Evidence{Failures: of(Failure{Needs: SplitWrite})}, Warns, ""},
-		"a crash on a slow machine":   {Evidence{Failures: of(Failure{Kind: Crash, Needs: SlowMachine})}, Fails, ""},
-		"a flake beside a warning":    {Evidence{Failures: of(slow, flake)}, Fails, ""},
-		"longer than go test allows":  {Evidence{Failures: of(Failure{Kind: TooLong})}, Warns, ""},
-		"a known flake":               {Evidence{Failures: of(Failure{IsKnown: true})}, Passes, ""},
-		"a flake beside a known one":  {Evidence{Failures: of(Failure{IsKnown: true}, flake)}, Fails, ""},
-		"a known failure, every seed": {Evidence{Failures: of(Failure{IsKnown: true, IsConstant: true})}, Passes, ""},
+		"a flake":                          {usual, of(Passed, flake), Fails, ""},
+		"a flake, before real Go":          {usual, of(NotRun, flake), Fails, ""},
+		"it passes unless it is denied":    {usual, of(Passed, Failure{HasPassed: true, InCalm: true, CalmPasses: 9, Denial: "netlink"}), NotSimulated, "denies it netlink"},
+		"only its race leads to a denial":  {usual, of(Passed, Failure{HasPassed: true, CalmPasses: calmEvidence, Denial: "netlink"}), Fails, ""},
+		"a data race":                      {usual, of(Passed, race), Fails, ""},
+		"a data race, whatever else holds": {usual, of(Passed, Failure{Source: Proof, Denial: "netlink", PassesWithOthers: true}), Fails, ""},
 
-		"every seed":                     {Evidence{Failures: of(constant)}, Warns, awaitsReal},
-		"every seed, but not real Go":    {Evidence{Real: Passed, Failures: of(constant)}, Warns, ""},
-		"every seed, and real Go":        {Evidence{Real: Failed, Failures: of(constant)}, Fails, ""},
-		"every seed, in a replay":        {Evidence{IsReplay: true, Denial: "netlink", Failures: of(constant)}, Fails, ""},
-		"every seed, after a denial":     {Evidence{Denial: "netlink", Real: Passed, Failures: of(constant)}, NotSimulated, "denies it netlink"},
-		"every seed, without a sibling":  {Evidence{LacksPredecessor: true, Real: Passed, Failures: of(constant)}, NotSimulated, "earlier test"},
-		"every seed, and TestMain's way": {Evidence{Real: Forgiven, Failures: of(constant)}, Passes, IsForgiven},
+		"every seed, before real Go":    {usual, of(NotRun, steady), Open, ""},
+		"every seed, without real Go":   {noReal, of(NotRun, steady), Open, ""},
+		"every seed, but not real Go":   {usual, of(Passed, steady), NotSimulated, "every trial"},
+		"its only seed":                 {usual, of(Passed, unvaried), NotSimulated, "every trial"},
+		"too few seeds":                 {usual, of(Passed, early), Open, ""},
+		"every seed, and real Go":       {usual, of(Failed, steady), Fails, ""},
+		"every seed, after a denial":    {usual, of(Passed, denied), NotSimulated, "denies it netlink"},
+		"every seed, in a replay":       {replay, of(NotRun, denied), Fails, ""},
+		"every seed, at a date":         {dated, of(Passed, steady), Fails, ""},
+		"a denial, at a date":           {dated, of(Passed, denied), NotSimulated, "netlink"},
+		"it needs the others":           {usual, of(Passed, dependent), Passes, note},
+		"the same, at a date":           {dated, of(Passed, dependent), Passes, note},
+		"the same, when it is shuffled": {shuffled, of(Passed, dependent), Fails, ""},
 
-		"a data race, whatever else holds": {Evidence{Denial: "netlink", Real: Passed, Failures: of(Failure{Kind: Race, IsConstant: true, PassesWithOthers: true})}, Fails, ""},
+		"a known flake":                 {usual, of(Passed, known(KnownAsFlake, flake)), Passes, ""},
+		"the same, on real Go":          {usual, of(Failed, known(KnownAsFlake, flake), known(KnownAsFlake, onReal)), Passes, ""},
+		"the same, in a replay":         {replay, of(NotRun, known(KnownAsFlake, early)), Passes, ""},
+		"it has become steady":          {usual, of(Failed, known(KnownAsFlake, steady), known(KnownAsFlake, onReal)), Fails, ""},
+		"a race has become steady":      {usual, of(Passed, known(KnownAsFlake, Failure{Source: Proof, FailedTrials: SteadyTrials})), Fails, ""},
+		"a known steady failure":        {usual, of(Failed, known(KnownAlways, steady)), Passes, ""},
+		"a flake beside a known one":    {usual, of(Passed, known(KnownAsFlake, flake), flake), Fails, ""},
+		"a real one beside a known one": {usual, of(Failed, known(KnownAlways, steady), onReal), Fails, ""},
 
-		"a constant crash":               {Evidence{Failures: of(crash)}, Fails, ""},
-		"a crash after a denial":         {Evidence{Denial: "netlink", Failures: of(crash)}, NotSimulated, awaitsReal},
-		"the same, and on real Go":       {Evidence{Denial: "netlink", Real: Failed, Failures: of(crash)}, Fails, ""},
-		"a late crash after a denial":    {Evidence{Denial: "netlink", Failures: of(Failure{Kind: Afterwards, IsConstant: true})}, Fails, ""},
-		"it needs simulated others":      {Evidence{Failures: of(Failure{Kind: Crash, IsConstant: true, PassesWithOthers: true})}, Passes, DependsOnOthers},
-		"a crash without the others":     {Evidence{MayNeedOthers: true, Failures: of(crash)}, Passes, awaitsReal},
-		"the same, which needs them":     {Evidence{MayNeedOthers: true, Real: NeedsOthers, Failures: of(crash)}, Passes, DependsOnOthers},
-		"the same, which does not":       {Evidence{MayNeedOthers: true, Real: Passed, Failures: of(crash)}, Fails, ""},
-		"it needs real others":           {Evidence{Real: NeedsOthers, Failures: of(constant)}, Passes, DependsOnOthers},
-		"it needs others, when shuffled": {Evidence{WantsAnyOrder: true, Failures: of(Failure{IsConstant: true, PassesWithOthers: true})}, Fails, ""},
-
-		"a plain skip":          {Evidence{Skips: true}, Passes, ""},
-		"a skip after a look":   {Evidence{Skips: true, MaySkipForLack: true}, NotSimulated, awaitsReal},
-		"a skip after a denial": {Evidence{Skips: true, Denial: "netlink", Real: Passed}, NotSimulated, "denied it netlink"},
-		"a skip in a replay":    {Evidence{Skips: true, Denial: "netlink", IsReplay: true}, Passes, ""},
-
-		"nodes, and a slow machine": {Evidence{HasDirective: true, Failures: of(slow)}, Fails, ""},
-		"nodes, and every seed":     {Evidence{HasDirective: true, Denial: "netlink", Failures: of(constant)}, Fails, ""},
-		"nodes, and a limit":        {Evidence{HasDirective: true, Limit: "exec"}, NotSimulated, awaitsReal},
+		"a skip anywhere":       {usual, Evidence{Skips: true, Real: Skipped}, Passes, ""},
+		"a skip only in trials": {usual, Evidence{Skips: true, Real: Passed}, NotSimulated, "skips itself"},
+		"a skip, unchecked":     {noReal, Evidence{Skips: true}, Passes, ""},
+		"a skip after a denial": {noReal, Evidence{Skips: true, Denial: "netlink"}, NotSimulated, "denied it netlink"},
+		"a skip in a replay":    {replay, Evidence{Skips: true, Denial: "netlink"}, Passes, ""},
 	} {
-		d := Decide(test.Evidence)
-		says := d.Cause + d.Note
-		if d.AwaitsReal {
-			says = awaitsReal
+		d := test.Decide(test.Evidence)
+		says := d.Cause
+		if d.DependsOnOthers {
+			says += note
 		}
 		if d.Outcome != test.want || !strings.Contains(says, test.says) || (says == "") != (test.says == "") {
 			t.Errorf("%s: got %+v, want the outcome %d and %q", name, d, test.want, test.says)
@@ -82,26 +91,21 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// Whatever else is known, a failure that some seed has got past is reported, and no further failure makes a verdict better.
-func TestNoFlakeIsDropped(t *testing.T) {
+// Whatever else holds, a new failure on real Go fails, and so does a flake. No further failure makes an outcome better.
+func TestNothingIsForgiven(t *testing.T) {
 	for bits := range 1 << 8 {
 		is := func(bit int) bool { return bits>>bit&1 == 1 }
-		for real := NotRun; real <= Forgiven; real++ {
-			e := Evidence{HasDirective: is(0), IsReplay: is(1), WantsAnyOrder: is(2), LacksPredecessor: is(3), Skips: is(4), Real: real}
+		rules := Rules{RunsReal: is(0), IsReplay: is(1), HasDate: is(2), WantsAnyOrder: is(3)}
+		for real := NotRun; real <= Failed; real++ {
+			e := Evidence{Skips: is(4), Real: real}
 			if is(5) {
 				e.Limit = "exec"
 			}
-			if is(6) {
-				e.Denial = "netlink"
-			}
-			for kind := Check; kind <= OnReal; kind++ {
-				for need := NoNeed; need <= SplitWrite; need++ {
-					before := Decide(e).Outcome
-					e.Failures = append(e.Failures, Failure{Kind: kind, Needs: need, PassesWithOthers: is(7)})
-					d := Decide(e)
-					if d.Failures[len(d.Failures)-1] < Warns || d.Outcome < before {
-						t.Fatalf("%+v: got %+v", e, d)
-					}
+			for source := Trial; source <= RealGo; source++ {
+				before := rules.Decide(e).Outcome
+				e.Failures = append(e.Failures, Failure{Source: source, HasPassed: source == Trial || is(6), PassesWithOthers: is(7)})
+				if d := rules.Decide(e); d.Failures[len(d.Failures)-1] != Fails || d.Outcome < before {
+					t.Fatalf("%+v, %+v: got %+v", rules, e, d)
 				}
 			}
 		}

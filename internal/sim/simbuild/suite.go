@@ -1,7 +1,6 @@
 package simbuild
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"sync"
 
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
@@ -34,14 +32,11 @@ type Suite struct {
 	Debug     bool              // see Simulation
 	Dir       string            // where the executables are written
 
-	Check bool   // find the packages that go test refuses to build, and set their Rejection
-	Vet   string // the value of go test's -vet, for Check
-
 	// Supports returns an error for a system or a version of Go that cannot be simulated.
 	Supports func(goos, goarch, goVersion string) error
 
 	// IsCached is called once for each package, in their order, when they have been listed. A package for which it returns true is
-	// neither built nor checked. It may be nil.
+	// not built. It may be nil.
 	IsCached func(*SuitePackage) bool
 }
 
@@ -53,13 +48,9 @@ type SuitePackage struct {
 	UsesDist  bool     // its tests import dist, so they are built with the simulator of that module
 	GoVersion string   // that builds it
 
-	// Key is a hash of all that decides Executable and Rejection. It is "" if that cannot be known without building, or if a source
+	// Key is a hash of all that decides Executable. It is "" if that cannot be known without building, or if a source
 	// has changed during the build.
 	Key string
-
-	// Rejection is what the real go command prints if go test fails with "[build failed]" or "[setup failed]", without that last
-	// line. The package may have an Executable nevertheless.
-	Rejection string
 
 	Executable string // "" if it was not built
 	Err        error  // why it was not, although it has tests and is not cached: a NotSimulable, or as for [Build]
@@ -107,7 +98,7 @@ func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) ([]*SuitePa
 	}
 	s.setKeys(packages)
 	stale := filter(packages, func(p *SuitePackage) bool { return s.IsCached == nil || !s.IsCached(p) })
-	if err := s.build(ctx, stale); err != nil {
+	if err := s.compile(ctx, filter(stale, func(p *SuitePackage) bool { return p.HasTests && p.Err == nil })); err != nil {
 		return nil, err
 	}
 	s.clearOutdatedKeys(stale)
@@ -116,24 +107,6 @@ func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) ([]*SuitePa
 
 func filter(packages []*SuitePackage, keep func(*SuitePackage) bool) []*SuitePackage {
 	return slices.DeleteFunc(slices.Clone(packages), func(p *SuitePackage) bool { return !keep(p) })
-}
-
-// build compiles some packages for simulation, and checks them at the same time.
-func (s *suiteBuild) build(ctx context.Context, packages []*SuitePackage) error {
-	simulable := filter(packages, func(p *SuitePackage) bool { return p.HasTests && p.Err == nil })
-	if !s.Check {
-		return s.compile(ctx, simulable)
-	}
-	var checkErr error
-	var wg sync.WaitGroup
-	wg.Go(func() { checkErr = s.checkUnlinked(ctx, packages) })
-	err := s.compile(ctx, simulable)
-	wg.Wait()
-	if err := cmp.Or(checkErr, err); err != nil {
-		return err
-	}
-	// The go command caches the vetting of a dependency as a pass. So vetting only some packages could erase the findings in others.
-	return s.check(ctx, filter(packages, s.mayNotLink), "-vet=off")
 }
 
 // forSimulation returns a copy of the user's build that may add imports.

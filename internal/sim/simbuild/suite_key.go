@@ -54,7 +54,7 @@ func (s *suiteBuild) commonKey() string {
 	}
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %q %q\n", s.env.Text, flags, b.Options.Flags.Env, b.FlagState())
-	fmt.Fprintf(h, "%q %q %q %t %t\n", s.Machine, s.Import, s.Vet, s.Check, s.Debug)
+	fmt.Fprintf(h, "%q %q %t\n", s.Machine, s.Import, s.Debug)
 	fmt.Fprintln(h, gobuild.ModuleKey(s.Tool), gobuild.ModuleKey(s.Simulator), gobuild.InstrumentKey())
 	for _, name := range toolVariables {
 		fmt.Fprintf(h, "%q\n", b.Options.Getenv(name))
@@ -98,7 +98,7 @@ type packageSources struct {
 	isComplete bool // sum stands for all that the package is compiled from, apart from its imports
 
 	// The simulated build has other tags than the real one.
-	mayGainFiles, mayGainTests, mayLoseFiles bool
+	mayGainFiles, mayGainTests bool
 }
 
 // A sourceFile is what a sourceReader knows about a file.
@@ -121,7 +121,7 @@ func (r *sourceReader) read(p *gobuild.Package) *packageSources {
 		return known
 	}
 	// The go command may leave out files of a package with an error, and the error may depend on anything.
-	s := &packageSources{isComplete: p.Error == nil, mayLoseFiles: len(p.CgoFiles) > 0}
+	s := &packageSources{isComplete: p.Error == nil}
 	r.packages[p] = s
 	h := sha256.New()
 	fmt.Fprintf(h, "%q %q %q\n", p.ImportPath, p.Dir, p.Imports)
@@ -136,11 +136,10 @@ func (r *sourceReader) read(p *gobuild.Package) *packageSources {
 		return f.dependsOnTags
 	}
 	for _, name := range p.SourceFiles() {
-		switch {
-		case isImmutable, name == gobuild.ImportsFile && gobuild.Existing(p.Dir, name) == "":
+		if isImmutable || name == gobuild.ImportsFile && gobuild.Existing(p.Dir, name) == "" {
 			fmt.Fprintf(h, "%q\n", name)
-		case add(name):
-			s.mayLoseFiles = true
+		} else {
+			add(name)
 		}
 	}
 	for _, name := range slices.Concat(p.IgnoredGoFiles, p.IgnoredOtherFiles) { // vet checks those too
@@ -169,11 +168,6 @@ func (r *sourceReader) read(p *gobuild.Package) *packageSources {
 func (r *sourceReader) mayGain(p *SuitePackage) bool {
 	gains := func(pkg *gobuild.Package) bool { return !pkg.IsDist() && r.read(pkg).mayGainFiles }
 	return r.read(p.root).mayGainTests || slices.ContainsFunc(p.real, gains)
-}
-
-// mayLose reports whether the real build of a package may compile a file that the simulated one does not, other than dist's own.
-func (r *sourceReader) mayLose(p *SuitePackage) bool {
-	return slices.ContainsFunc(p.real, func(pkg *gobuild.Package) bool { return !pkg.IsDist() && r.read(pkg).mayLoseFiles })
 }
 
 func (r *sourceReader) file(name string) sourceFile {

@@ -56,10 +56,11 @@ func (r *run) goOutput(ctx context.Context, input string, args ...string) (strin
 }
 
 // run is a realRunner.
-func (b *realBinary) run(ctx context.Context, names []string) (*transcript.Package, error) {
+func (b *realBinary) run(ctx context.Context, tests []string) (*transcript.Package, error) {
 	r := b.of
+	run, skip := r.selection(goTestCommand{run: tests, skip: b.pkg.crashers})
 	launch := r.launch(b.pkg, []string{
-		transcript.Flag, "-test." + r.runFlag(names)[1:], "-test.skip=" + r.Selection.Skip,
+		transcript.Flag, "-test.run=" + run, "-test.skip=" + skip,
 		"-test.shuffle=" + cmp.Or(r.realShuffle, "off"), fmt.Sprint("-test.timeout=", r.Timeout),
 	})
 	limited := ctx
@@ -71,10 +72,7 @@ func (b *realBinary) run(ctx context.Context, names []string) (*transcript.Packa
 	var output strings.Builder
 	cmd := exec.CommandContext(limited, b.path, launch.Args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = launch.Dir, &output, &output, time.Second
-	cmd.Env = append(launch.Env, "GOTMPDIR="+r.TempDir, "PATH="+filepath.Join(b.goRoot, "bin")+string(filepath.ListSeparator)+os.Getenv("PATH"))
-	if b.pkg.built.UsesDist {
-		cmd.Env = append(cmd.Env, r.distEnv()...)
-	}
+	cmd.Env = append(launch.Env, savesNoPlan, "PATH="+filepath.Join(b.goRoot, "bin")+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	switch err := sim.RunChild(cmd); {
 	case ctx.Err() != nil:
 		return nil, context.Canceled

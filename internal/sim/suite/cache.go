@@ -27,10 +27,11 @@ const maxIdle = 5 * 24 * time.Hour
 
 // inputs are what the trials of a package have read. It is safe for concurrent use.
 type inputs struct {
-	mu          sync.Mutex
-	Files       map[string]job.File
-	Variables   map[string]bool
-	Environment bool
+	mu           sync.Mutex
+	Files        map[string]job.File
+	Variables    map[string]bool
+	Environment  bool
+	hasFlickered bool // one trial has found a file, and another has not
 }
 
 // add adds those of a trial. One that has none has met a limit, so real Go decides in any case.
@@ -45,7 +46,8 @@ func (in *inputs) add(read *job.Inputs) {
 	}
 	for _, f := range read.Files {
 		old, ok := in.Files[f.Name]
-		in.Files[f.Name] = job.File{Name: f.Name, Exists: f.Exists && (old.Exists || !ok), IsRead: f.IsRead || old.IsRead}
+		in.hasFlickered = in.hasFlickered || ok && old.Exists != f.Exists
+		in.Files[f.Name] = job.File{Name: f.Name, Exists: f.Exists, IsRead: f.IsRead || old.IsRead}
 	}
 	for _, name := range read.Variables {
 		in.Variables[name] = true
@@ -61,7 +63,7 @@ func (in *inputs) digest(env []string, since time.Time) (sum string, isOld bool)
 			fmt.Fprintf(h, "%q\n", v)
 		}
 	}
-	isOld = true
+	isOld = !in.hasFlickered
 	for _, name := range slices.Sorted(maps.Keys(in.Files)) {
 		f := in.Files[name]
 		info, err := os.Lstat(name)
@@ -110,12 +112,13 @@ type cacheEntry struct {
 
 // cacheFile returns the name of the entry of a package; "" if its result cannot be cached.
 func (r *run) cacheFile(p *simbuild.SuitePackage) string {
-	isRepeatable := r.For == 0 && r.Seed == 0 && r.Shuffle != "on" && !r.Debug && !r.Accept
+	isRepeatable := r.For == 0 && r.Seed == 0 && r.Shuffle != "on" && !r.Debug && !r.Accept && !r.HasCount
 	if r.CacheDir == "" || p.Key == "" || !isRepeatable {
 		return ""
 	}
 	key, _ := json.Marshal([]any{ // plain data
-		r.Version, p.Key, p.Path, p.Dir, r.Dir, os.Getuid(), os.Getgid(), r.Command, r.knownOf(p.Path),
+		r.Version, p.Key, p.Path, p.Dir, r.Dir, os.Getuid(), os.Getgid(), r.Command, r.known[p.Path], r.Vet, r.Omit, r.HasDate,
+		len(os.TempDir()), len(os.Getenv("GOTMPDIR")),
 		r.Selection, r.TestFlags, r.Args, r.Seeds, r.Date, r.Timeout, r.With, r.Without, r.Shuffle, r.Leaks, r.Cover, r.KeepLogs,
 	})
 	return filepath.Join(r.CacheDir, fmt.Sprintf("%x", sha256.Sum256(key)))
@@ -131,7 +134,7 @@ func (r *run) load(p *simbuild.SuitePackage) *Simulation {
 	if err != nil || string(sum) != checksum(text) || json.Unmarshal(text, &entry) != nil || json.Unmarshal(entry.Simulation, &simulation) != nil {
 		return nil
 	}
-	if now, _ := entry.Inputs.digest(r.testEnv(p.Dir), time.Time{}); now != entry.Digest {
+	if now, _ := entry.Inputs.digest(r.envIn(p.Dir), time.Time{}); now != entry.Digest {
 		return nil
 	}
 	os.Chtimes(name, time.Now(), time.Now())
@@ -144,11 +147,14 @@ func checksum(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)
 // error does not matter.
 func (r *run) store(p *Package) {
 	name := r.cacheFile(p.built.SuitePackage)
-	if name == "" || slices.ContainsFunc(p.withMain(), (*Test).isRed) {
+	isRed := func(t *Test) bool {
+		return slices.ContainsFunc(t.failures(), func(f *Failure) bool { return f.Evidence.FailsAnyway() || r.HasDate && f.Evidence.WantsSeeds() })
+	}
+	if name == "" || slices.ContainsFunc(p.withMain(), isRed) || p.unexplained() != nil {
 		return
 	}
 	// The times of files may be a tick of the kernel behind the clock.
-	sum, isOld := p.inputs.digest(r.testEnv(p.Dir), r.builtAt.Add(-10*time.Millisecond))
+	sum, isOld := p.inputs.digest(r.envIn(p.Dir), r.began.Add(-10*time.Millisecond))
 	simulation, err := json.Marshal(p.Simulation)
 	if err != nil || !isOld {
 		return

@@ -99,6 +99,7 @@ func (p Profile) String() string {
 	return fmt.Sprintf("coverage: %.1f%% of statements", 100*float64(covered)/float64(all))
 }
 
+// addSimulatedCoverage adds that of the trials. It stays apart from that of real Go, because only this is cached.
 func (r *run) addSimulatedCoverage(ctx context.Context, p *Package) error {
 	if files, _ := os.ReadDir(p.coverDir); len(files) == 0 {
 		return nil
@@ -106,9 +107,8 @@ func (r *run) addSimulatedCoverage(ctx context.Context, p *Package) error {
 	defer os.RemoveAll(p.coverDir)
 	name := filepath.Join(p.coverDir, "profile")
 	// After Ctrl-C, too: it is what the trials so far have covered.
-	out, err := r.goCommand(context.WithoutCancel(ctx), "tool", "covdata", "textfmt", "-i="+p.coverDir, "-o="+name).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("add up the coverage of %s: %w\n%s", p.Path, err, out)
+	if _, err := r.goOutput(context.WithoutCancel(ctx), "", "tool", "covdata", "textfmt", "-i="+p.coverDir, "-o="+name); err != nil {
+		return fmt.Errorf("add up the coverage of %s: %w", p.Path, err)
 	}
 	return p.Coverage.read(name)
 }

@@ -5,98 +5,229 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
-	seeds "github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sys/epoch"
+	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file runs go test.
+// This file runs go test, with the user's flags and environment. Each error is the machine's trouble, or context.Canceled.
+
+// A goTestCommand has what one run of go test adds to those.
+type goTestCommand struct {
+	packages   []string
+	run        []string // the top-level tests; nil for all that are selected
+	skip       []string // parts
+	flags, env []string
+}
+
+// savesNoPlan keeps a search from saving a plan in the project.
+const savesNoPlan = "DIST_EXPLORE_SHRINK=0"
 
 // maxPattern keeps the value of -run below what Linux allows for an argument, in bytes.
 const maxPattern = 100_000
 
-// runFlag returns a -run that selects at least some tests.
-func (r *run) runFlag(names []string) string {
-	if pattern := r.runPattern(names); len(pattern) <= maxPattern && !slices.Contains(names, "") {
-		return "-run=" + pattern
+// selection returns the values of -run and -skip. The first may select more tests than are wanted.
+func (r *run) selection(c goTestCommand) (run, skip string) {
+	if run = r.runPattern(c.run); run == "" || len(run) > maxPattern {
+		run = r.Selection.Run
 	}
-	return "-run=" + r.Selection.Run
+	skips := []string{r.Selection.Skip}
+	for _, name := range c.skip {
+		skips = append(skips, rerun.Pattern(name))
+	}
+	return run, strings.TrimPrefix(strings.Join(skips, "|"), "|")
 }
 
-// countFlag returns the -count with which a test binary gives its tests with nodes as many seeds as all others get.
-func (r *run) countFlag() string { return fmt.Sprint("-count=", max(r.Seeds/seeds.PlainTrials, 1)) }
+func (r *run) goTestArgs(c goTestCommand) []string {
+	run, skip := r.selection(c)
+	args := []string{"test", "-json", "-vet=off", "-run=" + run, "-skip=" + skip, fmt.Sprint("-timeout=", r.Timeout)}
+	if r.HasCount {
+		args = append(args, "-count=1")
+	}
+	if r.Shuffle != "" {
+		args = append(args, "-shuffle="+r.realShuffle)
+	}
+	if r.FailFast {
+		args = append(args, "-failfast")
+	}
+	if len(c.packages) == 0 {
+		c.packages = []string{"."} // without a package, go test would not use its cache
+	}
+	return slices.Concat(args, r.BuildFlags, r.TestFlags, c.flags, c.packages, []string{"-args"}, r.Args)
+}
 
-// goTest runs go test for a package. The error is the machine's trouble, or context.Canceled if the run is not to go on.
-func (r *run) goTest(ctx context.Context, p *Package, flags ...string) (*transcript.Package, error) {
+func (r *run) goCommand(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir, cmd.WaitDelay = r.Dir, time.Second
+	cmd.Env = append(r.envIn(r.Dir), "GOENV="+r.goEnvCopy())
+	return cmd
+}
+
+func (r *run) goEnvCopy() string { return filepath.Join(r.TempDir, "go.env") }
+
+// writeGoEnv copies the user's settings of the go command, and has that work in TempDir. So one that is killed leaves nothing. The
+// variable GOTMPDIR would move t.TempDir too, and with an -exec that restores it, go test would cache nothing.
+func (r *run) writeGoEnv() error {
+	settings, _ := os.ReadFile(r.GoEnvFile) // the go command ignores an error too
+	if err := os.WriteFile(r.goEnvCopy(), fmt.Appendf(settings, "\nGOTMPDIR=%s\n", r.TempDir), 0o600); err != nil {
+		return trouble.Mark(fmt.Errorf("prepare go test: %w", err))
+	}
+	return nil
+}
+
+// A goTestRun is a go test that has been started. A nil one has no packages.
+type goTestRun struct {
+	ended chan struct{}
+	err   error // that of a package without a result; set before ended is closed
+
+	mu      sync.Mutex
+	results map[string]chan *transcript.Package // see resultOf
+}
+
+// startGoTest starts a command, which ends with ctx.
+func (r *run) startGoTest(ctx context.Context, c goTestCommand) *goTestRun {
+	g := &goTestRun{ended: make(chan struct{}), results: make(map[string]chan *transcript.Package)}
+	cmd := r.goCommand(ctx, r.goTestArgs(c)...)
+	cmd.Env = slices.Concat(cmd.Env, []string{savesNoPlan}, c.env)
+	go func() {
+		defer close(g.ended)
+		rest, err := g.read(ctx, cmd)
+		if g.err = fmt.Errorf("run go test: %w\n%s", cmp.Or(err, errors.New("it has printed no verdict")), rest); !r.goesOn(ctx) {
+			g.err = context.Canceled
+		}
+	}()
+	return g
+}
+
+// read runs the command, and returns what it has printed apart from events.
+func (g *goTestRun) read(ctx context.Context, cmd *exec.Cmd) (rest string, err error) {
+	output, writer := io.Pipe()
+	cmd.Stdout, cmd.Stderr = writer, writer
+	go func() {
+		err = sim.RunTree(cmd)
+		writer.Close()
+	}()
+	rest = transcript.ReadJSON(output, func(path string, p *transcript.Package) {
+		if ctx.Err() == nil { // a test that was ended has not failed
+			g.resultOf(path) <- p
+		}
+	})
+	return rest, err
+}
+
+// resultOf returns the channel that gets the result of a package.
+func (g *goTestRun) resultOf(path string) chan *transcript.Package {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.results[path] == nil {
+		g.results[path] = make(chan *transcript.Package, 1)
+	}
+	return g.results[path]
+}
+
+// await returns the result of a package, once.
+func (g *goTestRun) await(path string) (ran *transcript.Package, err error) {
+	select {
+	case ran = <-g.resultOf(path):
+	case <-g.ended:
+		if len(g.resultOf(path)) == 0 {
+			return nil, g.err
+		}
+		ran = <-g.resultOf(path)
+	}
+	if ran.IsNotBuilt && trouble.Remedy(ran.Output) != "" {
+		return nil, trouble.Mark(fmt.Errorf("go test %s\n%s", path, ran.Output))
+	}
+	return ran, nil
+}
+
+func (g *goTestRun) wait() {
+	if g != nil {
+		<-g.ended
+	}
+}
+
+func (g *goTestRun) isRunning() bool {
+	if g == nil {
+		return false
+	}
+	select {
+	case <-g.ended:
+		return false
+	default:
+		return true
+	}
+}
+
+// goTest runs a command for one package, and adds its coverage.
+func (r *run) goTest(ctx context.Context, p *Package, c goTestCommand) (*transcript.Package, error) {
 	r.realSlots <- struct{}{}
 	defer func() { <-r.realSlots }()
 	if !r.goesOn(ctx) {
 		return nil, context.Canceled
 	}
-	profile, err := os.CreateTemp(r.TempDir, "profile-")
+	dir, err := os.MkdirTemp(r.TempDir, "profile-")
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("make a directory for the coverage: %w", err)
 	}
-	profile.Close()
-	own := []string{"test", p.Path, "-json", "-count=1", "-vet=off", "-exec=" + r.Exec, "-skip=" + r.Selection.Skip, fmt.Sprint("-timeout=", r.Timeout)}
-	if r.Cover {
-		own = append(own, "-coverprofile="+profile.Name())
+	profile := filepath.Join(dir, "profile")
+	if c.packages = []string{p.Path}; r.Cover {
+		c.flags = append(slices.Clip(c.flags), "-coverprofile="+profile)
 	}
-	if r.Shuffle != "" {
-		own = append(own, "-shuffle="+r.realShuffle)
+	g := r.startGoTest(ctx, c)
+	g.wait()
+	ran, err := g.await(p.Path)
+	if err == nil && r.Cover && !ran.IsNotBuilt {
+		err = p.realCoverage.read(profile)
 	}
-	cmd := r.goCommand(ctx, slices.Concat(own, r.BuildFlags, r.TestFlags, flags, []string{"-args"}, r.Args)...)
-	if p.built.UsesDist {
-		cmd.Env = append(cmd.Env, r.distEnv()...)
-	}
-	var output strings.Builder
-	cmd.Stdout, cmd.Stderr = &output, &output
-	err = sim.RunChild(cmd)
-	ran := transcript.ParseJSON(output.String())
-	switch {
-	case ctx.Err() != nil:
-		return nil, context.Canceled
-	case ran.Verdict == "", ran.IsNotBuilt && trouble.Remedy(ran.Output) != "":
-		return nil, fmt.Errorf("run go test %s: %w\n%s", p.Path, cmp.Or(err, errors.New("it has printed no verdict")), ran.Output)
-	case ran.IsNotBuilt:
-		p.IsNotBuilt, p.Output = true, ran.Output
-		r.hasFailure.Store(true)
-	case r.Cover:
-		return ran, p.Coverage.read(profile.Name())
-	}
-	return ran, nil
+	return ran, err
 }
 
-// distEnv returns the variables with which a test binary simulates its tests with nodes itself, as the flags ask.
-func (r *run) distEnv() []string {
-	env := []string{"DIST_SIMULATE=all", "DIST_EXPLORE_SHRINK=0"} // which saves no plan in the project
-	if r.Seed != 0 {
-		env = append(env, fmt.Sprint("DIST_SEED=", r.Seed))
-	}
-	if r.For > 0 {
-		env = append(env, fmt.Sprint("DIST_EXPLORE=", r.For/time.Duration(max(r.tests.Load(), 1))))
-	}
-	if r.Leaks {
-		env = append(env, "DIST_SIMULATION_LEAKS=true")
-	}
-	if r.HasDate {
-		env = append(env, "DIST_SIMULATION_DATE="+epoch.Format(r.Date))
-	}
-	return env
+// testsAllAtOnce reports whether the first go test runs the tests. Otherwise it only builds and vets them: one profile could not tell
+// what each package has covered.
+func (r *run) testsAllAtOnce() bool { return r.rules.RunsReal && !r.Cover }
+
+// needsVetting reports whether the first go test has a package, if it runs no tests. A replay only has to say what does not compile.
+func (r *run) needsVetting(p *Package) bool {
+	return !p.IsCached && (!r.rules.IsReplay || p.built.Err != nil)
 }
 
-func (r *run) goCommand(ctx context.Context, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir = r.Dir
-	cmd.Env = slices.Concat(r.Env, []string{"PWD=" + r.Dir, "GOTMPDIR=" + r.TempDir}) // so a go command that is killed leaves nothing
-	cmd.WaitDelay = time.Second
-	return cmd
+// skipLinker is a -toolexec that writes an empty file in place of each binary. Linking is most of the cost of a test that does not run.
+const skipLinker = `case "$1 $2" in
+*"/link -o") : >"$3" ;;
+*) exec "$@" ;;
+esac
+`
+
+// startVetting starts a go test that only builds and vets. It is one for all packages, since the go command caches the vetting of a
+// dependency as a pass.
+func (r *run) startVetting(ctx context.Context, packages []*Package) (*goTestRun, error) {
+	c := goTestCommand{flags: []string{"-vet=" + r.Vet, "-exec=true", "-failfast=false"}}
+	for _, p := range packages {
+		if r.needsVetting(p) {
+			c.packages = append(c.packages, p.Path)
+		}
+	}
+	if c.packages == nil {
+		return nil, nil
+	}
+	if goflags.Value(append(goflags.Split(r.GoFlags), r.BuildFlags...), "toolexec") == "" {
+		script := filepath.Join(r.TempDir, "skip-linker.sh")
+		if err := os.WriteFile(script, []byte(skipLinker), 0o600); err != nil {
+			return nil, trouble.Mark(fmt.Errorf("vet the packages: %w", err))
+		}
+		c.flags = append(c.flags, "-toolexec="+goflags.Join([]string{"/bin/sh", script}))
+	}
+	return r.startGoTest(ctx, c), nil
 }

@@ -2,112 +2,104 @@ package suite
 
 import (
 	"context"
+	"maps"
 	"slices"
 
-	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file recognizes the failures that the user has accepted.
+// This file recognizes the failures that the user has accepted, and accepts new ones.
 
-// knownOf returns the known failures of a package.
-func (r *run) knownOf(path string) []known.Failure {
-	return slices.DeleteFunc(slices.Clone(r.Known), func(entry known.Failure) bool { return entry.Package != path })
-}
-
-// entryFor returns the entry that accepts a failure of a test. identity is called only if the test has any, since it reads the source.
-func (p *Package) entryFor(test string, identity func() finding.Identity) (_ known.Failure, ok bool) {
-	i := slices.IndexFunc(p.known, func(entry known.Failure) bool { return entry.Test == test && entry.Covers(identity()) })
-	if i < 0 {
-		return known.Failure{}, false
+// recognize finds the entry of its part that accepts the most of a failure.
+func (f *Failure) recognize(entries []known.Entry) {
+	for _, entry := range entries {
+		degree := policy.KnownAlways
+		if entry.Flaky {
+			degree = policy.KnownAsFlake
+		}
+		if degree > f.Evidence.Known && entry.Names(f.Failure) && slices.ContainsFunc(f.Messages, entry.Lists) {
+			f.Evidence.Known, f.Entry = degree, entry
+		}
 	}
-	return p.known[i], true
 }
 
-// noteKnown reports whether a failure is known, and records it the first time.
-func (s *search) noteKnown(o occurrence) bool {
-	entry, ok := s.pkg.entryFor(o.Test, o.Identity)
-	r := s.record(o.Test)
-	if ok && !slices.ContainsFunc(r.cases, func(c *failureCase) bool { return c.IsKnown && isSameEntry(c.finding.Entry, entry) }) {
-		c := &failureCase{first: o, Failure: policy.Failure{Kind: kindOf(o.PlainFailure), IsKnown: true}, finding: s.findingOf(o, s.seeds)}
-		c.finding.Entry = entry
-		r.cases = append(r.cases, c)
-	}
-	return ok
-}
-
-func isSameEntry(a, b known.Failure) bool {
-	return a.Test == b.Test && a.Signature == b.Signature && slices.Equal(a.Code, b.Code)
-}
-
-// hasOccurred reports whether a package has had a known failure.
-func (p *Package) hasOccurred(entry known.Failure) bool {
-	return slices.ContainsFunc(p.testOf(entry.Test).Units, func(u *Unit) bool {
-		return slices.ContainsFunc(u.Findings, func(f *Finding) bool { return f.IsKnown && isSameEntry(f.Entry, entry) })
-	})
-}
-
-// isSelected reports whether the run could have had a known failure.
-func (r *run) isSelected(entry known.Failure) bool {
+// missing returns the known failures that the run could have had, and has not.
+func (r *run) missing(p *Package) (entries []known.Entry) {
 	isPartial := r.Selection != sim.Selection{}
-	if entry.Test == "" || entry.Test != transcript.Top(entry.Test) {
-		return !isPartial
-	}
-	return r.Selection.Selects(entry.Test)
-}
-
-// replayKnown runs the trial of each known failure that the seeds have not met, since a longer search may have found it. It lists
-// those that are absent there too. The error is the machine's trouble.
-func (r *run) replayKnown(ctx context.Context, p *Package) error {
-	for _, entry := range p.known {
-		if entry.Seed == 0 || p.hasOccurred(entry) || !r.isSelected(entry) || r.isReplay() {
+	for _, name := range slices.Sorted(maps.Keys(p.known)) {
+		isTest := name != "" && name == transcript.Top(name)
+		if r.rules.IsReplay || isTest && !r.Selection.Selects(name) || !isTest && isPartial {
 			continue
 		}
-		t := p.testOf(entry.Test)
-		s := &search{run: r, pkg: p, test: t, seeds: 1}
-		c := recipe{Selection: sim.Selection{Run: entry.Run, Skip: entry.Skip}, seed: entry.Seed, with: entry.With, without: entry.Without, shuffle: entry.Shuffle}
-		if tests := slices.DeleteFunc(slices.Clone(p.built.Tests), func(name string) bool { return !c.Selects(name) }); len(tests) == 1 {
+		failures := p.partOf(name).Failures
+		for _, entry := range p.known[name] {
+			if !slices.ContainsFunc(failures, func(f *Failure) bool { return entry.Names(f.Failure) }) {
+				entries = append(entries, entry)
+			}
+		}
+	}
+	return entries
+}
+
+// replayKnown runs the trial of each known failure that the seeds have not met, since a longer search may have found it. The error is
+// the machine's trouble, or context.Canceled.
+func (r *run) replayKnown(ctx context.Context, p *Package) error {
+	for _, entry := range r.missing(p) {
+		if entry.Seed == 0 || p.listed == nil {
+			continue
+		}
+		c := recipe{Selection: sim.Selection{Run: entry.Run, Skip: entry.Skip}, omit: entry.Omit, seed: entry.Seed, shuffle: entry.Shuffle}
+		c.with, c.without = entry.RareKinds(), entry.Without
+		if tests := slices.DeleteFunc(slices.Compact(slices.Clone(p.listed)), func(name string) bool { return !c.Selects(name) }); len(tests) == 1 {
 			c.top = tests[0]
 		}
-		a, err := s.attempt(ctx, c, nil)
+		s := r.newSearch(p, p.testOf(entry.Test))
+		t, err := s.try(ctx, c)
 		if err != nil {
-			return unlessCanceled(err)
+			return err
 		}
-		i := slices.IndexFunc(a.run.Failures, func(f sim.PlainFailure) bool { return f.Test == entry.Test && entry.Covers(f.Identity()) })
-		if i < 0 {
-			p.Absent = append(p.Absent, entry)
-			continue
+		if i := slices.IndexFunc(t.Failures, func(f sim.Failure) bool { return f.Test == entry.Test && entry.Names(f) }); i >= 0 {
+			f := &Failure{Failure: t.Failures[i], Evidence: policy.Failure{Known: policy.KnownAlways}, Entry: entry, trial: t, seeds: 1}
+			s.describe(f)
+			part := p.partOf(entry.Test)
+			part.Failures = append(slices.Clip(part.Failures), f)
 		}
-		f := s.findingOf(occurrence{a, a.run.Failures[i]}, 1)
-		f.IsKnown, f.Entry = true, entry
-		u := t.unit(entry.Test)
-		u.Findings = append(u.Findings, f)
 	}
 	return nil
 }
 
-// settleKnown follows the runs on real Go. It lists the known failures that have not occurred there, and under -accept makes those
-// known that would fail the command.
-func (r *run) settleKnown(p *Package) {
-	for _, entry := range p.known {
-		if entry.Seed == 0 && !p.hasOccurred(entry) && r.isSelected(entry) && !r.isReplay() && !p.IsNotBuilt {
-			p.Absent = append(p.Absent, entry)
+// accept makes those failures of a part known that would fail the command. One entry does for a failure in trials and on real Go.
+func (p *Package) accept(part *Part) {
+	var added []*Failure
+	for _, f := range part.Failures {
+		if f.Outcome != policy.Fails {
+			continue
 		}
-	}
-	if !r.Accept {
-		return
-	}
-	for _, t := range p.withMain() {
-		for _, u := range t.Units {
-			u.decide()
-			for _, f := range u.Findings {
-				if r.counts(f) {
-					f.IsKnown, f.IsAdded = true, true
-				}
-			}
+		f.Evidence.Known = policy.KnownAlways
+		if i := slices.IndexFunc(added, func(old *Failure) bool { return f.IsReal != old.IsReal && old.Entry.Names(f.Failure) }); i >= 0 {
+			added[i].Messages = append(added[i].Messages, f.Messages...)
+			added[i].Entry = p.entryFor(added[i])
+			f.Entry = added[i].Entry
+			continue
 		}
+		f.Entry, f.IsAdded = p.entryFor(f), true
+		added = append(added, f)
 	}
+}
+
+// entryFor returns the entry that accepts a failure, and nothing worse.
+func (p *Package) entryFor(f *Failure) known.Entry {
+	id, c := f.Identity(), f.trial.recipe
+	entry := known.Entry{Package: p.Path, Test: f.Test, Signature: id.Signature, Code: id.Code, Flaky: f.Evidence.HasPassed}
+	if !entry.Flaky && f.How == sim.Check && f.Message != "" {
+		entry.Messages = known.Patterns(f.Messages)
+	}
+	if !f.IsReal {
+		entry.Seed, entry.Omit, entry.Shuffle, entry.With, entry.Without = c.seed, c.omit, c.shuffle, c.with, c.without
+		entry.Run, entry.Skip = c.patterns()
+	}
+	return entry
 }

@@ -7,114 +7,159 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/excerpt"
+	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file has what comes before and after the trials of a package.
+// This file has what comes before and after the searches of a package. Each error is the machine's trouble, or context.Canceled.
 
-// list finds a package's tests, and prepares the searches of those that may be simulated. The error is the machine's trouble.
-func (r *run) list(ctx context.Context, p *Package) (err error) {
-	if p.IsCached || p.IsNotBuilt {
+// list finds a package's tests, and prepares the searches of those that may be simulated.
+func (r *run) list(ctx context.Context, p *Package) error {
+	if p.IsCached {
 		return nil
 	}
-	if r.Cover && p.built.Err == nil {
-		if p.coverDir, err = os.MkdirTemp(r.TempDir, "cover-"); err != nil {
-			return fmt.Errorf("make a directory for the coverage: %w", err)
-		}
+	simulable, limit := r.simulable(ctx, p)
+	if trouble.IsMarked(limit) {
+		return limit
 	}
-	var simulable []string
-	if err = p.built.Err; p.built.Executable != "" && err == nil {
-		limited, cancel := r.withTimeout(ctx)
-		defer cancel()
-		var read *job.Inputs
-		simulable, read, err = p.built.List(limited, r.simTest("", p.coverDir), r.launch(p, nil))
-		p.inputs.add(read)
-	}
-	if trouble.IsMarked(err) {
-		return err
-	} else if err != nil {
-		p.Limit = excerpt.FirstLine(err.Error())
-		return nil
-	}
-	slices.Sort(simulable)
-	p.simulable = simulable
+	p.Simulation, p.searches, p.together, p.tests = Simulation{}, nil, nil, nil
 	for _, name := range r.selected(p) {
 		t := &Test{Name: name}
 		p.Tests = append(p.Tests, t)
-		if _, isListed := slices.BinarySearch(simulable, name); !isListed {
-			t.unit(name).Evidence.Limit = "its file is built only with cgo, or only without the tag distsim"
-		} else if isExample(name) && !r.isReplay() { // most print in an order that only sleeps ensure
-			t.unit(name).Evidence.Limit = "it is an Example"
-		} else {
+		switch _, isListed := slices.BinarySearch(simulable, name); {
+		case limit != nil:
+			t.part(name).Evidence.Limit = excerpt.FirstLine(limit.Error())
+		case !isListed:
+			t.part(name).Evidence.Limit = "its file is built only with cgo, or only without the tag distsim"
+		case strings.HasPrefix(name, "Example") && !r.rules.IsReplay: // most print in an order that only sleeps ensure
+			t.part(name).Evidence.Limit = "it is an Example"
+		default:
 			p.searches = append(p.searches, r.newSearch(p, t))
 		}
 	}
+	p.listed = simulable
 	r.tests.Add(int64(len(p.searches)))
 	return nil
+}
+
+// simulable returns the tests of a package's simulated binary, sorted. Unless the error is the machine's trouble, it is a limit.
+func (r *run) simulable(ctx context.Context, p *Package) (names []string, err error) {
+	if p.built.Executable == "" || p.built.Err != nil {
+		return nil, p.built.Err
+	}
+	if r.Cover {
+		if p.coverDir, err = os.MkdirTemp(r.TempDir, "cover-"); err != nil {
+			return nil, trouble.Mark(fmt.Errorf("make a directory for the coverage: %w", err))
+		}
+	}
+	ctx, cancel := r.withTimeout(ctx)
+	defer cancel()
+	var read *job.Inputs
+	names, read, err = p.built.List(ctx, r.simTest("", p.coverDir), r.launch(p, nil))
+	p.inputs.add(read)
+	slices.Sort(names)
+	return names, err
 }
 
 // selected returns the top-level tests that go test would run. One name stands for a test of the package and for an external one.
 func (r *run) selected(p *Package) (names []string) {
 	seen := make(map[string]bool)
 	for _, name := range p.built.Tests {
-		if !seen[name] && r.Selection.Selects(name) {
+		if !seen[name] && r.Selection.Selects(name) && !slices.Contains(r.Omit, name) {
 			seen[name], names = true, append(names, name)
 		}
 	}
 	return names
 }
 
-func isExample(name string) bool { return strings.HasPrefix(name, "Example") }
-
-// endTrials sums up the trials of a package, and frees what they have needed. The error is the machine's trouble, or that of -debug.
-func (r *run) endTrials(ctx context.Context, p *Package) error {
-	if p.IsCached || p.IsNotBuilt || p.Limit != "" {
-		return nil
+// settle follows the searches of a package. It adds what real Go says, and whatever further trials that calls for.
+func (r *run) settle(ctx context.Context, p *Package) error {
+	p.begin()
+	defer func() { os.Remove(p.built.Executable) }() // a large project has gigabytes of them
+	realErr := r.awaitReal(ctx, p)
+	if p.IsNotBuilt {
+		return realErr
 	}
-	defer os.Remove(p.built.Executable) // a large project has gigabytes of them
-	for _, s := range p.searches {
-		if err := s.conclude(ctx); err != nil {
-			return err
-		}
+	err := cmp.Or(realErr, r.searchAgain(ctx, p), r.seekReplays(ctx, p))
+	for _, s := range p.withTogether() {
+		s.conclude()
 	}
-	if p.together != nil {
-		p.together.concludeTogether()
+	p.IsCutOff = p.IsCutOff || p.together != nil && p.together.seeds == 0 && !r.hasFailure.Load()
+	if !p.IsCached {
+		err = cmp.Or(err, r.replayKnown(ctx, p), r.addSimulatedCoverage(ctx, p))
 	}
-	p.IsCutOff = p.together != nil && p.together.seeds == 0 && !r.hasFailure.Load()
-	p.searches, p.together = nil, nil // the logs of a large suite would fill the memory
-	if err := r.replayKnown(ctx, p); err != nil {
-		return err
-	}
-	if r.Cover && p.built.Executable != "" {
-		if err := r.addSimulatedCoverage(ctx, p); err != nil {
-			return err
-		}
-	}
-	if r.goesOn(ctx) {
+	if !p.IsCached && err == nil && r.goesOn(ctx) {
 		r.store(p)
 	}
+	err = cmp.Or(err, r.askAboutSteady(ctx, p), r.simulateNodes(ctx, p))
+	r.decide(p)
+	for _, s := range p.withTogether() {
+		err = cmp.Or(err, s.explainRest(ctx))
+	}
+	return err
+}
+
+// searchAgain starts the searches of a package afresh, if they are cached and a failure on real Go needs a replay, or if go test has
+// disturbed them.
+func (r *run) searchAgain(ctx context.Context, p *Package) error {
+	if p.IsCached && p.unexplained() != nil {
+		built, err := r.build(ctx, []string{p.Path}, nil)
+		if err != nil {
+			return err
+		}
+		p.built, p.IsCached = built[0], false
+	} else if isDisturbed, err := r.isDisturbed(ctx, p); !isDisturbed {
+		return err
+	}
+	if err := r.list(ctx, p); err != nil {
+		return err
+	}
+	r.firstSeeds(ctx, p)
 	return nil
 }
 
-// finish gives a package its verdicts, once real Go has run what it has to. The error is the machine's trouble.
-func (r *run) finish(ctx context.Context, p *Package) (err error) {
-	p.begin()
-	if !p.IsNotBuilt {
-		err = unlessCanceled(r.runReal(ctx, p))
+// isDisturbed reports whether a trial has failed only because of a file that the real tests were writing meanwhile.
+func (r *run) isDisturbed(ctx context.Context, p *Package) (bool, error) {
+	hasFailures := slices.ContainsFunc(p.withTogether(), func(s *search) bool { return s.failures != nil })
+	if !hasFailures || !r.rules.RunsReal {
+		return false, nil
 	}
-	err = cmp.Or(err, r.awaitRepetitions(ctx))
-	if r.goesOn(ctx) {
-		r.settleKnown(p)
+	if _, isOld := p.inputs.digest(nil, r.began); isOld {
+		return false, nil
 	}
-	for _, t := range p.withMain() {
-		r.judge(t)
+	for _, s := range p.withTogether() {
+		for _, f := range s.failures[:min(len(s.failures), maxExplained)] {
+			if again, err := s.try(ctx, f.trial.recipe); err != nil || !f.occursIn(again) {
+				return err == nil, err
+			}
+		}
 	}
-	awaitsReal := slices.ContainsFunc(p.Main.Units, func(u *Unit) bool { return u.Decision.AwaitsReal })
-	p.IsCutOff = p.IsCutOff || awaitsReal && !r.isReplay()
-	p.Elapsed = time.Since(*p.began.Load())
-	return err
+	return false, nil
+}
+
+// unexplained returns the simulated tests that have a new failure on real Go.
+func (p *Package) unexplained() (names []string) {
+	for _, f := range p.real.failures {
+		if t := p.testOf(f.Test); f.Evidence.FailsAnyway() && t.Name != "" && !t.hasLimit() && !slices.Contains(names, transcript.Top(f.Test)) {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
+// seekReplays gives more seeds to the tests that have failed on real Go, but in no trial.
+func (r *run) seekReplays(ctx context.Context, p *Package) error {
+	names := p.unexplained()
+	if r.For > 0 || r.Accept {
+		return nil
+	}
+	each(r.Parallel, p.searches, func(s *search) {
+		if slices.Contains(names, s.test.Name) && s.failures == nil {
+			r.inSlot(func() error { return s.seekReplay(ctx, len(names)) })
+		}
+	})
+	return ctx.Err()
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/distkit/dist/internal/failure/datarace"
 	"github.com/distkit/dist/internal/failure/stack"
-	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -59,9 +58,7 @@ func (pr Printer) Print(p *Package) error {
 
 // hasReplay reports whether a command shows all failures of a test again.
 func (t *Test) hasReplay() bool {
-	return !slices.ContainsFunc(t.Units, func(u *Unit) bool {
-		return slices.ContainsFunc(u.Findings, func(f *Finding) bool { return f.Counts && f.Replay() == "" })
-	})
+	return !slices.ContainsFunc(t.failures(), func(f *Failure) bool { return f.isShown() && f.Replay() == "" })
 }
 
 // log returns the test's transcript, with the verdict and the time of all its runs.
@@ -83,35 +80,26 @@ func (t *Test) fullLog() *transcript.Test {
 	for _, s := range t.Stuck {
 		say(s.String())
 	}
-	for _, u := range t.Units {
+	for _, part := range t.Parts {
 		prefix := ""
-		if u.Name != t.Name {
-			prefix = u.Name + ": "
+		if part.Name != t.Name {
+			prefix = part.Name + ": "
 		}
-		if cause := u.Decision.Cause; cause != "" {
-			say(inert.Text(prefix + "not simulated: " + cause + "\n" + u.Reason))
+		if cause := part.Decision.Cause; cause != "" {
+			say(inert.Text(prefix + "not simulated: " + cause + "\n" + part.Reason))
 		}
-		if note := u.Decision.Note; note != "" {
-			say(inert.Text(prefix + item("note", note)))
+		if part.Decision.DependsOnOthers {
+			say(inert.Text(prefix + item("note", dependsOnOthers)))
 		}
-		for _, f := range u.Findings {
-			if label, isShown := f.label(); isShown && f.Kind != policy.OnReal {
-				say(inert.Text(label + prefix + f.Text.String()))
+		for _, f := range part.Failures {
+			if f.isKnown() && !f.IsReal {
+				say(inert.Text("known failure: " + prefix + f.Report.String()))
+			} else if f.isShown() && !f.IsReal {
+				say(inert.Text(prefix + f.Report.String()))
 			}
 		}
 	}
 	return log
-}
-
-// label returns what precedes the text of a finding, and whether it is shown at all.
-func (f *Finding) label() (_ string, isShown bool) {
-	switch {
-	case f.IsKnown:
-		return "known failure: ", true
-	case f.Outcome == policy.Warns:
-		return "warning: ", true
-	}
-	return "", f.Outcome == policy.Fails
 }
 
 // failedLog returns the lines of a test that has failed, and of its subtests that have.
@@ -155,10 +143,7 @@ func (pr Printer) conclusion(p *Package) (events []transcript.Event) {
 	default:
 		end.Action, words[0] = "pass", "ok  "
 	}
-	hasRunOnReal := slices.ContainsFunc(p.withMain(), func(t *Test) bool {
-		return slices.ContainsFunc(t.Units, func(u *Unit) bool { return u.Evidence.Real != policy.NotRun })
-	})
-	if p.IsCached && end.Action == "pass" && !hasRunOnReal {
+	if p.IsCached && end.Action == "pass" && !p.hasRunReal {
 		words[2] = "(cached)"
 	}
 	if pr.Cover {

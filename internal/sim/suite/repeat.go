@@ -13,19 +13,17 @@ import (
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file gives a part of -for to the tests that cannot be simulated. Those that have passed on real Go run there again and again.
+// This file gives a part of -for to the tests that are not simulated. Those that have passed on real Go run there again and again. Each
+// error is the machine's trouble, or context.Canceled.
 
 // maxRealShare is the largest part of -for that they get while searches could use it. A seed finds more than a real run, and replays.
 const maxRealShare = 0.25
 
 // realShare returns the part of the time that is kept for real Go, beside so many searches.
 func (r *run) realShare(packages []*Package, searches int) float64 {
-	needsReal := func(r *record) bool { return !r.needsNodes && (r.isLimited() || r.faked != nil) }
+	needsReal := func(own *tally) bool { return own.isHopeless() && (own.stopped == nil || !own.stopped.Stop.NeedsNodes) }
 	limited := 0
 	for _, p := range packages {
-		if p.Limit != "" && !p.built.UsesDist {
-			limited += len(r.selected(p))
-		}
 		limited += len(p.Tests) - len(p.searches)
 		for _, s := range p.searches {
 			if slices.ContainsFunc(s.order, needsReal) {
@@ -33,51 +31,32 @@ func (r *run) realShare(packages []*Package, searches int) float64 {
 			}
 		}
 	}
+	if !r.rules.RunsReal {
+		return 0
+	}
 	return min(float64(limited)/float64(max(limited+searches, 1)), maxRealShare)
 }
 
-// repetitions is what the packages of a run share for that.
-type repetitions struct {
-	time      time.Duration // that is left of -for
-	packages  []*Package
-	firstRuns sync.WaitGroup // on real Go, of each package
-	once      sync.Once
-}
-
-// A repeater runs one unit on real Go.
+// A repeater runs one test on real Go.
 type repeater struct {
 	pkg  *Package
-	unit *Unit
+	test *Test
 	run  realRunner
 
-	isAlone, hasPassedAlone bool
-	runs                    int           // that count, with the first
-	spent, cost             time.Duration // on all runs, and on the last
-	isOver                  bool
+	hasPassedAlone, needsOthers bool
+	spent, cost                 time.Duration // on all runs, and on the last
+	isOver                      bool
 }
 
-// A realRunner runs some tests or subtests of a package in a new process. The error is as that of goTest.
-type realRunner func(_ context.Context, names []string) (*transcript.Package, error)
+// A realRunner runs some tests of a package in a new process, or with nil all that are selected.
+type realRunner func(_ context.Context, tests []string) (*transcript.Package, error)
 
-// awaitRepetitions follows the first runs of each package on real Go. When all have had those, it repeats them. The error is the
-// machine's trouble.
-func (r *run) awaitRepetitions(ctx context.Context) (err error) {
-	if r.For == 0 {
-		return nil
-	}
-	r.repetitions.firstRuns.Done()
-	r.repetitions.once.Do(func() {
-		r.repetitions.firstRuns.Wait()
-		err = unlessCanceled(r.repeatAll(ctx))
-	})
-	return err
-}
-
-func (r *run) repeatAll(ctx context.Context) error {
+// repeatAll repeats the tests of all packages, for some time.
+func (r *run) repeatAll(ctx context.Context, packages []*Package, length time.Duration) error {
 	var all []*repeater
-	for _, p := range r.repetitions.packages {
-		units := p.repeatable()
-		if units == nil || r.repetitions.time <= 0 || !r.goesOn(ctx) {
+	for _, p := range packages {
+		tests := slices.DeleteFunc(slices.Clone(p.Tests), func(t *Test) bool { return !t.isRepeatable() })
+		if len(tests) == 0 || length <= 0 || !r.rules.RunsReal || !r.goesOn(ctx) {
 			continue
 		}
 		binary, err := r.buildReal(ctx, p)
@@ -85,29 +64,20 @@ func (r *run) repeatAll(ctx context.Context) error {
 			return err
 		}
 		defer os.Remove(binary.path)
-		for _, u := range units {
-			all = append(all, newRepeater(p, u, binary.run))
-		}
-	}
-	return r.repeat(ctx, all, time.Now().Add(r.repetitions.time))
-}
-
-// repeatable returns the units that only real Go has judged, and has passed.
-func (p *Package) repeatable() (units []*Unit) {
-	for _, t := range p.Tests {
-		for _, u := range t.Units {
-			hasPassed := u.Evidence.Real == policy.Passed || u.Evidence.Real == policy.NeedsOthers
-			if d := u.decide(); hasPassed && d.Cause != "" && d.Outcome != policy.Fails && !u.NeedsNodes && !u.IsTogether {
-				units = append(units, u)
+		for _, t := range tests {
+			if log := p.real.logOf(t.Name); log != nil {
+				all = append(all, &repeater{pkg: p, test: t, run: binary.run, cost: log.Elapsed})
 			}
 		}
 	}
-	return units
+	return r.repeat(ctx, all, time.Now().Add(length))
 }
 
-func newRepeater(p *Package, u *Unit, run realRunner) *repeater {
-	isAlone := u.Evidence.Real == policy.Passed && !slices.Equal(u.passedWith, []string{u.Name})
-	return &repeater{pkg: p, unit: u, run: run, isAlone: isAlone, runs: 1, cost: u.realLog.Elapsed}
+// isRepeatable reports whether only real Go has judged some part of the test, and nothing has failed.
+func (t *Test) isRepeatable() bool {
+	isLeftToReal := func(part *Part) bool { return part.Decision.Cause != "" && part.Evidence.Real == policy.Passed }
+	isRed := func(part *Part) bool { return part.Decision.Outcome == policy.Fails }
+	return !t.HasNodes && slices.ContainsFunc(t.Parts, isLeftToReal) && !slices.ContainsFunc(t.Parts, isRed)
 }
 
 // repeat runs the repeater that has had the least time, until none fits before a deadline. A package has one process at a time, as
@@ -147,52 +117,45 @@ func nextRepeater(all []*repeater, isBusy map[*Package]bool, left time.Duration)
 	return next
 }
 
-// step runs a unit once more. It runs alone, so that a slow test costs the others no runs. If it turns out never to pass so, it gets
-// the company in which it has passed.
+// step runs a test once more. It runs alone, so that a slow test costs the others no runs. If it turns out never to pass so, it gets
+// the company of its package.
 func (r *run) step(ctx context.Context, x *repeater) error {
-	failures, passes, err := x.runOnce(ctx)
-	if err == nil && x.isAlone && !x.hasPassedAlone && !passes {
-		if _, passes, err = x.runOnce(ctx); !passes {
-			x.isAlone, x.runs = false, 1
+	ran, passes, err := x.runOnce(ctx)
+	if err == nil && !passes && !x.hasPassedAlone && !x.needsOthers {
+		var passesNow bool
+		if _, passesNow, err = x.runOnce(ctx); !passesNow {
+			x.needsOthers = true
 			return err
 		}
 	}
-	if err != nil {
+	if x.hasPassedAlone = !x.needsOthers; err != nil || passes {
 		return err
 	}
-	x.hasPassedAlone = x.isAlone
-	isNew := false
-	for _, f := range failures {
-		entry, isKnown := x.pkg.entryOf(f)
-		if isKnown && x.pkg.hasOccurred(entry) {
-			continue
-		}
-		isNew = isNew || !isKnown
-		r.addFailures(x.pkg, []realFailure{f}, fmt.Sprintf("it is flaky on real Go: it has failed once in %d runs; its log is above", x.runs))
-	}
+	r.addReal(x.pkg, &x.pkg.real, ran)
+	isNew := slices.ContainsFunc(x.pkg.real.failures, func(f *Failure) bool {
+		return f.Evidence.FailsAnyway() && (x.needsOthers || f.Test == "" || transcript.Top(f.Test) == x.test.Name)
+	})
 	if isNew {
-		r.Progress(fmt.Sprintf("%s of %s fails on real Go, after %d runs", x.unit.Name, x.pkg.Path, x.runs))
+		r.Progress(fmt.Sprintf("%s of %s fails on real Go, after %d runs", x.test.Name, x.pkg.Path, 1+x.test.Repetitions))
 	}
-	x.isOver = isNew || !passes && failures == nil
+	x.isOver = isNew || ran.Verdict == transcript.Pass // it no longer runs
 	return nil
 }
 
-// runOnce reports what has failed in one run, and whether the unit has run and nothing has.
-func (x *repeater) runOnce(ctx context.Context) (_ []realFailure, passes bool, _ error) {
-	names, began := x.unit.passedWith, time.Now()
-	if x.isAlone {
-		names = []string{x.unit.Name}
+// runOnce also reports whether the test has run, and nothing has failed.
+func (x *repeater) runOnce(ctx context.Context) (_ *transcript.Package, passes bool, _ error) {
+	tests, began := []string{x.test.Name}, time.Now()
+	if x.needsOthers {
+		tests = nil
 	}
-	ran, err := x.run(ctx, names)
+	ran, err := x.run(ctx, tests)
 	if err != nil {
 		return nil, false, err
 	}
 	x.cost = time.Since(began)
 	x.spent += x.cost
-	x.runs++
-	t := x.pkg.testOf(x.unit.Name)
-	t.Elapsed += x.cost
-	t.Repetitions++
-	own := ran.Root().Find(x.unit.Name)
-	return failuresIn(ran), ran.Verdict == transcript.Pass && own != nil && own.Verdict == transcript.Pass, nil
+	x.test.Elapsed += x.cost
+	x.test.Repetitions++
+	own := ran.Root().Find(x.test.Name)
+	return ran, ran.Verdict == transcript.Pass && own != nil && own.Verdict == transcript.Pass, nil
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/text/transcript"
 )
@@ -21,7 +20,10 @@ func repeated(t *testing.T, lengths map[string]time.Duration, passes func(name s
 			t.Error("two processes of one package")
 		}
 		isRunning = true
-		ran := &transcript.Package{Verdict: transcript.Pass}
+		ran := &transcript.Package{Verdict: transcript.Pass, HasEnded: true}
+		if names == nil {
+			names = []string{"TestA", "TestB"}
+		}
 		for _, name := range names {
 			time.Sleep(lengths[name])
 			log := &transcript.Test{Name: name, HasBegun: true, Verdict: transcript.Pass}
@@ -36,9 +38,7 @@ func repeated(t *testing.T, lengths map[string]time.Duration, passes func(name s
 		var all []*repeater
 		for _, name := range []string{"TestA", "TestB"} {
 			test := &Test{Name: name}
-			u := test.unit(name)
-			u.Evidence.Real, u.realLog, u.passedWith = policy.Passed, &transcript.Test{Elapsed: lengths[name]}, []string{"TestA", "TestB"}
-			p.Tests, all = append(p.Tests, test), append(all, newRepeater(p, u, runner))
+			p.Tests, all = append(p.Tests, test), append(all, &repeater{pkg: p, test: test, run: runner, cost: lengths[name]})
 		}
 		r, deadline := &run{Options: Options{Parallel: 2, Progress: func(string) {}}}, time.Now().Add(time.Minute)
 		if err := r.repeat(t.Context(), all, deadline); err != nil || time.Now().After(deadline) {
@@ -64,16 +64,15 @@ func TestRepetitionsKeepWhatATestNeeds(t *testing.T) {
 		}
 		return name == "TestA"
 	})
-	const want = "it is flaky on real Go: it has failed once in 5 runs; its log is above"
-	if got := p.Tests[1].unit("TestB").Findings; len(got) != 1 || got[0].Text.Headline != want {
-		t.Errorf("got %+v", got)
+	if got := p.real.failures; len(got) != 1 || got[0].Test != "TestB" || inCompany != 4 {
+		t.Errorf("got %+v, after %d runs with the other test", got, inCompany)
 	}
 }
 
 func TestRealGoGetsALimitedShare(t *testing.T) {
 	p := &Package{Simulation: Simulation{Tests: make([]*Test, 2)}} // without a search
 	for searches, want := range map[int]float64{18: 0.1, 1: maxRealShare} {
-		if got := new(run).realShare([]*Package{p}, searches); got != want {
+		if got := newRun(Options{Real: true}).realShare([]*Package{p}, searches); got != want {
 			t.Errorf("beside %d searches: got %v, want %v", searches, got, want)
 		}
 	}

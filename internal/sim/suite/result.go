@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file has what a run finds out. The cache stores it as JSON, as it is before anything has run on real Go.
+// This file has what a run finds out. The cache stores it as JSON, without anything that real Go has said.
 
 // MaskJSON masks the secrets in the JSON of results, or of a summary. The names of packages and tests stay, since they select tests.
 func MaskJSON(data []byte) []byte {
@@ -26,97 +26,104 @@ type Package struct {
 	HasTests  bool
 	Simulation
 
-	Elapsed  time.Duration // in real time, from its first test to its last
-	IsCached bool          // no trial has run
+	Elapsed    time.Duration // in real time, of its trials or of go test, whichever is longer
+	IsCached   bool          // no trial has run
+	IsNotBuilt bool          // by go test, or rejected by vet
+	IsCutOff   bool          // the run has ended before go test, or before the tests had run together
+	Output     string        // of such a build, or what a failed run on real Go has printed outside its tests
+	Absent     []known.Entry // the known failures that have not occurred, although they could have
 
-	Limit      string // why none of its tests can be simulated; "" if some may be
-	IsNotBuilt bool   // not even by go test
-	IsCutOff   bool   // the run has ended before its tests were known, or before they had run together
-	Output     string // of such a build, or what a failed run on real Go has printed outside its tests
+	built    sim.Package
+	began    atomic.Pointer[time.Time]
+	coverDir string
+	listed   []string         // the tests of the simulated binary, sorted
+	tests    map[string]*Test // see testOf
+	searches []*search        // one for each test that may be simulated
+	together *search          // nil unless some of those have shared trials
+	inputs   inputs
+	known    map[string][]known.Entry // by their parts
+	ended    chan struct{}
 
-	built     sim.Package
-	began     atomic.Pointer[time.Time]
-	coverDir  string
-	simulable []string  // the tests of the simulated binary, sorted
-	searches  []*search // one for each test that may be simulated
-	together  *search   // nil unless some of those have shared trials
-	inputs    inputs
-	known     []known.Failure // those of the package
-	ended     chan struct{}
+	real, nodes  evidence // of go test, and of its run that simulates the tests with nodes
+	realCoverage Profile
+	crashers     []string // the parts that further runs on real Go skip
+	hasRunReal   bool     // and go test has not had the result in its cache
 }
 
 // A Simulation is what the trials of a package have shown.
 type Simulation struct {
 	Tests []*Test // those that are selected
-	Main  Test    // stands for TestMain, and for all tests together; it has no name, and no verdict unless it has failed
+	Main  Test    // stands for TestMain; it has no name, and no verdict unless it has failed
 
 	TogetherTrials int
-	Coverage       Profile         // empty without -cover
-	Absent         []known.Failure // the known failures that have not occurred, although they could have
+	Coverage       Profile // empty without -cover
 }
 
 // A Test is the result of one top-level test.
 type Test struct {
 	Name    string
 	Verdict transcript.Verdict // "" if it has none, as after Ctrl-C
-	Log     *transcript.Test   // of a trial that has passed or else failed, and in the end of all its runs; may be nil unless it has failed
+	Log     *transcript.Test   // of a trial, and in the end the one that is printed; may be nil unless it has failed
 	Elapsed time.Duration      // in real time, of all its runs
-	Seeds   int                // that were simulated
 
-	Repetitions int // the runs on real Go, of it or of its subtests, that -for has added
+	Seeds       int           // that were simulated
+	IsSearched  bool          // it has had all the seeds that it was to get
+	Cost        time.Duration // of CPU time for each seed, if that has cost it some seeds; otherwise 0
+	HasNodes    bool          // so its own test binary simulates it
+	Repetitions int           // the runs on real Go that -for has added
 
-	Length         time.Duration // in virtual time, of a trial that has passed
-	IsSearched     bool          // it has had all the seeds that it was to get
-	HasPassedSeeds bool          // several of them, even if something was faked
-	Cost           time.Duration // of CPU time for each seed, if that has cost it some seeds; otherwise 0
-
-	Units   []*Unit
+	Parts   []*Part // those that have not simply passed
 	Stuck   []Stuck
 	Details string // what -v adds
+
+	parts map[string]*Part // see part
 }
 
-// A Unit is a test or a subtest that has not simply passed.
-type Unit struct {
-	Name string
-	// IsTogether says that all this is about the trials that it has shared with other tests. Real Go has to run those too.
-	IsTogether bool
-	NeedsNodes bool
-	// NeedsSiblings says that real Go has to run the whole top-level test, since the subtest alone would do something else.
-	NeedsSiblings bool
-
+// A Part is the result of a test or a subtest.
+type Part struct {
+	Name     string
 	Evidence policy.Evidence // without the Failures
-	Findings []*Finding
-	Reason   string // more about its limit; may be ""
-	Shows    string // a command that shows the limit in a simulation; may be ""
+	Failures []*Failure
+	Reason   string // more about why it is not simulated; may be ""
+	Shows    string // a command that shows that; may be ""
 
-	Decision   policy.Decision `json:"-"`
-	realLog    *transcript.Test
-	passedWith []string // the tests of a run on real Go in which it has passed, if it has; "" stands for all
+	Decision policy.Decision `json:"-"`
 }
 
-// A Finding is a failure of a unit, in a trial or on real Go.
-type Finding struct {
-	policy.Failure
-	Outcome policy.Outcome `json:"-"`
-	Counts  bool           `json:"-"` // it fails the command
+// A Failure is one way in which a part has failed, in trials or on real Go.
+type Failure struct {
+	sim.Failure // as its trial has had it
+	Evidence    policy.Failure
+	Messages    [][]string  // of a check: all that it has had in each of its first few trials, sorted
+	Entry       known.Entry // that accepts it, or would
 
-	Test      string           // may be a subtest of the unit
-	Text      result.Text      // its Problem begins with the place, if there is one: "kv_test.go:12: lost"
-	Log       *transcript.Test // of the test
-	IsHang    bool
-	IsEndless bool          // a hang that is a deadlock, or has outlasted -timeout in virtual time
-	Entry     known.Failure // that accepts it
-	IsAdded   bool          // that entry is new, by -accept
+	Report result.Text   // its Problem begins with the place, if there is one: "kv_test.go:12: lost"
+	Delay  time.Duration // that it needs; see cause.Cause
 
-	origin string // see sim.PlainFailure
+	Outcome  policy.Outcome `json:"-"`
+	IsAdded  bool           `json:"-"` // its Entry is new, by -accept
+	IsRepeat bool           `json:"-"` // another failure stands for it in the output
+
+	trial       *trial   // that shows it best; nil if it comes from the cache
+	key         string   // tells it from the others of its part
+	lacked      []string // in that trial; see trial.lackedBy
+	seeds       int      // that its search had tried by then
+	isCertain   bool     // its search has noticed that it fails anyway
+	isExplained bool
 }
+
+// isShown reports whether the failure is one of those with which the command fails.
+func (f *Failure) isShown() bool { return f.Outcome == policy.Fails && !f.IsRepeat }
+
+// isKnown reports whether an entry accepts the failure.
+func (f *Failure) isKnown() bool { return f.Evidence.Known != policy.New && f.Outcome == policy.Passes }
 
 // Replay returns the command that repeats the failure; "" if it has occurred on real Go.
-func (f *Finding) Replay() string {
-	if len(f.Text.Next) == 0 {
+func (f *Failure) Replay() string {
+	if len(f.Report.Next) == 0 {
 		return ""
 	}
-	return f.Text.Next[0].Text
+	return f.Report.Next[0].Text
 }
 
 // Stuck is a goroutine that is stuck for good, in a trial that has passed.
@@ -144,41 +151,63 @@ func (p *Package) Verdict() transcript.Verdict {
 // withMain returns the tests, and then Main.
 func (p *Package) withMain() []*Test { return append(slices.Clip(p.Tests), &p.Main) }
 
-// testOf returns the top-level test that contains a test, or else Main.
+// withTogether returns all searches.
+func (p *Package) withTogether() []*search {
+	if p.together == nil {
+		return p.searches
+	}
+	return append(slices.Clip(p.searches), p.together)
+}
+
+// testOf returns the top-level test that contains a part, or else Main.
 func (p *Package) testOf(name string) *Test {
-	top := transcript.Top(name)
-	if i := slices.IndexFunc(p.Tests, func(t *Test) bool { return t.Name == top }); i >= 0 {
-		return p.Tests[i]
+	if p.tests == nil {
+		p.tests = make(map[string]*Test)
+		for _, t := range p.Tests {
+			p.tests[t.Name] = t
+		}
+	}
+	if t := p.tests[transcript.Top(name)]; t != nil {
+		return t
 	}
 	return &p.Main
 }
 
+// partOf returns the part with a name, which it adds if there is none.
+func (p *Package) partOf(name string) *Part { return p.testOf(name).part(name) }
+
 // begin notes the start of a test.
 func (p *Package) begin() { p.began.CompareAndSwap(nil, new(time.Now())) }
 
-// unit returns the unit of the test, or of one of its subtests, in its own runs. It adds one if there is none.
-func (t *Test) unit(name string) *Unit {
-	i := slices.IndexFunc(t.Units, func(u *Unit) bool { return u.Name == name && !u.IsTogether })
-	if i < 0 {
-		i, t.Units = len(t.Units), append(t.Units, &Unit{Name: name})
+// part returns the part of the test, or of one of its subtests. It adds one if there is none.
+func (t *Test) part(name string) *Part {
+	if t.parts == nil {
+		t.parts = make(map[string]*Part)
+		for _, part := range t.Parts {
+			t.parts[part.Name] = part
+		}
 	}
-	return t.Units[i]
+	if t.parts[name] == nil {
+		t.parts[name] = &Part{Name: name}
+		t.Parts = append(t.Parts, t.parts[name])
+	}
+	return t.parts[name]
 }
 
-// isRed reports whether the test fails, whatever real Go may yet say.
-func (t *Test) isRed() bool {
-	return slices.ContainsFunc(t.Units, func(u *Unit) bool { return u.decide().Outcome == policy.Fails })
+// failures returns those of all its parts.
+func (t *Test) failures() (all []*Failure) {
+	for _, part := range t.Parts {
+		all = append(all, part.Failures...)
+	}
+	return all
 }
 
-// decide applies the policy to all that is known so far.
-func (u *Unit) decide() policy.Decision {
-	e := u.Evidence
-	for _, f := range u.Findings {
-		e.Failures = append(e.Failures, f.Failure)
-	}
-	u.Decision = policy.Decide(e)
-	for i, f := range u.Findings {
-		f.Outcome = u.Decision.Failures[i]
-	}
-	return u.Decision
+// hasLimit reports whether the test itself has met a limit that ends its trials, or has had none.
+func (t *Test) hasLimit() bool {
+	return slices.ContainsFunc(t.Parts, func(part *Part) bool { return part.Name == t.Name && part.Evidence.Limit != "" })
+}
+
+// isSimulated reports whether the test itself counts as simulated, whatever its subtests do.
+func (t *Test) isSimulated() bool {
+	return !slices.ContainsFunc(t.Parts, func(part *Part) bool { return part.Name == t.Name && part.Decision.Cause != "" })
 }

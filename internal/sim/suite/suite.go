@@ -1,15 +1,10 @@
-// Package suite simulates the tests that a project already has, for distkit simulate.
-//
-//	build ──► list ──► a search for each test ──► one for all together ──► cache ──► go test for the rest ──► Printer, Summary
-//
-// A search gathers evidence on each test and subtest, and package policy says what that amounts to. No test is dropped, and no limit of
-// the simulation is a failure: what cannot be simulated runs on real Go, and that verdict counts.
 package suite
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -20,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/cause"
+	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/rerun"
@@ -30,13 +26,17 @@ import (
 type Options struct {
 	Patterns   []string // of the packages
 	Selection  sim.Selection
+	Omit       []string // the parts that no trial runs
 	GoFlags    string   // what go env prints for GOFLAGS
+	GoEnvFile  string   // likewise for GOENV
 	BuildFlags []string // such as "-tags=integration"
 	TestFlags  []string // those of go test that a trial gets too, such as "-short=true"
 	Vet        string   // the value of -vet
 	Shuffle    string   // "on" or a number; "" for the order of the source
 	Args       []string // for the test binaries
+	HasCount   bool     // no cached result will do
 
+	Real     bool          // go test runs all tests too, unless only one seed is wanted
 	Seed     uint64        // the only seed, or with For the first; 0 if the user has named none
 	Shrunk   *vary.Shrunk  // how the trial of Seed is shrunk; may be nil
 	Seeds    int           // for each test, if there is neither Seed nor For
@@ -45,12 +45,12 @@ type Options struct {
 	HasDate  bool          // the user has named it
 	With     []vary.Kind   // the rare variations of Seed, and of every other seed; if nil, For draws some
 	Without  []vary.Kind   // what no trial varies
+	Strict   bool          // trials split small writes too
 	Timeout  time.Duration // in real time, for each trial and each run of go test; 0 for none
 	Parallel int           // how many trials run at once
 
-	Known  []known.Failure
-	Accept bool // what would fail the command becomes known: see Finding.IsAdded
-	Strict bool // a warning fails its test
+	Known  []known.Entry
+	Accept bool // what would fail the command becomes known: see Failure.IsAdded
 
 	FailFast bool // begin no test after a failure
 	Leaks    bool // a goroutine that is stuck for good fails its test
@@ -62,7 +62,6 @@ type Options struct {
 	Dir     string   // what Patterns are relative to
 	Env     []string // of the go command and the tests
 	TempDir string   // the caller removes it
-	Exec    string   // the value of go test's -exec, which has a test binary end with the go command
 
 	CacheDir string // where results are remembered; "" for nowhere
 	Version  string // tells this executable from all others
@@ -76,12 +75,15 @@ type Options struct {
 // A run is one call of Run.
 type run struct {
 	Options
-	slots       chan struct{} // limits the searches
-	realSlots   chan struct{} // limits the go commands
-	realShuffle string        // Shuffle, but the same for all runs on real Go
-	builtAt     time.Time     // no trial has begun before
+	rules       policy.Rules
+	known       map[string]map[string][]known.Entry // by package and by part
+	slots       chan struct{}                       // limits the searches
+	realSlots   chan struct{}                       // limits the go commands for single packages
+	realShuffle string                              // Shuffle, but the same for all runs on real Go
+	first       *goTestRun                          // which builds and vets the packages, and usually runs them
+	began       time.Time                           // nothing has run before
 	trimOnce    sync.Once
-	repetitions repetitions
+	abort       context.CancelCauseFunc
 
 	// simulatorOf returns the simulator for the tests of a recipe. Unit tests replace it.
 	simulatorOf func(_ *Package, _ recipe, coverDir string) simulator
@@ -94,61 +96,49 @@ type run struct {
 // A simulator is what a search needs of a sim.Simulator.
 type simulator interface {
 	RunPlain(context.Context, sim.PlainTrial) (sim.PlainRun, error)
-	ExplainPlain(context.Context, sim.PlainTrial, sim.PlainFailure, bool) *cause.Cause
+	ExplainPlain(context.Context, sim.PlainTrial, sim.Failure, bool) *cause.Cause
 }
 
-// isReplay reports whether the user wants only one seed. That means nothing on real Go.
-func (o *Options) isReplay() bool { return o.Seed != 0 && o.For == 0 }
-
-func (r *run) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	if r.Timeout == 0 {
-		return context.WithCancel(ctx)
-	}
-	return context.WithTimeout(ctx, r.Timeout)
-}
-
-// Run simulates the tests of some packages, and passes each package to report when all its tests have ended, in the order of go test.
-// If ctx ends, the tests that are left have no verdict. The error is a refusal or the machine's trouble, with a remedy.
-func Run(ctx context.Context, o Options, report func(*Package)) error {
+func newRun(o Options) *run {
 	r := &run{Options: o, slots: make(chan struct{}, o.Parallel), realSlots: make(chan struct{}, o.Parallel), realShuffle: o.Shuffle}
+	r.rules = policy.Rules{RunsReal: o.Real && o.Seed == 0 && !o.Debug, IsReplay: o.Seed != 0 && o.For == 0, HasDate: o.HasDate, WantsAnyOrder: o.Shuffle == "on"}
+	r.known = known.ByPackage(o.Known)
 	r.simulatorOf = func(p *Package, c recipe, coverDir string) simulator { return r.simulator(p, c, coverDir) }
+	if !o.Strict && !slices.Contains(o.Without, vary.SplitWrite) {
+		r.Without = append(slices.Clip(o.Without), vary.SplitWrite)
+	}
 	if o.Shuffle == "on" {
 		r.realShuffle = newShuffle()
 	}
-	packages, err := r.build(ctx)
+	return r
+}
+
+// Run tests some packages, and passes each package to report when all its tests have ended, in the order of go test. If ctx ends, the
+// tests that are left have no verdict. The error is a refusal or the machine's trouble, with a remedy.
+func Run(ctx context.Context, o Options, report func(*Package)) error {
+	r := newRun(o)
+	ctx, r.abort = context.WithCancelCause(ctx)
+	defer func() {
+		r.abort(nil)
+		r.first.wait()
+	}()
+	packages, err := r.start(ctx)
 	if err != nil {
 		return err
 	}
-	r.builtAt = time.Now()
-	ctx, abort := context.WithCancelCause(ctx)
-	defer abort(nil)
 	defer r.showProgress()()
-	check := func(err error) {
-		if err != nil {
-			abort(stop{err})
-		}
-	}
-
-	each(r.Parallel, packages, func(p *Package) { check(r.list(ctx, p)) })
+	each(r.Parallel, packages, func(p *Package) { r.check(r.list(ctx, p)) })
 	if n := r.tests.Load(); r.Debug && n != 1 {
 		return fmt.Errorf("-debug needs exactly one test that can be simulated, not %d: select it with -run", n)
 	}
-
 	var wg sync.WaitGroup
-	wg.Go(func() {
-		r.schedule(ctx, packages, check, func(p *Package) {
-			check(r.endTrials(ctx, p))
-			wg.Go(func() { // real Go mostly waits, so the next trials need not
-				defer close(p.ended)
-				check(r.finish(ctx, p))
-			})
-		})
-	})
+	wg.Go(func() { r.schedule(ctx, packages) })
 	for _, p := range packages {
 		<-p.ended
 		report(p)
 	}
 	wg.Wait()
+	r.first.wait() // it may still be writing to its cache
 	if s, ok := errors.AsType[stop](context.Cause(ctx)); ok {
 		return s.error
 	}
@@ -158,7 +148,56 @@ func Run(ctx context.Context, o Options, report func(*Package)) error {
 // A stop is the cause of a run that cannot go on, as when the disk is full.
 type stop struct{ error }
 
-func (r *run) build(ctx context.Context) ([]*Package, error) {
+// check ends the run if a step has met the machine's trouble. A step that was only canceled leaves its tests without a verdict.
+func (r *run) check(err error) {
+	if err != nil && !errors.Is(err, context.Canceled) {
+		r.abort(stop{err})
+	}
+}
+
+func (r *run) goesOn(ctx context.Context) bool {
+	return ctx.Err() == nil && !(r.FailFast && r.hasFailure.Load())
+}
+
+func (r *run) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if r.Timeout == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, r.Timeout)
+}
+
+// start builds the simulations, and starts the first go test.
+func (r *run) start(ctx context.Context) (packages []*Package, err error) {
+	if err := r.writeGoEnv(); err != nil {
+		return nil, err
+	}
+	if r.testsAllAtOnce() {
+		r.first = r.startGoTest(ctx, goTestCommand{packages: r.Patterns, flags: []string{"-vet=" + r.Vet}})
+	}
+	cached := make(map[string]*Simulation)
+	built, err := r.build(ctx, r.Patterns, func(p *simbuild.SuitePackage) bool {
+		cached[p.Path] = r.load(p)
+		return cached[p.Path] != nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	r.began = time.Now()
+	for _, b := range built {
+		p := &Package{Path: b.Path, Dir: b.Dir, HasTests: b.HasTests, built: b, known: r.known[b.Path], ended: make(chan struct{})}
+		if result := cached[b.Path]; result != nil {
+			p.Simulation, p.IsCached = *result, true
+		}
+		packages = append(packages, p)
+	}
+	if !r.testsAllAtOnce() {
+		r.first, err = r.startVetting(ctx, packages)
+	}
+	return packages, err
+}
+
+// build builds the simulated tests of some packages, apart from those that are cached. isCached may be nil.
+func (r *run) build(ctx context.Context, patterns []string, isCached func(*simbuild.SuitePackage) bool) ([]sim.Package, error) {
 	isFirstLine := true
 	ctx, done := progress.Show(ctx, "building the tests", func(line string) {
 		if isFirstLine {
@@ -168,34 +207,18 @@ func (r *run) build(ctx context.Context) ([]*Package, error) {
 		r.Progress(line)
 	})
 	defer done()
-	what := simbuild.Suite{Patterns: r.Patterns, Simulator: internal.Simulator(), Machine: internal.Machine, Debug: r.Debug, Dir: r.TempDir}
-	what.Check, what.Vet = !r.isReplay(), r.Vet
-	var cached sync.Map // by the path of the package
-	what.IsCached = func(p *simbuild.SuitePackage) bool {
-		result := r.load(p)
-		if result != nil {
-			cached.Store(p.Path, result)
-		}
-		return result != nil
+	dir, err := os.MkdirTemp(r.TempDir, "build-")
+	if err != nil {
+		return nil, fmt.Errorf("make a directory for the build: %w", err)
 	}
+	what := simbuild.Suite{Patterns: patterns, Simulator: internal.Simulator(), Machine: internal.Machine, Debug: r.Debug, Dir: dir, IsCached: isCached}
 	env := append(slices.Clip(r.Env), "GOFLAGS="+r.GoFlags+" ") // never empty, or the build would ask the go command again
-	built, err := sim.BuildSuite(ctx, what, gobuild.Options{Dir: r.Dir, Env: env, Flags: gobuild.Flags{Args: slices.Clone(r.BuildFlags)}})
-	var packages []*Package
-	for _, b := range built {
-		p := &Package{Path: b.Path, Dir: b.Dir, HasTests: b.HasTests, built: b, known: r.knownOf(b.Path), ended: make(chan struct{})}
-		p.IsNotBuilt, p.Output = b.Rejection != "", b.Rejection
-		if result, ok := cached.Load(b.Path); ok {
-			p.Simulation, p.IsCached = *result.(*Simulation), true
-		}
-		packages = append(packages, p)
-	}
-	return packages, err
+	return sim.BuildSuite(ctx, what, gobuild.Options{Dir: r.Dir, Env: env, Flags: gobuild.Flags{Args: slices.Clone(r.BuildFlags)}})
 }
 
 // showProgress prints a line now and then, ever more rarely, until done is called.
 func (r *run) showProgress() (done func()) {
-	began, pacer := time.Now(), progress.NewPacer(10*time.Second)
-	ended := make(chan struct{})
+	pacer, ended := progress.NewPacer(10*time.Second), make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for {
@@ -204,28 +227,18 @@ func (r *run) showProgress() (done func()) {
 				return
 			case <-time.After(time.Second):
 			}
-			if pacer.Due() {
-				r.Progress(fmt.Sprintf("elapsed: %v, %d of %d tests have a verdict, %d trials",
-					time.Since(began).Round(time.Second), r.judged.Load(), r.tests.Load(), r.trials.Load()))
+			if !pacer.Due() {
+				continue
 			}
+			line := fmt.Sprintf("elapsed: %v, %d of %d tests simulated, %d trials", time.Since(r.began).Round(time.Second), r.judged.Load(), r.tests.Load(), r.trials.Load())
+			if r.first.isRunning() {
+				line += "; go test is still running"
+			}
+			r.Progress(line)
 		}
 	})
 	return func() {
 		close(ended)
 		wg.Wait()
 	}
-}
-
-// each calls f for all items, in their order and so many at once.
-func each[T any](parallel int, items []T, f func(T)) {
-	var next atomic.Int64
-	var wg sync.WaitGroup
-	for range min(parallel, len(items)) {
-		wg.Go(func() {
-			for i := next.Add(1) - 1; i < int64(len(items)); i = next.Add(1) - 1 {
-				f(items[i])
-			}
-		})
-	}
-	wg.Wait()
 }

@@ -1,9 +1,10 @@
 package suite
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,33 +12,37 @@ import (
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/result"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// judged returns the summary of a package with some tests.
+// judged returns the summary of a package with some tests, which real Go has not run.
 func judged(o Options, tests ...*Test) *Summary {
-	r, p := &run{Options: o}, &Package{Simulation: Simulation{Tests: tests}}
-	for _, t := range tests {
-		r.judge(t)
-	}
-	s := new(Summary)
+	r, p := newRun(o), &Package{Simulation: Simulation{Tests: tests}, ended: make(chan struct{})}
+	p.begin()
+	r.end(context.Background(), p)
+	s := &Summary{IsReplay: r.rules.IsReplay}
 	s.Add(p)
 	return s
 }
 
-func simulated(failures ...policy.Failure) *Test {
-	t := &Test{Name: "TestA", Verdict: transcript.Pass, Seeds: 5, IsSearched: true}
+func simulated(name string, failures ...*Failure) *Test {
+	t := &Test{Name: name, Verdict: transcript.Pass, Seeds: 5, IsSearched: true}
 	for _, f := range failures {
-		text := result.Text{Headline: "it fails", Next: []result.Item{{Label: result.Replay, Text: "again"}}}
-		t.unit(t.Name).Findings = append(t.unit(t.Name).Findings, &Finding{Failure: f, Test: t.Name, Text: text})
+		f.Test, f.Report = name, result.Text{Headline: "it fails", Next: []result.Item{{Label: result.Replay, Text: "again"}}}
+		t.part(name).Failures = append(t.part(name).Failures, f)
 	}
 	return t
 }
 
 func TestOnlyEvidenceIsAPass(t *testing.T) {
-	slow := policy.Failure{Needs: policy.SlowMachine}
-	cutShort := simulated()
+	limited := func() *Test {
+		t := &Test{Name: "TestB"}
+		t.part(t.Name).Evidence.Limit = "exec"
+		return t
+	}
+	cutShort := simulated("TestA")
 	cutShort.IsSearched = false
 	notBuilt, cutOff := new(Summary), new(Summary)
 	notBuilt.Add(&Package{IsNotBuilt: true})
@@ -46,12 +51,13 @@ func TestOnlyEvidenceIsAPass(t *testing.T) {
 		*Summary
 		want string
 	}{
-		{judged(Options{}, simulated()), "no failure found: 1 test simulated in 5 trials"},
-		{judged(Options{}, simulated(slow)), "no failure found: 1 test simulated in 5 trials, 1 with a warning"},
-		{judged(Options{Strict: true}, simulated(slow)), "found a failure in 1 test"},
-		{judged(Options{Seed: 7}, simulated(slow)), "found a failure in 1 test"},
-		{judged(Options{}, simulated(policy.Failure{IsConstant: true})), "not all tests have run"}, // real Go has not been asked
-		{judged(Options{}, simulated(), &Test{Name: "TestB"}), "not all tests have run"},
+		{judged(Options{}, simulated("TestA")), "no failure found: 1 test simulated in 5 trials"},
+		{judged(Options{}, simulated("TestA", &Failure{Evidence: policy.Failure{HasPassed: true}})), "found a failure in 1 test"},
+		{judged(Options{}, simulated("TestA", &Failure{Evidence: policy.Failure{FailedTrials: 5}})), "not all tests have run"},
+		{judged(Options{}, simulated("TestA"), &Test{Name: "TestB"}), "not all tests have run"},
+		{judged(Options{}, limited()), "no failure found: 0 tests simulated in 0 trials, 1 not run"},
+		{judged(Options{Real: true}, limited()), "not all tests have run"},
+		{judged(Options{Seed: 7}, limited()), "not all tests have run"},
 		{judged(Options{}, cutShort), "not all tests have run"},
 		{judged(Options{}), "no test matches"},
 		{cutOff, "1 without a verdict"},
@@ -63,48 +69,41 @@ func TestOnlyEvidenceIsAPass(t *testing.T) {
 	}
 }
 
+func TestFailuresWithoutADelayComeFirst(t *testing.T) {
+	flake := policy.Failure{HasPassed: true}
+	s := judged(Options{}, simulated("TestSlow", &Failure{Evidence: flake, Delay: time.Millisecond}), simulated("TestRace", &Failure{Evidence: flake}))
+	if len(s.Failures) != 2 || s.Failures[0].Tests[0].Test != "TestRace" {
+		t.Errorf("got\n%s", s.Text(""))
+	}
+}
+
+func TestCommandsSelectTheirParts(t *testing.T) {
+	r, p := newRun(Options{Selection: sim.Selection{Skip: "Slow"}, Command: rerun.Command{Simulate: "simulate"}}), &Package{}
+	shared := recipe{Selection: r.Selection, seed: 7, without: r.Without}.omitting("TestA//orders", "TestC")
+	strict := r.only(shared, "TestB/x+y")
+	strict.without = nil
+	for want, c := range map[string]recipe{
+		`-seed=7 -skip=Slow -omit=TestA//orders -run '^(TestA|TestB)$' .`: r.only(shared, "TestA", "TestB"),
+		`-seed=7 -omit=TestA//orders -run '^TestA$' .`:                    r.only(shared, "TestA"),
+		`-seed=7 -strict -run '^TestB$/^x\+y$' .`:                         strict,
+	} {
+		if got := r.command(p, c); got != "simulate -v "+want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestQueuePrefersTheSearchWithTheLeastTime(t *testing.T) {
 	slow, quick := &search{test: &Test{Elapsed: 9}}, &search{test: &Test{Elapsed: 2}, isOver: true}
-	shared := &search{test: &Test{Elapsed: 50}, tests: make([]string, 40)}
+	shared := &search{test: &Test{Elapsed: 50}, alone: make(map[string]map[string][]Failure)}
+	for i := range 40 {
+		shared.alone[fmt.Sprint("Test", i)] = nil
+	}
 	q := &queue{waiting: []*search{slow, shared, quick}, open: 3}
 	first, _ := q.take()
 	q.putBack(first)
 	if second, open := q.take(); first != quick || second != shared || open != 2 {
 		t.Errorf("got %v, then %v of %d", first.test.Elapsed, second.test.Elapsed, open)
-	}
-}
-
-func TestCostlyTestsGetFewerSeeds(t *testing.T) {
-	for cost, want := range map[time.Duration]int{time.Millisecond: 5, 700 * time.Millisecond: 3, time.Minute: 2} {
-		s := &search{run: new(run), test: new(Test), base: recipe{top: "TestA"}}
-		for s.seedsWanted(5) > 0 {
-			s.seeds, s.cpu = s.seeds+1, s.cpu+cost
-		}
-		if s.seeds != want || (s.test.Cost > 0) != (want < 5) {
-			t.Errorf("%v for each: got %d seeds and the cost %v, want %d", cost, s.seeds, s.test.Cost, want)
-		}
-	}
-}
-
-func TestPatternsSelectOnlyTheirTests(t *testing.T) {
-	names := []string{"TestA", "TestB/x+y", "TestB/(z|w", "TestC/a/[b"}
-	if got, want := patternOf(names), `^TestA$|^TestB$/^(x\+y|\(z\|w)$|^TestC$/^a$/^\[b$`; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-	c := recipe{Selection: sim.Selection{Skip: "Slow"}, top: "TestB"}.omitting(names)
-	if run, skip := c.patterns(); run != "^TestB$" || skip != `^TestB$/^(x\+y|\(z\|w)$` || c.Selects("TestA") || c.Selects("TestSlow") {
-		t.Errorf("got -run %s -skip %s", run, skip)
-	}
-}
-
-func TestSuspectsAreTheLastSpansBeforeTheFailure(t *testing.T) {
-	spans := []job.Span{{Place: "a", End: 1}, {Place: "b", End: 2}, {Place: "c", End: 3, IsClock: true}, {Place: "b", End: 4}, {Place: "d", End: 9}}
-	var got []string
-	for _, e := range suspects(spans, 5) {
-		got = append(got, strings.Join(e.timing.Places, "+"))
-	}
-	if want := []string{"b", job.Clock, "a", "a+b"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

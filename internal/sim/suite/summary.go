@@ -28,17 +28,15 @@ type Summary struct {
 	Trials       int `json:"trials"`        // of those, each alone
 	Together     int `json:"together"`      // the trials that they have shared
 	Cached       int `json:"cached"`        // those of Simulated whose trials an earlier run has made
-	Real         int `json:"real"`          // the tests that have passed or failed on real Go
-	Both         int `json:"both"`          // those of Real that have also passed their seeds, with something faked
+	Real         int `json:"real"`          // the tests that are not simulated, and have passed or failed on real Go
 	RealSubtests int `json:"real_subtests"` // of simulated tests
 	Repetitions  int `json:"repetitions"`   // the runs on real Go that -for has added
 	Skipped      int `json:"skipped"`
 	Failed       int `json:"failed"`     // tests and subtests, and packages that have failed outside their tests
-	Warned       int `json:"warned"`     // tests and subtests; under -strict they are Failed instead
+	LeftOut      int `json:"left_out"`   // the tests that are not simulated, and have not run on real Go either
 	Unfinished   int `json:"unfinished"` // tests, or whole packages, that have no verdict
 
 	Failures     []*Group `json:"failures,omitempty"`
-	Warnings     []*Group `json:"warnings,omitempty"`
 	Known        []*Group `json:"known,omitempty"`
 	Absent       []*Group `json:"absent,omitempty"` // known failures that have not occurred
 	Stuck        []*Group `json:"stuck,omitempty"`
@@ -48,11 +46,11 @@ type Summary struct {
 	NotBuilt     []string `json:"not_built,omitempty"` // packages
 
 	// Accepted has the entries that -accept adds to the known failures.
-	Accepted []known.Failure `json:"-"`
+	Accepted []known.Entry `json:"-"`
 	// IsInterrupted says that Ctrl-C has ended the run.
 	IsInterrupted bool `json:"interrupted,omitempty"`
-
-	hasApart bool // some package has both simulated tests and ones on real Go
+	// IsReplay says that the user has asked for one seed. That is no pass if no test can be simulated.
+	IsReplay bool `json:"-"`
 }
 
 // A Group is the tests that fail at one line, have one stuck goroutine, or have met one limit.
@@ -62,10 +60,10 @@ type Group struct {
 	Command string   `json:"command,omitempty"` // likewise
 	File    string   `json:"file,omitempty"`    // of a failure, if that is in the package's directory
 	Line    int      `json:"line,omitempty"`
+	Delay   float64  `json:"delay,omitempty"` // that a failure needs, in seconds
 	Tests   []Member `json:"tests"`
 
-	key       string
-	isWarning bool
+	key string
 }
 
 // A Member is a test in a Group.
@@ -96,49 +94,48 @@ func (s *Summary) Add(p *Package) {
 		s.Unfinished++
 	}
 	s.Together += p.TogetherTrials
-	simulated, onReal := s.Simulated, s.Real+s.RealSubtests
 	for _, t := range p.Tests {
 		s.count(p, t)
 	}
-	s.hasApart = s.hasApart || s.Simulated > simulated && s.Real+s.RealSubtests > onReal
 	for _, t := range p.withMain() {
 		m := Member{Package: p.Path, Test: t.Name}
 		for _, stuck := range t.Stuck {
 			join(&s.Stuck, Group{Text: stuck.Text, Command: stuck.Replay, key: stuck.Key}, m)
 		}
-		if t.Cost > 0 {
+		if t.Cost > 0 && t.Name != "" {
 			text := fmt.Sprintf("only %s, since each takes %v of CPU time", plural.Of(t.Seeds, "seed"), t.Cost.Round(100*time.Millisecond))
 			s.Costly = append(s.Costly, &Group{Text: text, Tests: []Member{m}})
 		}
-		s.addUnits(p, t.Units)
+		for _, part := range t.Parts {
+			s.addPart(p, part)
+		}
 	}
 	for _, entry := range p.Absent {
 		s.Absent = append(s.Absent, &Group{Text: entry.Signature, Tests: []Member{{Package: p.Path, Test: entry.Test}}})
 	}
+	slices.SortStableFunc(s.Failures, func(a, b *Group) int { return cmp.Compare(a.Delay, b.Delay) })
 }
 
 func (s *Summary) count(p *Package, t *Test) {
-	isReal := false
 	s.Repetitions += t.Repetitions
-	for _, u := range t.Units {
-		if u.Decision.Cause == "" || u.IsTogether {
-			continue
-		} else if u.Name == t.Name {
-			isReal = true
-		} else if u.Evidence.Real != policy.NotRun {
+	hasRunReal, isSimulated := false, t.isSimulated()
+	for _, part := range t.Parts {
+		isOnlyReal := part.Decision.Cause != "" && part.Evidence.Real != policy.NotRun
+		if isOnlyReal && part.Name == t.Name {
+			hasRunReal = true
+		} else if isOnlyReal && isSimulated {
 			s.RealSubtests++
 		}
 	}
 	switch {
 	case t.Verdict == "":
 		s.Unfinished++
+	case !isSimulated && !hasRunReal:
+		s.LeftOut++
 	case t.Verdict == transcript.Skip:
 		s.Skipped++
-	case isReal:
+	case hasRunReal:
 		s.Real++
-		if t.HasPassedSeeds {
-			s.Both++
-		}
 	default:
 		s.Simulated++
 		s.Trials += t.Seeds
@@ -148,49 +145,48 @@ func (s *Summary) count(p *Package, t *Test) {
 	}
 }
 
-func (s *Summary) addUnits(p *Package, units []*Unit) {
-	failed, warned := make(map[string]bool), make(map[string]bool)
-	for _, u := range units {
-		m := Member{Package: p.Path, Test: u.Name}
-		if cause := u.Decision.Cause; cause != "" {
-			join(&s.NotSimulated, Group{Text: cause, Details: u.Reason, Command: u.Shows, key: cause}, m)
+// dependsOnOthers is the note on a test that passes, but not alone.
+const dependsOnOthers = "it fails when it runs without the package's other tests"
+
+func (s *Summary) addPart(p *Package, part *Part) {
+	m := Member{Package: p.Path, Test: part.Name}
+	if cause := part.Decision.Cause; cause != "" {
+		join(&s.NotSimulated, Group{Text: cause, Details: part.Reason, Command: part.Shows, key: cause}, m)
+	}
+	if part.Decision.DependsOnOthers {
+		join(&s.Notes, Group{Text: dependsOnOthers}, m)
+	}
+	if slices.ContainsFunc(part.Failures, (*Failure).isShown) {
+		s.Failed++
+	}
+	for _, f := range part.Failures {
+		if m.Seed = f.Entry.Seed; f.trial != nil {
+			m.Seed = f.trial.seed
 		}
-		if note := u.Decision.Note; note != "" {
-			join(&s.Notes, Group{Text: note, key: note}, m)
+		if f.IsAdded {
+			s.Accepted = append(s.Accepted, f.Entry)
 		}
-		for _, f := range u.Findings {
-			m := Member{Package: p.Path, Test: f.Test, Seed: f.Entry.Seed}
-			switch {
-			case f.IsAdded:
-				s.Accepted = append(s.Accepted, f.Entry)
-				fallthrough
-			case f.IsKnown:
-				join(&s.Known, groupOf(p, f), m)
-			case f.Counts:
-				failed[f.Test] = true
-				join(&s.Failures, groupOf(p, f), m)
-			case f.Outcome == policy.Warns && !u.Decision.AwaitsReal:
-				warned[f.Test] = true
-				join(&s.Warnings, groupOf(p, f), m)
-			}
+		if f.isKnown() {
+			join(&s.Known, groupOf(p, f), m)
+		} else if f.isShown() {
+			join(&s.Failures, groupOf(p, f), m)
 		}
 	}
-	s.Failed, s.Warned = s.Failed+len(failed), s.Warned+len(warned)
 }
 
 // leadingPlace matches the file and the line with which most failures begin.
 var leadingPlace = lazy.Regexp(`^([^:]+\.go):(\d+):`)
 
-func groupOf(p *Package, f *Finding) Group {
-	if f.Kind == policy.OnReal && f.IsKnown {
-		return Group{Text: f.Entry.Signature, key: f.Entry.Signature}
-	} else if f.Kind == policy.OnReal {
-		return Group{Text: f.Text.Headline, key: f.Text.Headline}
+func groupOf(p *Package, f *Failure) Group {
+	if f.IsReal && f.isKnown() {
+		return Group{Text: excerpt.FirstLine(f.Text), key: f.Entry.Signature}
+	} else if f.IsReal {
+		text := strings.Join(append([]string{f.Report.Headline}, f.Report.Notes...), "; ")
+		return Group{Text: text, key: text}
 	}
-	g := Group{Text: excerpt.FirstLine(f.Text.Problem), Details: f.Text.String(), Command: f.Replay(), key: p.Path + " " + f.Test}
-	g.isWarning = f.Outcome == policy.Warns
+	g := Group{Text: excerpt.FirstLine(f.Report.Problem), Details: f.Report.String(), Command: f.Replay(), Delay: f.Delay.Seconds(), key: p.Path + " " + f.Test}
 	if m := leadingPlace().FindStringSubmatch(g.Text); m != nil {
-		g.key = fmt.Sprint(p.Path, m[0], f.Outcome)
+		g.key = p.Path + m[0]
 		if info, err := os.Stat(filepath.Join(p.Dir, m[1])); err == nil && !info.IsDir() {
 			g.File = filepath.Join(p.Dir, m[1])
 			g.Line, _ = strconv.Atoi(m[2])
@@ -211,9 +207,6 @@ func (s *Summary) Text(more string) string {
 	for _, g := range s.NotSimulated {
 		add("not simulated: "+g.Text+":", "  "+g.Names(), firstLines(g.Details), item("see", g.Command))
 	}
-	if s.hasApart {
-		add("what runs on real Go shares no process with the simulated tests, so only go test shows whether they disturb each other")
-	}
 	for _, g := range s.Notes {
 		add("note: "+g.Text+":", "  "+g.Names())
 	}
@@ -223,10 +216,10 @@ func (s *Summary) Text(more string) string {
 	}
 	add(listed("known failures:", s.Known)...)
 	add(listed("known failures that no longer occur; once they are fixed, delete their entries:", s.Absent)...)
-	for _, g := range slices.Concat(s.Warnings, s.Failures) {
+	for _, g := range s.Failures {
 		add(g.lines()...)
 	}
-	if slices.ContainsFunc(slices.Concat(s.Warnings, s.Failures), func(g *Group) bool { return g.Command != "" }) {
+	if slices.ContainsFunc(s.Failures, func(g *Group) bool { return g.Command != "" }) {
 		add("to accept a failure for now, add -known=FILE -accept to a command that shows it; to switch a variation off, use -without")
 	}
 	if s.Simulated+s.Real == 0 {
@@ -240,15 +233,12 @@ func (s *Summary) Text(more string) string {
 	return inert.Text(strings.Join(paragraphs, "\n\n"))
 }
 
-// lines words a group of failures or of warnings.
+// lines words a group of failures.
 func (g *Group) lines() []string {
 	if g.Details == "" {
 		return []string{g.Names() + ": " + g.Text}
 	}
 	lines := []string{g.Tests[0].String() + ": " + g.Details}
-	if g.isWarning {
-		lines[0] = "warning: " + lines[0]
-	}
 	if len(g.Tests) > 1 {
 		lines = append(lines, "the same line fails "+names(g.Tests[1:]))
 	}
@@ -287,7 +277,8 @@ func item(label, command string) string {
 
 // IsPass reports whether some tests have run, and all have passed or skipped themselves.
 func (s *Summary) IsPass() bool {
-	return s.Failed == 0 && s.Unfinished == 0 && s.NotBuilt == nil && s.Simulated+s.Real+s.Skipped > 0
+	hasTests := s.Simulated+s.Real+s.Skipped > 0 || s.LeftOut > 0 && !s.IsReplay
+	return s.Failed == 0 && s.Unfinished == 0 && s.NotBuilt == nil && hasTests
 }
 
 // Headline says why a run is not a pass.
@@ -297,13 +288,13 @@ func (s *Summary) Headline() string {
 		return plural.Of(len(s.NotBuilt), "package") + " did not build"
 	case s.Failed > 0:
 		return "found a failure in " + plural.Of(s.Failed, "test")
-	case s.Unfinished > 0:
+	case s.Unfinished+s.LeftOut > 0:
 		return "not all tests have run"
 	}
 	return "no test matches, or TestMain has run none"
 }
 
-// Work returns the counts: "12 tests simulated in 48 trials, 1 on real Go".
+// Work returns the counts: "12 tests simulated in 48 trials, 1 only on real Go".
 func (s *Summary) Work() string {
 	text := plural.Of(s.Simulated, "test") + " simulated in " + plural.Of(s.Trials, "trial")
 	add := func(n int, what string) {
@@ -317,18 +308,15 @@ func (s *Summary) Work() string {
 	if s.Cached > 0 {
 		text += fmt.Sprintf(" (%s cached)", plural.Of(s.Cached, "test"))
 	}
-	add(s.Real, "run on real Go")
-	if s.Both > 0 {
-		text += fmt.Sprintf(" (%d of them in simulation too)", s.Both)
-	}
+	add(s.Real, "only on real Go")
 	if s.RealSubtests > 0 {
-		text += ", " + plural.Of(s.RealSubtests, "subtest") + " on real Go"
+		text += ", " + plural.Of(s.RealSubtests, "subtest") + " only on real Go"
 	}
 	if s.Repetitions > 0 {
 		text += ", " + plural.Of(s.Repetitions, "repetition") + " on real Go"
 	}
 	add(s.Skipped, "skipped")
-	add(s.Warned, "with a warning")
+	add(s.LeftOut, "not run")
 	add(s.Unfinished, "without a verdict")
 	if s.IsInterrupted {
 		text += ", stopped by Ctrl-C"

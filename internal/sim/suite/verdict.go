@@ -2,112 +2,222 @@ package suite
 
 import (
 	"cmp"
+	"context"
+	"maps"
 	"slices"
+	"strings"
+	"time"
 
+	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file gives each test its verdict and its log, once all has run.
+// This file asks the policy about each part, and gives each test its verdict and its log.
 
-// counts reports whether a finding fails the command.
-func (o *Options) counts(f *Finding) bool {
-	return f.Outcome == policy.Fails || f.Outcome == policy.Warns && (o.Strict || o.isReplay())
-}
-
-func (r *run) judge(t *Test) {
-	var failed []string
-	isOpen := t.Name != "" && t.Seeds > 0 && !t.IsSearched && r.For == 0
-	for _, u := range t.Units {
-		isOpen = u.decide().AwaitsReal || isOpen
-		u.dropRepeats()
-		if u.realLog != nil && !u.IsTogether {
-			t.graft(u.realLog)
-			if u.Name == t.Name {
-				t.Verdict = transcript.Pass
-			}
-			if u.Name == t.Name && u.Evidence.Real == policy.Skipped {
-				t.Verdict = transcript.Skip
-			}
+// decide brings the decision on each part of a package up to date with all its evidence.
+func (r *run) decide(p *Package) {
+	for _, f := range slices.Concat(p.real.failures, p.nodes.failures) {
+		if part := p.partOf(f.Test); !slices.Contains(part.Failures, f) {
+			part.Failures = append(slices.Clip(part.Failures), f)
 		}
 	}
-	for _, u := range t.Units {
-		for _, f := range u.Findings {
-			if f.IsConstant {
-				u.addSecondOpinion(f)
+	for _, t := range p.withMain() {
+		for _, part := range t.Parts {
+			part.Evidence.Real = p.realResult(part)
+			if t.HasNodes && p.hasSimulatedNodes(t.Name) {
+				part.Evidence.Limit = ""
 			}
-			if f.Counts = r.counts(f); !f.Counts {
-				continue
+			e := part.Evidence
+			for _, f := range part.Failures {
+				e.Failures = append(e.Failures, f.Evidence)
 			}
-			if !slices.ContainsFunc(failed, func(name string) bool { return transcript.Contains(f.Test, name) }) {
-				t.graft(cmp.Or(f.Log, &transcript.Test{Name: f.Test}))
+			part.Decision = r.rules.Decide(e)
+			for i, f := range part.Failures {
+				f.Outcome = part.Decision.Failures[i]
 			}
-			failed = append(failed, f.Test)
 		}
-	}
-	switch {
-	case failed != nil:
-		t.Verdict = transcript.Fail
-	case isOpen:
-		t.Verdict = ""
-	}
-	if t.Log != nil {
-		t.Log = withVerdicts(t.Log, failed)
+		t.markRepeats()
 	}
 }
 
-// addSecondOpinion says what other runs have made of a failure that every seed has had.
-func (u *Unit) addSecondOpinion(f *Finding) {
-	var line string
-	switch real := u.Evidence.Real; {
-	case f.PassesWithOthers, real == policy.NeedsOthers:
-		line = "it passes after the package's other tests, so it depends on their order"
-	case real == policy.Failed:
-		line = "it fails on real Go too"
-		if u.realLog != nil && u.realLog.HasFailed() && !f.IsHang {
-			f.Log = u.realLog
+// realResult returns what real Go has made of a part. If TestMain fails in its trials, as at a check for leaks, that counts for it.
+func (p *Package) realResult(part *Part) policy.Real {
+	failsMain := slices.ContainsFunc(part.Failures, func(f *Failure) bool { return f.How == sim.MainExit })
+	if failsMain && p.real.realResult("") == policy.Failed {
+		return policy.Failed
+	}
+	if result := p.real.realResult(part.Name); result != policy.NotRun || p.nodes.tallies[transcript.Top(part.Name)] == nil {
+		return result
+	}
+	return p.nodes.realResult(part.Name)
+}
+
+// markRepeats leaves those failures out of the output that add nothing: all but the first that a part always has, all but the first on
+// real Go, and that one too if a trial shows it, or if it may only be a line that a parent has logged.
+func (t *Test) markRepeats() {
+	hasFailedPart := make(map[string]bool)
+	for _, f := range t.failures() {
+		for name := f.Test; f.Outcome == policy.Fails && strings.Contains(name, "/"); {
+			name = name[:strings.LastIndexByte(name, '/')]
+			hasFailedPart[name] = true
 		}
-	case real == policy.Passed && u.IsTogether:
-		line = "all tests pass together on real Go, so one that cannot be simulated may clean up in between"
-	case real == policy.Passed:
-		line = "it has passed once on real Go: it may rely on the date, on the time that computing takes, or on something else that differs here"
-	default:
+	}
+	for _, part := range t.Parts {
+		var shown []*Failure
+		for _, f := range part.Failures {
+			f.IsRepeat = f.IsReal && hasFailedPart[f.Test] || slices.ContainsFunc(shown, f.repeats)
+			if f.isShown() {
+				shown = append(shown, f)
+			}
+		}
+	}
+}
+
+// repeats reports whether an earlier failure of the same part stands for this one.
+func (f *Failure) repeats(earlier *Failure) bool {
+	isAlike := f.How == earlier.How && f.Gist() == earlier.Gist() || f.How.IsHang() && earlier.How.IsHang()
+	if f.IsReal {
+		return earlier.IsReal || isAlike || !earlier.Evidence.HasPassed
+	}
+	return f.is(earlier.Failure) || !f.Evidence.HasPassed && !earlier.Evidence.HasPassed && f.Evidence.Source == policy.Trial
+}
+
+// end gives the tests of a package their verdicts, once all has run.
+func (r *run) end(ctx context.Context, p *Package) {
+	defer close(p.ended)
+	if p.Elapsed = max(p.Elapsed, time.Since(*p.began.Load())); p.IsNotBuilt {
+		p.Tests = nil
 		return
 	}
-	f.Text.Causes = append(f.Text.Causes, line)
+	p.Coverage.Add(p.realCoverage)
+	r.decide(p)
+	if r.goesOn(ctx) {
+		p.Absent = slices.DeleteFunc(r.missing(p), func(entry known.Entry) bool { return entry.Seed == 0 && p.real.realResult(entry.Test) == policy.NotRun })
+	}
+	if r.Accept {
+		for _, t := range p.withMain() {
+			for _, part := range t.Parts {
+				p.accept(part)
+			}
+		}
+		r.decide(p)
+	}
+	for _, t := range p.withMain() {
+		r.judge(p, t)
+	}
+	p.searches, p.together, p.real, p.nodes = nil, nil, evidence{}, evidence{} // the logs of a large suite would fill the memory
 }
 
-// dropRepeats keeps one of the failures that a unit has with every seed. The others usually follow from that.
-func (u *Unit) dropRepeats() {
-	var kept []*Finding
-	for _, f := range u.Findings {
-		isRepeat := func(old *Finding) bool {
-			return old.IsConstant && f.IsConstant && old.Outcome == f.Outcome && !f.IsKnown
-		}
-		if !slices.ContainsFunc(kept, isRepeat) {
-			kept = append(kept, f)
+// judge gives a test its verdict, its log, and the reports of its failures on real Go.
+func (r *run) judge(p *Package, t *Test) {
+	real := cmp.Or(p.nodes.logOf(t.Name), p.real.logOf(t.Name))
+	t.Verdict = r.verdictOf(p, t, real)
+	// If trials show a crash too, they have also run the subtests after it.
+	isCutShort := t.Log != nil && slices.ContainsFunc(t.failures(), func(f *Failure) bool { return f.IsReal && f.IsFatal && f.IsRepeat })
+	if real != nil && real.Verdict != "" && !isCutShort {
+		t.Log, t.Elapsed = real, t.Elapsed+real.Elapsed
+	}
+	failed := make(map[string]*transcript.Test) // the logs of the parts that fail
+	for _, part := range t.Parts {
+		for _, f := range part.Failures {
+			p.complete(f, part.Evidence.Real)
+			if f.isShown() && (failed[f.Test] == nil || f.IsReal) {
+				failed[f.Test] = cmp.Or(f.log(), p.real.logOf(f.Test), &transcript.Test{Name: f.Test})
+			}
 		}
 	}
-	u.Findings = kept
+	if t.Log != nil || len(failed) > 0 {
+		t.Log = withFailures(cmp.Or(t.Log, &transcript.Test{Name: t.Name}), failed)
+	}
 }
 
-// graft puts the log of the test, or of one of its subtests, into the test's.
-func (t *Test) graft(log *transcript.Test) {
-	t.Log = cmp.Or(t.Log, &transcript.Test{Name: t.Name}).Graft(log)
+// verdictOf returns the verdict of a test, given its log on real Go, which may be nil.
+func (r *run) verdictOf(p *Package, t *Test, real *transcript.Test) transcript.Verdict {
+	worst := policy.Passes
+	for _, part := range t.Parts {
+		worst = max(worst, part.Decision.Outcome)
+	}
+	isCutShort := t.Seeds == 0 && !t.hasLimit() && !t.HasNodes || t.Seeds > 0 && !t.IsSearched && r.For == 0
+	switch {
+	case worst == policy.Fails:
+		return transcript.Fail
+	case worst == policy.Open, isCutShort, t.Name == "":
+		p.IsCutOff = p.IsCutOff || t.Name == "" && worst == policy.Open && !r.hasFailure.Load()
+		return ""
+	case real != nil && real.Verdict == transcript.Skip, real == nil && (!t.isSimulated() || p.real.hasRunAll):
+		return transcript.Skip
+	case real != nil:
+		return transcript.Pass
+	}
+	return t.Verdict
 }
 
-// withVerdicts returns a log in which some tests and their parents have failed, and no others. Its parts come from different runs.
-func withVerdicts(log *transcript.Test, failed []string) *transcript.Test {
-	t := *log
-	if slices.ContainsFunc(failed, func(name string) bool { return transcript.Contains(t.Name, name) }) {
+// log returns that of the failure's part in its trial; nil if there is none.
+func (f *Failure) log() *transcript.Test {
+	if f.trial == nil {
+		return nil
+	}
+	return f.trial.logOf(f.Test)
+}
+
+// complete adds to the report of a failure what the other runs of its part say about it.
+func (p *Package) complete(f *Failure, real policy.Real) {
+	switch {
+	case f.IsReal:
+		f.Report.Headline = p.realHeadline(f)
+	case f.Evidence.PassesWithOthers:
+		f.Report.Causes = append(f.Report.Causes, "it passes after the package's other tests, so it depends on their order")
+	case real == policy.Failed:
+		f.Report.Causes = append(f.Report.Causes, "it fails on real Go too")
+	}
+	if f.isShown() && slices.ContainsFunc(p.known[f.Test], func(entry known.Entry) bool { return entry.Names(f.Failure) }) {
+		f.Report.Notes = append(f.Report.Notes, "it is worse than the known failure at this line: it has other messages, or is no longer a flake")
+	}
+}
+
+func (p *Package) realHeadline(f *Failure) string {
+	switch {
+	case f.Test == "":
+		return "it fails on real Go, outside its tests"
+	case slices.Contains(p.nodes.tally(f.Test).failures, f) && p.hasSimulatedNodes(transcript.Top(f.Test)):
+		return "it fails on simulated nodes; its log is above"
+	case f.Evidence.HasPassed:
+		return "it is flaky on real Go: it has failed, and passed in another run; its log is above"
+	}
+	return "it fails on real Go; its log is above"
+}
+
+// withFailures returns a log in which some parts and their parents have failed, and no others. Those have logs from other runs.
+func withFailures(log *transcript.Test, failed map[string]*transcript.Test) *transcript.Test {
+	left := maps.Clone(failed)
+	log = replacing(log, failed, left)
+	if len(left) == 0 {
+		return log
+	}
+	for _, name := range slices.Sorted(maps.Keys(left)) { // which only those other runs have had
+		log = log.Graft(left[name])
+	}
+	return replacing(log, failed, left)
+}
+
+// replacing is withFailures for the parts that a log has. It removes those from left.
+func replacing(log *transcript.Test, failed, left map[string]*transcript.Test) *transcript.Test {
+	t := *cmp.Or(left[log.Name], log)
+	delete(left, t.Name)
+	if failed[t.Name] != nil {
 		t.Verdict = transcript.Fail
 	} else if t.Verdict != transcript.Skip {
 		t.Verdict = transcript.Pass
 	}
 	t.Acts = slices.Clone(t.Acts)
 	for i, a := range t.Acts {
-		if a.Subtest != nil {
-			t.Acts[i].Subtest = withVerdicts(a.Subtest, failed)
+		if a.Subtest == nil {
+			continue
+		}
+		if t.Acts[i].Subtest = replacing(a.Subtest, failed, left); t.Acts[i].Subtest.HasFailed() {
+			t.Verdict = transcript.Fail
 		}
 	}
 	return &t

@@ -1,9 +1,12 @@
 package transcript
 
 import (
+	"bufio"
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,12 +29,22 @@ type Event struct {
 	FailedBuild string   `json:",omitempty"`
 }
 
+func (e Event) elapsed() time.Duration {
+	if e.Elapsed == nil {
+		return 0
+	}
+	return time.Duration(*e.Elapsed * float64(time.Second))
+}
+
 // A Package is what go test has done with one package.
 type Package struct {
 	Tests      []*Test
 	Output     string // of its build, and outside its tests, without go test's own conclusion
 	Verdict    Verdict
+	Elapsed    time.Duration
 	IsNotBuilt bool
+	HasEnded   bool // package testing has come to its end, and so the binary has not crashed before
+	IsCached   bool
 }
 
 // Root returns a test without a name, whose subtests are those of the package.
@@ -64,8 +77,10 @@ func ParseJSON(output string) *Package {
 		case e.Action == "run":
 			tests[e.Test] = p.begin(tests, e.Test)
 		case t == nil && verdicts[e.Action] != "":
-			p.Verdict, p.IsNotBuilt = verdicts[e.Action], e.FailedBuild != ""
+			p.Verdict, p.IsNotBuilt, p.Elapsed = verdicts[e.Action], e.FailedBuild != "", e.elapsed()
 		case t == nil:
+			p.HasEnded = p.HasEnded || e.Output == "PASS\n" || e.Output == "FAIL\n"
+			p.IsCached = p.IsCached || strings.HasPrefix(e.Output, "ok  \t"+e.Package+"\t(cached)")
 			if !conclusion().MatchString(e.Output) {
 				outside.WriteString(e.Output)
 			}
@@ -74,9 +89,7 @@ func ParseJSON(output string) *Package {
 		case e.Action == "attr":
 			t.Acts = append(t.Acts, Act{Key: e.Key, Value: e.Value})
 		case verdicts[e.Action] != "":
-			if t.Verdict = verdicts[e.Action]; e.Elapsed != nil {
-				t.Elapsed = time.Duration(*e.Elapsed * float64(time.Second))
-			}
+			t.Verdict, t.Elapsed = verdicts[e.Action], e.elapsed()
 		case e.Action == "output":
 			text, isWhole := strings.CutSuffix(unfinished[t]+e.Output, "\n")
 			if unfinished[t] = ""; !isWhole {
@@ -88,6 +101,40 @@ func ParseJSON(output string) *Package {
 	}
 	p.Output = outside.String()
 	return p
+}
+
+// ReadJSON reads what go test -json prints for any number of packages, and passes each on as soon as it has ended. It returns the
+// lines that are no events, as those with which the go command refuses its arguments.
+func ReadJSON(r io.Reader, ended func(path string, p *Package)) (rest string) {
+	events := make(map[string][]byte)   // by Package
+	outputs := make(map[string][]byte)  // of builds, by ImportPath, such as "kv_test [kv.test]"
+	failed := make(map[string][]string) // the ImportPaths that have failed, by their test binary
+	for lines := bufio.NewReader(r); ; {
+		line, err := lines.ReadBytes('\n')
+		var e Event
+		switch {
+		case len(line) == 0 && err != nil:
+			return rest
+		case json.Unmarshal(line, &e) != nil:
+			rest += string(line)
+		case e.Action == "build-fail":
+			_, binary, _ := strings.Cut(e.ImportPath, " [")
+			failed[binary] = append(failed[binary], e.ImportPath)
+		case e.Action == "build-output":
+			outputs[e.ImportPath] = append(outputs[e.ImportPath], line...)
+		case e.Test == "" && verdicts[e.Action] != "":
+			var builds []byte
+			if e.FailedBuild != "" { // which names only one, although vet may reject both the internal and the external tests
+				for _, path := range slices.Compact(slices.Sorted(slices.Values(append(failed[e.Package+".test]"], e.FailedBuild)))) {
+					builds = append(builds, outputs[path]...)
+				}
+			}
+			ended(e.Package, ParseJSON(string(slices.Concat(builds, events[e.Package], line))))
+			delete(events, e.Package)
+		default:
+			events[e.Package] = append(events[e.Package], line...)
+		}
+	}
 }
 
 var framingLine = lazy.Regexp(`^(=== (RUN|PAUSE|CONT|NAME|ATTR) |\s*--- (PASS|FAIL|SKIP): )`)

@@ -151,6 +151,17 @@ func (t *Test) FirstFailure() *Test {
 	return t
 }
 
+// Output returns the test's own lines, without those of its subtests.
+func (t *Test) Output() string {
+	var text strings.Builder
+	for _, a := range t.Acts {
+		if a.Subtest == nil && a.Key == "" {
+			text.WriteString(a.Line + "\n")
+		}
+	}
+	return text.String()
+}
+
 // Attr returns the value of one of the test's attributes, or "".
 func (t *Test) Attr(key string) string {
 	for _, a := range t.Acts {

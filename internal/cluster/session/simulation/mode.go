@@ -89,3 +89,6 @@ func (m Mode) Fallback(w Word) Fallback {
 func Listing(test, reason string) string {
 	return "dist: " + test + " is not simulated, and runs on real processes: " + reason
 }
+
+// Attribute is the key of an attribute that each test has whose nodes are simulated. distkit simulate reads it.
+const Attribute = "dist.simulated"

@@ -18,7 +18,6 @@ import (
 	"github.com/distkit/dist/internal/search/harness"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -54,6 +53,7 @@ func (s subject) chooseBackend(trials harness.Test, plans corpus.Corpus) (*run, 
 		}
 		return s.newRun(real, plans), err
 	}
+	s.t.Attr(simulation.Attribute, "true")
 	theSession.Report.Simulated(s.t.Name(), leaselog.Report{})
 	return r, nil
 }
@@ -85,12 +85,8 @@ func (r *run) probe() (trial.Result, error) {
 
 // limitIn returns a sim.Unavailable if real processes have to decide after a trial, and the test may give up.
 func (r *run) limitIn(t trial.Result) error {
-	e := policy.Evidence{HasDirective: true}
-	if t.Unsupported != nil {
-		e.Limit = excerpt.FirstLine(t.Unsupported.Text)
-	}
-	if d := policy.Decide(e); d.AwaitsReal && r.mayGiveUp() {
-		return sim.Unavailable{Err: errors.New(d.Cause)}
+	if t.Unsupported != nil && r.mayGiveUp() {
+		return sim.Unavailable{Err: errors.New(excerpt.FirstLine(t.Unsupported.Text))}
 	}
 	return nil
 }

@@ -143,6 +143,7 @@ func (r *run) runSeeds(t *testing.T) {
 		r.playReal(ctx, t)
 		return
 	}
+	t.Attr(simulation.Attribute, "true")
 	if result.Failure != nil {
 		play(t, result.Failure.Trial)
 	} else if result.Shown != nil && result.Verdict != judge.Unusable {

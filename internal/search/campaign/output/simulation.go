@@ -35,10 +35,6 @@ func variations(f *campaign.Failure) (lines []string) {
 	if f.Cause != nil {
 		yielded = f.Cause.Yielded
 	}
-	if f.NeedsPause {
-		const pause = "it needs only a goroutine that pauses, for at most a few milliseconds: the code probably assumes a quick machine"
-		return append([]string{pause}, Yields(f.Plan.Vary, yielded)...)
-	}
 	return append(Needs(f.Plan.Vary, f.Needs), Yields(f.Plan.Vary, yielded)...)
 }
 

@@ -31,6 +31,7 @@ func (c *Caller) Open(e Entry, flags int, permissions uint32) (*File, syscall.Er
 	if errno != 0 {
 		return nil, errno
 	}
+	f.Inode.opens++
 	f.Inode.notify(syscall.IN_OPEN)
 	return f, 0
 }
@@ -91,6 +92,8 @@ func (f *File) access() (access uint32) {
 func (f *File) Close() {
 	f.closed = true
 	f.Inode.locks.release(f)
+	f.Inode.opens--
+	f.Inode.notifyIfGone()
 }
 
 // admit applies the faults to an operation on an inode.

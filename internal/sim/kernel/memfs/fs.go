@@ -57,6 +57,7 @@ type Inode struct {
 	Withheld uint32        // what Linux would not let the user do with a real file of another user: bits such as R_OK
 
 	fs       *FS
+	opens    int               // how many Files it has that are not closed
 	origin   string            // the real file whose contents or entries have not been read yet; "" if there is none
 	entries  map[string]*Inode // a nil entry hides that of origin
 	links    []link
@@ -248,6 +249,9 @@ func (e Entry) existing() (*Inode, syscall.Errno) {
 func (v View) Resolve(dir *Inode, name string, follow bool) (Entry, syscall.Errno) {
 	if name == "" {
 		return Entry{}, syscall.ENOENT
+	}
+	if len(name) >= syscall.PathMax {
+		return Entry{}, syscall.ENAMETOOLONG
 	}
 	for followed := 0; ; {
 		if name[0] == '/' {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 	"syscall"
+	"time"
 
 	"github.com/distkit/dist/internal/cluster/disk/diskproto"
 	"github.com/distkit/dist/internal/fault/point"
@@ -254,10 +255,12 @@ func (c *Caller) Chmod(n *Inode, permissions uint32) syscall.Errno {
 	errno := c.ChangeAttributes(n)
 	if before := n.Mode; errno == 0 && before&^syscall.S_IFMT != permissions {
 		n.Mode = before&syscall.S_IFMT | permissions
-		n.notify(syscall.IN_ATTRIB)
 		c.journal(change{
 			undo: func() { n.Mode = before }, what: func() string { return "mode of " + n.pathFrom(n.disk.root) }, involved: []*Inode{n},
 		})
+	}
+	if errno == 0 {
+		n.notify(syscall.IN_ATTRIB)
 	}
 	return errno
 }
@@ -266,9 +269,19 @@ func (c *Caller) Chmod(n *Inode, permissions uint32) syscall.Errno {
 func (c *Caller) Chown(n *Inode) syscall.Errno {
 	errno := c.ChangeAttributes(n)
 	if errno == 0 {
+		n.notify(syscall.IN_ATTRIB)
 		c.journal(change{undo: func() {}, what: func() string { return "owner of " + n.pathFrom(n.disk.root) }, involved: []*Inode{n}})
 	}
 	return errno
+}
+
+// SetModified sets the modification time of an inode. withAccess says that the call sets the time of access too, which is not kept.
+func (n *Inode) SetModified(to time.Duration, withAccess bool) {
+	if n.Modified = to; withAccess {
+		n.notify(syscall.IN_ATTRIB)
+	} else {
+		n.notify(syscall.IN_MODIFY)
+	}
 }
 
 // ChangeAttributes applies the faults to a change of an inode's times or owner.

@@ -27,44 +27,63 @@ func (n *Inode) tell(mask, cookie uint32, name string) {
 	}
 }
 
-// notify reports an event to the watchers of the inode, and of its directories.
+// notify reports an event to the watchers of the directories of the inode, and then to its own.
 func (n *Inode) notify(mask uint32) {
-	n.tell(mask, 0, "")
 	for _, l := range n.links {
 		l.notify(mask, 0, n)
 	}
+	n.tell(n.withKind(mask), 0, "")
 }
 
-func (l link) notify(mask, cookie uint32, n *Inode) {
+func (l link) notify(mask, cookie uint32, n *Inode) { l.dir.tell(n.withKind(mask), cookie, l.name) }
+
+// withKind adds IN_ISDIR to an event on a directory.
+func (n *Inode) withKind(mask uint32) uint32 {
 	if n.IsDir() {
-		mask |= syscall.IN_ISDIR
+		return mask | syscall.IN_ISDIR
 	}
-	l.dir.tell(mask, cookie, l.name)
+	return mask
 }
 
-func (b binding) notifyMove(to link) {
+// notifyIfGone ends the watches of an inode that has no name left, and is not open.
+func (n *Inode) notifyIfGone() {
+	if n.watchers != nil && n.Links() == 0 && n.opens == 0 {
+		n.tell(syscall.IN_DELETE_SELF, 0, "")
+		n.tell(syscall.IN_IGNORED, 0, "")
+		n.watchers = nil
+	}
+}
+
+// notifyMove reports that a name has moved to another, which may have had an inode.
+func (b binding) notifyMove(to link, replaced *Inode) {
 	cookie := uint32(b.inode.Number)
 	b.notify(syscall.IN_MOVED_FROM, cookie, b.inode)
 	to.notify(syscall.IN_MOVED_TO, cookie, b.inode)
+	if replaced != nil {
+		replaced.tell(replaced.withKind(syscall.IN_ATTRIB), 0, "")
+	}
 	b.inode.tell(syscall.IN_MOVE_SELF, 0, "")
 }
 
-// notifyRebind reports a change of names that has been made.
+// notifyRebind reports a change of names that has been made. IN_ATTRIB stands for another number of links.
 func notifyRebind(before, after []binding) {
 	switch first := before[0]; {
+	case len(after) > 1 && after[0].inode != nil: // an exchange
+		first.notifyMove(after[1].link, nil)
+		before[1].notifyMove(first.link, nil)
 	case len(after) > 1:
-		first.notifyMove(after[1].link)
-		if after[0].inode != nil { // an exchange
-			before[1].notifyMove(first.link)
+		replaced := before[1].inode
+		if first.notifyMove(after[1].link, replaced); replaced != nil {
+			replaced.notifyIfGone()
 		}
 	case first.inode == nil:
+		after[0].inode.tell(syscall.IN_ATTRIB, 0, "") // only one that has had a name can have a watcher
 		first.notify(syscall.IN_CREATE, 0, after[0].inode)
 	default:
-		first.notify(syscall.IN_DELETE, 0, first.inode)
-	}
-	for _, b := range before {
-		if b.inode != nil && b.inode.Links() == 0 {
-			b.inode.tell(syscall.IN_DELETE_SELF, 0, "")
+		if !first.inode.IsDir() {
+			first.inode.tell(syscall.IN_ATTRIB, 0, "")
 		}
+		first.inode.notifyIfGone()
+		first.notify(syscall.IN_DELETE, 0, first.inode)
 	}
 }

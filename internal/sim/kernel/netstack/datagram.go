@@ -126,6 +126,8 @@ func (s *Socket) transmitDatagram(d *datagram, p *path) {
 		}
 	}
 	switch {
+	case l == s.host.loopback:
+		s.deliverDatagram(d, *p)
 	case l.Cut:
 		l.hit(Held, nil)
 	case l.happens(l.Loss):
@@ -183,7 +185,7 @@ func (s *Socket) deliverDatagram(d *datagram, p path) {
 			s.wake()
 		}
 	case r.datagrams.used <= r.option(syscall.SO_RCVBUF):
-		d.To = r.localFor(p.to)
+		d.To, r.hasHeardLocally = r.localFor(p.to), p.there == s.host.loopback
 		r.trackFlow(d.From.IP, &p, s.host)
 		r.queueDatagram(d)
 		s.host.net.queue.Arrive(d.effect)

@@ -22,13 +22,14 @@ type Host struct {
 	hasRoutes bool
 	isOff     bool
 	v4, v6    netip.Addr                // what Hostname resolves to
+	private   netip.Addr                // of its second interface; like those, it stands for all addresses of the host
 	public    netip.Addr                // at which others reach its declared ports, unless that is localhost
 	declared  map[uint16]netip.AddrPort // the addresses that it listens on, by the port that others dial
 	port      uint16                    // the last ephemeral one
 	released  releasedPort
 	links     map[*Host]*Link
 	own       *Link // to other hosts, for traffic that no fault affects
-	loopback  *Link // to itself
+	loopback  *Link // to itself; as on Linux, it has delivered when the call returns
 }
 
 // NewHost adds a host. A client has the host name localhost, and only some of its traffic meets faults, so that its probes do not.
@@ -48,12 +49,13 @@ func (n *Net) NewHost(name string, isClient bool) *Host {
 	namesakes := append(n.named[h.v4], h)
 	n.named[h.v4] = namesakes
 	n.named[h.v6] = namesakes
+	h.private = privateAddress(n.names[key])
+	n.named[h.private] = namesakes
 	if len(namesakes) > 1 {
 		h.Name = fmt.Sprintf("%s#%d", name, len(namesakes))
 	}
 	h.own = n.newLink(h.Name)
 	h.loopback = n.newLink(h.Name + " to itself")
-	h.loopback.latency = loopbackLatency
 	h.port = uint16(firstPort + h.own.random.IntN(ports))
 	return h
 }
@@ -65,8 +67,17 @@ func (n *Net) Lookup(name string) (v4, v6 netip.Addr, ok bool) {
 	return netip.AddrFrom4([4]byte{127, high, low, 0}), netip.AddrFrom16([16]byte{0xfd, 0xd1, 0x57, 14: high, 15: low}), ok
 }
 
-// isNamed reports whether the host's name resolves to an address.
-func (h *Host) isNamed(ip netip.Addr) bool { return ip == h.v4 || ip == h.v6 }
+// privateAddress returns that of the hosts whose name has a number. Tests take addresses such as 10.0.0.1 to be unreachable, so it is
+// in a network that few of them name.
+func privateAddress(number int) netip.Addr {
+	return netip.AddrFrom4([4]byte{10, 213, byte(number), 2 + byte(number>>8)})
+}
+
+// Private returns the address of the host's interface eth0.
+func (h *Host) Private() netip.Addr { return h.private }
+
+// isNamed reports whether the host's name resolves to an address, or that is its private one.
+func (h *Host) isNamed(ip netip.Addr) bool { return ip == h.v4 || ip == h.v6 || ip == h.private }
 
 type route struct {
 	behind netip.AddrPort

@@ -2,8 +2,8 @@
 
 // Package netstack is the network of a simulation: TCP and UDP on IPv4 and IPv6, and Unix sockets.
 //
-// An IP address is of one of three kinds. A leased one is from [Host.Declare], and exists once, as for real nodes. That of a name
-// stands for all addresses of its host. Each host has all other loopback addresses for itself.
+// An IP address is of one of three kinds. A leased one is from [Host.Declare], and exists once, as for real nodes. That of a name,
+// or a private one, stands for all addresses of its host. Each host has all other loopback addresses for itself.
 //
 // What a socket sends crosses the [Link] from its host to that of the receiver. No method blocks: it returns EAGAIN, and the
 // socket signals when to try again. None keeps a slice that it is given.
@@ -69,8 +69,20 @@ func New(q *sched.Queue) *Net {
 	}
 }
 
-// loopbackLatency is the least time in which a host reaches itself over TCP or UDP.
-const loopbackLatency = 10 * time.Microsecond
+// IsLoopback reports whether the socket is connected within its host.
+func (s *Socket) IsLoopback() bool { return s.link == s.host.loopback }
+
+// wakeTime is the least time in which a goroutine wakes up for what its own host has sent. It lets other goroutines overtake.
+const wakeTime = 10 * time.Microsecond
+
+// WakeTime draws how long a goroutine takes to wake up that has waited for the socket. What comes from another host has had the
+// latency of its link instead.
+func (s *Socket) WakeTime() time.Duration {
+	if !s.hasHeardLocally {
+		return 0
+	}
+	return sched.Between(s.host.loopback.random, wakeTime, 2*wakeTime)
+}
 
 // MaxQueue returns max_dgram_qlen: a Unix socket that has more datagrams than this makes their senders wait.
 func (n *Net) MaxQueue() int {

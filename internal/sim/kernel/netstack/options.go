@@ -80,6 +80,7 @@ func (s *Socket) SetOption(o Option, value int) syscall.Errno {
 		s.options = make(map[Option]int)
 	}
 	s.options[o] = value
+	s.growsBuffer = s.growsBuffer && o != Option{unix.SOL_SOCKET, unix.SO_SNDBUF}
 	switch o {
 	case Option{unix.IPPROTO_TCP, unix.TCP_KEEPIDLE}: // package net sets it after SO_KEEPALIVE
 		s.host.net.queue.Cancel(s.probe)

@@ -256,6 +256,8 @@ func (s *Socket) sourceIP(p *path) netip.Addr {
 	named := ofVersion(to, h.v4, h.v6)
 	localhost := ofVersion(to, loopback4, loopback6)
 	switch {
+	case to == p.host.private:
+		return h.private
 	case p.isByName() && !h.isClient:
 		return named
 	case !s.isFixed, p.host == h && to != h.public:

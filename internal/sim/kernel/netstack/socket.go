@@ -39,6 +39,9 @@ type Socket struct {
 	isClient   bool // it has got its port without asking for one
 	hasHadPeer bool // of a listener: some dial has reached it
 
+	hasHeardLocally bool // the last thing that has arrived came over loopback
+	growsBuffer     bool // see LetBufferGrow
+
 	readShut, writeShut bool
 	backlog             []*Socket
 	maxBacklog          int

@@ -20,6 +20,7 @@ const (
 
 	segmentSize          = 64 << 10
 	initialReceiveBuffer = 128 << 10 // the default of tcp_rmem
+	fullSendBuffer       = 2*MaxBuffer - initialReceiveBuffer
 )
 
 // A Conn is a connection.
@@ -162,8 +163,9 @@ func (s *Socket) enqueue() bool {
 	s.Family = listener.Family
 	s.Local = listener.localFor(s.Local)
 	if s.IsInternet() {
-		s.options = maps.Clone(listener.options)
+		s.options, s.growsBuffer = maps.Clone(listener.options), listener.growsBuffer
 	}
+	listener.hasHeardLocally = s.hasHeardLocally
 	listener.hasHadPeer = true
 	listener.backlog = append(listener.backlog, s)
 	listener.Readable.Broadcast()
@@ -180,7 +182,17 @@ func (s *Socket) sendCapacity() int {
 	if size, ok := s.options[Option{syscall.SOL_SOCKET, syscall.SO_SNDBUF}]; ok {
 		return size
 	}
-	return 2*MaxBuffer - initialReceiveBuffer
+	return fullSendBuffer
+}
+
+// LetBufferGrow has TCP enlarge the send buffer from the size that it has now, unless a program sets that.
+func (s *Socket) LetBufferGrow() { s.growsBuffer = true }
+
+// grow follows a read of the peer for which a write has had to wait. So the buffer doubles in each round trip, as in a slow start.
+func (s *Socket) grow(by int) {
+	if s.growsBuffer {
+		s.options[Option{syscall.SOL_SOCKET, syscall.SO_SNDBUF}] = min(s.sendCapacity()+by, fullSendBuffer)
+	}
 }
 
 // receiveCapacity returns how many unread bytes TCP accepts. What s.in has beyond that would still be in the sender's buffer on
@@ -286,6 +298,9 @@ func (s *Socket) take(b []byte) int {
 	n := copy(b, s.in.Next(len(b)))
 	s.noteRead(n)
 	s.passLabel(n)
+	if !wasWritable {
+		s.peer.grow(n)
+	}
 	if !wasWritable && s.peer.isWritable() {
 		s.peer.Writable.Broadcast()
 	}
@@ -300,6 +315,12 @@ func (s *Socket) take(b []byte) int {
 func (s *Socket) transmit(seg segment) {
 	if s.isDirect() {
 		s.peer.receive(seg)
+		return
+	}
+	if s.IsLoopback() {
+		s.peer.hasHeardLocally = true
+		s.peer.receive(seg)
+		s.updateTimers()
 		return
 	}
 	var previous time.Duration

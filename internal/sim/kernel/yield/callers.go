@@ -39,6 +39,7 @@ var roles = []struct {
 		hookPackage + ".Site", hookPackage + ".After",
 	}},
 	{opaque, []string{hookPackage}},
+	{user, []string{"testing.removeAll"}}, // of t.TempDir, in which a goroutine of the test may still write
 	{conduit, []string{
 		"syscall.", "internal/poll.", "internal/syscall/", "os.", "net.", "net/", "io.", "io/", "path/filepath.",
 		"bufio.", "bytes.", "strings.", "fmt.", "encoding/", "crypto/tls.",

@@ -20,17 +20,19 @@ type stalls struct {
 	lottery *sched.Lottery
 	random  *rand.Rand
 	scales  int           // a length is drawn from so many powers of two
-	left    time.Duration // of their sum
+	sum     time.Duration // of all that the trial may have
+	left    time.Duration // of that
 }
 
-// BeginStalls has the Chooser answer some of the offers from now on with a stall, beyond any Budget. Further calls do nothing.
-func (c *Chooser) BeginStalls() {
+// BeginStalls has the Chooser answer some of the offers from now on with a stall, beyond any Budget, until those have some sum.
+// Further calls do nothing.
+func (c *Chooser) BeginStalls(sum time.Duration) {
 	if c.stalls != nil || c.NoPauses {
 		return
 	}
 	r := c.queue.Stream(string(vary.Stall))
-	scales := 1 + r.IntN(bits.Len(uint(vary.LongestStall/vary.ShortestStall)))
-	c.stalls = &stalls{lottery: sched.NewLottery(r, stallScales), random: r, scales: scales, left: vary.LongestStall}
+	scales := 1 + r.IntN(bits.Len(uint(sum/vary.ShortestStall)))
+	c.stalls = &stalls{lottery: sched.NewLottery(r, stallScales), random: r, scales: scales, sum: sum, left: sum}
 }
 
 // at returns the length of the stall for the offer that a site has just had; usually 0. all may be nil.
@@ -39,7 +41,7 @@ func (all *stalls) at(s *site) time.Duration {
 		return 0
 	}
 	scale := all.scales - 1 // the first is the longest, or short ones would rarely leave room for that
-	if all.left < vary.LongestStall {
+	if all.left < all.sum {
 		scale = all.random.IntN(all.scales)
 	}
 	length := min(vary.ShortestStall<<scale, all.left)

@@ -16,7 +16,7 @@ func TestStallsReachAnySite(t *testing.T) {
 	for seed := range uint64(trials) {
 		c, o := newOffer("sync.(*Mutex).Lock main.put")
 		c.queue, c.odds = sched.NewStepped(seed), 0
-		c.BeginStalls()
+		c.BeginStalls(vary.LongestStall)
 		for range 1000 {
 			yields(c, o)
 		}
@@ -25,11 +25,12 @@ func TestStallsReachAnySite(t *testing.T) {
 				atLast++
 			}
 		}
-		if sum := vary.Stalled(c.Yielded); sum > vary.LongestStall {
-			t.Fatalf("seed %d: the stalls take %v", seed, sum)
-		}
+		var sum time.Duration
 		for _, y := range c.Yielded {
-			lengths[y.Stall] = true
+			lengths[y.Stall], sum = true, sum+y.Stall
+		}
+		if sum > vary.LongestStall {
+			t.Fatalf("seed %d: the stalls take %v", seed, sum)
 		}
 	}
 	// One stall for each trial would reach the last ten sites about seven times.

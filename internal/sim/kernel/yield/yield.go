@@ -30,6 +30,8 @@ type Chooser struct {
 	Yielded []vary.Yielded
 	// NoPauses has all yields take no virtual time.
 	NoPauses bool
+	// BoundsDelays keeps the pauses and stalls that it draws within vary.MostDelay.
+	BoundsDelays bool
 	// InLoggers lets goroutines yield in the standard library's loggers too. Under the race detector, the lock of a logger would
 	// otherwise order all that one goroutine does between two lines before the other.
 	InLoggers bool
@@ -41,6 +43,7 @@ type Chooser struct {
 	isExact bool
 
 	stalls *stalls // nil until BeginStalls
+	delays delays  // only with BoundsDelays
 
 	queue     *sched.Queue
 	odds      int
@@ -90,8 +93,8 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 	s := c.siteOf(at, o.Operation)
 	if s.offers++; c.isExact {
 		turns, pause = c.nextSingle(s)
-	} else if pause = c.stalls.at(s); pause == 0 && s.random != nil && s.random.IntN(c.odds+s.yields/fatigue) == 0 {
-		turns, pause = c.draw(s, b)
+	} else {
+		turns, pause = c.drawAt(s, b)
 	}
 	switch {
 	case pause > 0:
@@ -110,6 +113,17 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 		c.Yielded = append(c.Yielded, s.Yielded)
 	}
 	s.yields++
+	return turns, pause
+}
+
+// drawAt draws the answer to the offer that a site has just had.
+func (c *Chooser) drawAt(s *site, b *Budget) (turns int, pause time.Duration) {
+	if pause = c.stalls.at(s); pause == 0 && s.random != nil && s.random.IntN(c.odds+s.yields/fatigue) == 0 {
+		turns, pause = c.draw(s, b)
+	}
+	if pause > 0 && c.BoundsDelays && !c.delays.admit(c.queue.Now(), pause) {
+		return turns, 0
+	}
 	return turns, pause
 }
 

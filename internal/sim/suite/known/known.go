@@ -4,51 +4,24 @@ package known
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
-
-	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/search/vary"
 )
 
-// A Failure is an entry of the file.
-type Failure struct {
-	Package string `toml:"package"`
-	Test    string `toml:"test"` // with its subtests; "" for TestMain
-	Reason  string `toml:"reason"`
-
-	// These are its finding.Identity.
-	Signature string   `toml:"signature"`
-	Code      []string `toml:"code,omitempty"`
-
-	// These are the flags of the trial that has had it. Without a Seed, it has occurred on real Go.
-	Seed    uint64      `toml:"seed,omitempty"`
-	Run     string      `toml:"run,omitempty"`
-	Skip    string      `toml:"skip,omitempty"`
-	Shuffle string      `toml:"shuffle,omitempty"`
-	With    []vary.Kind `toml:"with,omitempty"`
-	Without []vary.Kind `toml:"without,omitempty"`
-}
-
-// Covers reports whether a failure of the entry's test is the one that it accepts.
-func (f Failure) Covers(id finding.Identity) bool { return f.identity().Covers(id) }
-
-func (f Failure) identity() finding.Identity {
-	return finding.Identity{Signature: f.Signature, Code: f.Code}
-}
-
 type file struct {
-	Failures []Failure `toml:"failure"`
+	Failures []Entry `toml:"failure"`
 }
 
 // Read returns the entries of a file. The error wraps fs.ErrNotExist if there is none, and otherwise says what to mend.
-func Read(name string) ([]Failure, error) {
+func Read(name string) ([]Entry, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return nil, fmt.Errorf("read the known failures: %w", err)
@@ -64,7 +37,7 @@ func Read(name string) ([]Failure, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("%s: %w: correct the file", name, err)
 	}
-	if i := slices.IndexFunc(all.Failures, func(f Failure) bool { return f.Package == "" || f.Signature == "" }); i >= 0 {
+	if i := slices.IndexFunc(all.Failures, func(f Entry) bool { return f.Package == "" || f.Signature == "" }); i >= 0 {
 		return nil, fmt.Errorf("%s: entry %d lacks its package or its signature: delete it, and add the failure with -accept", name, i+1)
 	}
 	return all.Failures, nil
@@ -72,19 +45,38 @@ func Read(name string) ([]Failure, error) {
 
 const header = "# Failures that do not fail distkit simulate -known. Say why in \"reason\", and delete an entry once it is fixed.\n"
 
-// Add appends entries to a file, which it creates if need be. It masks their secrets, since the file is committed. What the user
-// has written there stays as it is.
-func Add(name string, failures []Failure) error {
-	failures = slices.Clone(failures)
-	for i, f := range failures {
-		id := f.identity().Masked()
-		failures[i].Signature, failures[i].Code = id.Signature, id.Code
+// CheckWritable returns the error that Add would probably have, and changes nothing. A search can take hours.
+func CheckWritable(name string) error {
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_APPEND, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		if f, err = os.CreateTemp(filepath.Dir(name), ".known-"); err == nil {
+			defer os.Remove(f.Name())
+			_, err = f.WriteString(header)
+		}
 	}
-	text, err := toml.Marshal(file{failures})
+	if f != nil {
+		f.Close()
+	}
 	if err != nil {
-		return fmt.Errorf("add to the known failures: %w", err)
+		return fmt.Errorf("-accept cannot write to %s: %w: name a file in a directory that exists, and that you can write to", name, cmp.Or(errors.Unwrap(err), err))
 	}
-	text = append([]byte("\n"), text...)
+	return nil
+}
+
+// Format returns some entries as a file has them. It masks their secrets, since the file is committed.
+func Format(entries []Entry) []byte {
+	entries = slices.Clone(entries)
+	for i, e := range entries {
+		id := e.identity().Masked()
+		entries[i].Signature, entries[i].Code = id.Signature, id.Code
+	}
+	text, _ := toml.Marshal(file{entries}) // plain data
+	return text
+}
+
+// Add appends entries to a file, which it creates if need be. What the user has written there stays as it is.
+func Add(name string, entries []Entry) error {
+	text := append([]byte("\n"), Format(entries)...)
 	info, err := os.Stat(name)
 	size := int64(0)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -27,7 +27,7 @@ skip = 'TestSlow'
 shuffle = '3'
 without = ['pause']`
 
-var storedFailure = Failure{
+var storedFailure = Entry{
 	Package: "example.com/shop", Test: "TestSuite/Tickets", Reason: "the lock is being rewritten",
 	Signature: "a check failed: sold twice, in shop.sell", Code: []string{`t.Fatal("sold twice")`},
 	Seed: 72, Run: "^TestSuite$/^Tickets$", Skip: "TestSlow", Shuffle: "3", Without: []vary.Kind{vary.Pause},
@@ -49,30 +49,30 @@ func TestAddMasksSecrets(t *testing.T) {
 		}
 	}
 	name, id := write(t, ""), failure("made-up")
-	if err := Add(name, []Failure{{Package: "example.com/shop", Signature: id.Signature, Code: id.Code}}); err != nil {
+	if err := Add(name, []Entry{{Package: "example.com/shop", Signature: id.Signature, Code: id.Code}}); err != nil {
 		t.Fatal(err)
 	}
 	if text, _ := os.ReadFile(name); strings.Contains(string(text), "made-up") {
 		t.Errorf("the file has the secret:\n%s", text)
 	}
-	if got, err := Read(name); err != nil || !got[0].Covers(id) || !got[0].Covers(failure("0815")) {
+	if got, err := Read(name); err != nil || !got[0].identity().Covers(id) || !got[0].identity().Covers(failure("0815")) {
 		t.Errorf("%+v, %v does not cover its failure", got, err)
 	}
-	if old := (Failure{Signature: "sent Authorization Bearer made-up and was refused"}); !old.Covers(id) {
+	if old := (Entry{Signature: "sent Authorization Bearer made-up and was refused"}); !old.identity().Covers(id) {
 		t.Errorf("an entry that was saved without masking does not cover %+v", id)
 	}
 }
 
 func TestAddKeepsWhatIsThere(t *testing.T) {
-	added := Failure{Package: "example.com/shop", Test: "Test/it's \"odd\"\n\x1b", Signature: "a panic: x"}
+	added := Entry{Package: "example.com/shop", Test: "Test/it's \"odd\"\n\x1b", Signature: "a panic: x"}
 	for form, text := range map[string]string{"plain": stored, "from Windows": "\ufeff" + strings.ReplaceAll(stored, "\n", "\r\n")} {
 		name := write(t, text)
-		if err := Add(name, []Failure{added}); err != nil {
+		if err := Add(name, []Entry{added}); err != nil {
 			t.Fatal(err)
 		}
 		got, err := Read(name)
 		now, _ := os.ReadFile(name)
-		if want := []Failure{storedFailure, added}; err != nil || !reflect.DeepEqual(got, want) || !strings.HasPrefix(string(now), text) {
+		if want := []Entry{storedFailure, added}; err != nil || !reflect.DeepEqual(got, want) || !strings.HasPrefix(string(now), text) {
 			t.Errorf("%s: got %+v, %v from\n%s", form, got, err, now)
 		}
 	}
@@ -83,10 +83,10 @@ func TestAddCreatesTheFile(t *testing.T) {
 	if _, err := Read(name); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a missing file: %v", err)
 	}
-	if err := Add(name, []Failure{storedFailure}); err != nil {
+	if err := Add(name, []Entry{storedFailure}); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := Read(name); err != nil || !reflect.DeepEqual(got, []Failure{storedFailure}) {
+	if got, err := Read(name); err != nil || !reflect.DeepEqual(got, []Entry{storedFailure}) {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
@@ -105,10 +105,15 @@ func TestBadFilesAreRefused(t *testing.T) {
 	}
 }
 
-func TestAnEntryCoversOnlyItsFailure(t *testing.T) {
-	same := finding.Identity{Signature: storedFailure.Signature, Code: storedFailure.Code}
-	otherLine := finding.Identity{Signature: same.Signature, Code: []string{`t.Error("sold twice")`}}
-	if !storedFailure.Covers(same) || storedFailure.Covers(otherLine) || storedFailure.Covers(finding.Identity{Signature: "a panic: x"}) {
-		t.Error("the entry covers the wrong failures")
+func TestCheckWritableChangesNothing(t *testing.T) {
+	dir := t.TempDir()
+	if err := CheckWritable(filepath.Join(dir, "known.toml")); err != nil {
+		t.Error(err)
+	}
+	if left, _ := os.ReadDir(dir); len(left) > 0 {
+		t.Errorf("it has left %v", left)
+	}
+	if err := CheckWritable(filepath.Join(dir, "missing", "known.toml")); err == nil || !strings.Contains(err.Error(), "cannot write to") {
+		t.Errorf("in a directory that is missing: %v", err)
 	}
 }

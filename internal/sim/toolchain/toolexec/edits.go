@@ -19,6 +19,8 @@ var edits = map[string][]edit{
 		replace("hash = memHash64Fallback(uint64((uintptr)(key)),", "hash = simHash(typ, abi.NoEscape(unsafe.Pointer(&key)),"),
 	), []edit{replaceAll("typ.Hasher(", "simHash(typ, ")}),
 
+	"hash/maphash": {onEntry("comparableHash[T comparable](v T, seed Seed) uint64", "if hash, ok := simHash(v, seed); ok { return hash }")},
+
 	// These get a stream of their own, so that creating a map does not change the numbers that a program draws.
 	"math/rand":    {replace("runtime_rand runtime.rand", "runtime_rand runtime.simRandom")},
 	"math/rand/v2": {replace("runtime_rand runtime.rand", "runtime_rand runtime.simRandom")},
@@ -41,8 +43,8 @@ var edits = map[string][]edit{
 
 	// The kernel has no netlink.
 	"net": {
-		onEntry("interfaceTable(ifindex int) ([]Interface, error)", "return simInterfaces(), nil"),
-		onEntry("interfaceAddrTable(ifi *Interface) ([]Addr, error)", "return simInterfaceAddrs(), nil"),
+		onEntry("interfaceTable(ifindex int) ([]Interface, error)", "return simInterfaces(ifindex), nil"),
+		onEntry("interfaceAddrTable(ifi *Interface) ([]Addr, error)", "return simInterfaceAddrs(ifi), nil"),
 	},
 
 	"testing": {

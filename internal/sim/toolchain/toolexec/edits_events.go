@@ -11,14 +11,14 @@ var eventEdits = map[string][]edit{
 		before("\tgcAssistBytes int64", "simTest string"),
 		after("newg.bubble = callergp.bubble", "; newg.simTest = callergp.simTest"),
 		after("\tperiod int64\n\tf      func(arg any, seq uintptr, delay int64)", "; simTest string"),
-		after("t.timer.init(nil, nil)", "; t.simTest = getg().simTest; when = simWaitUntil(when, period)"),
+		after("t.timer.init(nil, nil)", "; t.simTest = getg().simTest; simNoteTimer(when, period)"),
 		after("\tf := t.f", "; getg().simTest = t.simTest"),
-		onEntry("resetTimer(t *timeTimer, when, period int64) bool", "when = simWaitUntil(when, period)"),
+		onEntry("resetTimer(t *timeTimer, when, period int64) bool", "simNoteTimer(when, period)"),
 	},
 	// The timeout may be over before its timer is set.
 	"context": {
-		onEntry("WithTimeout(parent Context, timeout time.Duration) (Context, CancelFunc)", "timeout = time.Duration(simWaitFor(int64(timeout)))"),
-		onEntry("WithTimeoutCause(parent Context, timeout time.Duration, cause error) (Context, CancelFunc)", "timeout = time.Duration(simWaitFor(int64(timeout)))"),
+		onEntry("WithTimeout(parent Context, timeout time.Duration) (Context, CancelFunc)", "simNoteWait(int64(timeout))"),
+		onEntry("WithTimeoutCause(parent Context, timeout time.Duration, cause error) (Context, CancelFunc)", "simNoteWait(int64(timeout))"),
 	},
 	"syscall": {
 		onEntry("Getenv(key string) (value string, found bool)", "simNoteVariable(key)"),
@@ -26,6 +26,8 @@ var eventEdits = map[string][]edit{
 	},
 	"testing": {
 		onEntry("tRunner(t *T, fn func(t *T))", "simEnterTest(t.name)"),
+		// No value of -skip leaves out the subtest "a" but not its sibling "a/b".
+		onEntry("(m *matcher) fullName(c *common, subname string) (name string, ok, partial bool)", "defer func() { ok = ok && !simOmits(name) }()"),
 		after("runExamples(m.deps.MatchString, m.examples)", "; simLinger()"),
 	},
 }

@@ -29,7 +29,7 @@ var runtimeYields = []edit{
 	yieldBefore("selectnbsend(c *hchan, elem unsafe.Pointer) (selected bool)", "select"),
 	after("if mainStarted {\n\t\t\twakep()\n\t\t}\n\t})", `; simOffer("after go")`),
 	// The simulator's own sleeps offer nothing, so they get the body of this function under another name.
-	after("\nfunc timeSleep(ns int64) {", ` simOffer("before Sleep"); simTimeSleep(simWaitFor(ns)) }; func simTimeSleep(ns int64) {`),
+	after("\nfunc timeSleep(ns int64) {", ` simOffer("before Sleep"); simNoteWait(ns); simTimeSleep(ns) }; func simTimeSleep(ns int64) {`),
 }
 
 var syncYields = []edit{
@@ -66,7 +66,7 @@ var contextYields = []edit{yieldBefore("(c *cancelCtx) Err() error", "Err")}
 // At its system call, a read or a write already holds the descriptor's lock, so no other could overtake it there.
 var pollYields = []edit{
 	onEntry("(fd *FD) readLock() error", `simOfferIO("before Read")`),
-	onEntry("(fd *FD) writeLock() error", `if !fd.simIsLog() { simOfferIO("before Write") }`), // a new log line must change no run
+	onEntry("(fd *FD) writeLock() error", `if fd.simIsLog() { simOfferAtLog() } else { simOfferIO("before Write") }`),
 }
 
 // A yield while this flag is set lets the runtime notice concurrent map writes, as it does on real processors.

@@ -18,10 +18,12 @@ import (
 
 // This file says which tests a trial runs, and how a command selects the same ones.
 
-// A recipe is all that tells a trial from the others of its package. Each field is a flag of the replay command, or follows from those.
+// A recipe is all that tells a simulated trial from the others of its package. Each field is a flag of the replay command, or follows
+// from those.
 type recipe struct {
 	sim.Selection
-	top     string // the only test that the Selection has; "" if it has several
+	top     string   // the only test that the Selection has; "" if it has several
+	omit    []string // the parts that are left out nevertheless
 	seed    uint64
 	with    []vary.Kind // the rare variations
 	without []vary.Kind
@@ -29,9 +31,10 @@ type recipe struct {
 	shuffle string       // the number for -shuffle; "" for the order of the source
 }
 
-func (c recipe) trial() sim.PlainTrial {
+// plan returns what the simulator needs to know of it, apart from the Selection.
+func (c recipe) plan() sim.PlainTrial {
 	t := sim.NewPlainTrial(c.seed, c.with, c.without)
-	if c.shrunk != nil {
+	if t.Omit = c.omit; c.shrunk != nil {
 		return t.Shrunk(*c.shrunk)
 	}
 	return t
@@ -45,60 +48,40 @@ func (c recipe) withSeed(seed uint64) recipe {
 	return c
 }
 
-// lacking returns the recipe with one more thing switched off.
-func (c recipe) lacking(kind vary.Kind) recipe {
-	c.without = append(slices.Clip(c.without), kind)
+// omitting returns the recipe without some more parts.
+func (c recipe) omitting(names ...string) recipe {
+	c.omit = slices.Compact(slices.Sorted(slices.Values(slices.Concat(c.omit, names))))
 	return c
 }
 
-// omitting returns the recipe without some more tests or subtests.
-func (c recipe) omitting(names []string) recipe {
-	if len(names) > 0 && c.Skip != "" {
-		c.Skip += "|"
+// only returns the recipe for only some of its parts.
+func (r *run) only(c recipe, names ...string) recipe {
+	c.Run = r.runPattern(names)
+	c.omit = slices.DeleteFunc(slices.Clone(c.omit), func(omitted string) bool {
+		return !slices.ContainsFunc(names, func(name string) bool { return transcript.Top(name) == transcript.Top(omitted) })
+	})
+	if len(names) == 1 {
+		c.top, c.shuffle = transcript.Top(names[0]), ""
 	}
-	c.Skip += patternOf(names)
 	return c
 }
 
-// patternOf returns a value of -run or -skip that matches some tests or subtests. Siblings share one expression, since package
-// testing remembers only the last that it has compiled.
-func patternOf(names []string) string {
-	var parents []string
-	children := make(map[string][]string)
-	for _, name := range names {
-		i := strings.LastIndexByte(name, '/') + 1
-		parent := name[:i]
-		if children[parent] == nil {
-			parents = append(parents, parent)
-		}
-		children[parent] = append(children[parent], regexp.QuoteMeta(name[i:]))
-	}
-	var alternatives []string
-	for _, parent := range parents {
-		pattern := "^" + children[parent][0] + "$"
-		if len(children[parent]) > 1 {
-			pattern = "^(" + strings.Join(children[parent], "|") + ")$"
-		}
-		if parent != "" {
-			pattern = rerun.Pattern(strings.TrimSuffix(parent, "/")) + "/" + pattern
-		}
-		alternatives = append(alternatives, pattern)
-	}
-	return strings.Join(alternatives, "|")
-}
-
-// runPattern returns the value of -run for some tests or subtests. A top-level test has only the subtests that the user has selected.
+// runPattern returns the value of -run for some parts. A top-level test has only the subtests that the user has selected.
 func (r *run) runPattern(names []string) string {
-	if !strings.Contains(r.Selection.Run, "/") {
-		return patternOf(names)
-	}
-	var alternatives []string
+	var whole, alternatives []string
 	for _, name := range names {
-		pattern := rerun.Pattern(name)
-		if name == transcript.Top(name) {
-			pattern, _ = r.Selection.Only(name)
+		switch {
+		case name != transcript.Top(name):
+			alternatives = append(alternatives, rerun.Pattern(name))
+		case strings.Contains(r.Selection.Run, "/") || len(names) == 1:
+			pattern, _ := r.Selection.Only(name)
+			alternatives = append(alternatives, pattern)
+		default: // they share one expression, since package testing remembers only the last that it has compiled
+			whole = append(whole, regexp.QuoteMeta(name))
 		}
-		alternatives = append(alternatives, pattern)
+	}
+	if whole != nil {
+		alternatives = append(alternatives, "^("+strings.Join(whole, "|")+")$")
 	}
 	return strings.Join(alternatives, "|")
 }
@@ -126,10 +109,11 @@ func (r *run) launch(p *Package, args []string) sim.Launch {
 	for _, flag := range r.TestFlags {
 		args = append(args, "-test."+strings.TrimPrefix(flag, "-"))
 	}
-	return sim.Launch{Dir: p.Dir, Args: slices.Concat([]string{"-test.paniconexit0"}, args, r.Args), Env: r.testEnv(p.Dir)}
+	return sim.Launch{Dir: p.Dir, Args: slices.Concat([]string{"-test.paniconexit0"}, args, r.Args), Env: r.envIn(p.Dir)}
 }
 
-func (r *run) testEnv(dir string) []string {
+// envIn returns the environment of a process that starts in a directory.
+func (r *run) envIn(dir string) []string {
 	env := slices.DeleteFunc(slices.Clone(r.Env), func(v string) bool { return strings.HasPrefix(v, "PWD=") })
 	return append(env, "PWD="+dir)
 }
@@ -148,20 +132,24 @@ func (r *run) command(p *Package, c recipe) string {
 	command := r.Command
 	run, skip := c.patterns()
 	command.Pattern, command.Flags = run, slices.Concat([]string{fmt.Sprint("-seed=", c.seed)}, command.Flags)
-	if len(c.with) > 0 {
-		command.Flags = append(command.Flags, "-with="+vary.Join(c.with))
+	add := func(flag, value string) {
+		if value != "" {
+			command.Flags = append(command.Flags, flag+"="+value)
+		}
 	}
-	if len(c.without) > 0 {
-		command.Flags = append(command.Flags, "-without="+vary.Join(c.without))
+	without := slices.DeleteFunc(slices.Clone(c.without), func(kind vary.Kind) bool { return kind == vary.SplitWrite })
+	if len(without) == len(c.without) {
+		command.Flags = append(command.Flags, "-strict")
 	}
+	add("-with", vary.Join(c.with))
+	add("-without", vary.Join(without))
 	if c.shrunk != nil {
-		command.Flags = append(command.Flags, "-shrunk="+c.shrunk.String())
+		add("-shrunk", c.shrunk.String())
 	}
-	if c.shuffle != "" {
-		command.Flags = append(command.Flags, "-shuffle="+c.shuffle)
-	}
-	if skip != "" {
-		command.Flags = append(command.Flags, "-skip", skip)
+	add("-shuffle", c.shuffle)
+	add("-skip", skip)
+	for _, name := range c.omit {
+		add("-omit", name)
 	}
 	command.Package = p.Path
 	if dir, err := filepath.Rel(r.Dir, p.Dir); err == nil && filepath.IsLocal(dir) {

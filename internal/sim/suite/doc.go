@@ -1,0 +1,16 @@
+// Package suite runs the tests that a project already has, in simulation and on real Go, for distkit simulate.
+//
+//	go test ────────────────────────────────────────────────┐
+//	build ──► a search for each test ──► one for all together ┴─► policy ──► Printer, Summary
+//
+// Its nouns are these:
+//
+//   - A part is a test or a subtest. Each has its own outcome. The name "" stands for TestMain.
+//   - A trial is one process that runs some tests: simulated with one seed, or else by go test. A recipe has the flags of a simulated
+//     one, and so is its replay command.
+//   - A failure is one way in which a part has failed, however many trials have had it.
+//   - The evidence adds up the trials of the same tests. A search gathers it by trying seeds. The runs on real Go have theirs too.
+//   - A limit is something that the simulation lacks. It ends a trial, or is denied to a part, which goes on without it.
+//
+// This package only gathers evidence, and explains failures. Package policy says what the evidence amounts to.
+package suite

@@ -1,0 +1,140 @@
+package known
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/text/secret"
+)
+
+// This file says which failures an entry accepts.
+
+// An Entry is one accepted failure.
+type Entry struct {
+	Package string `toml:"package"`
+	Test    string `toml:"test"` // with its subtests; "" for TestMain
+	Reason  string `toml:"reason"`
+
+	// These are its finding.Identity.
+	Signature string   `toml:"signature"`
+	Code      []string `toml:"code,omitempty"`
+
+	// These keep it from accepting something worse.
+	Flaky    bool     `toml:"flaky,omitempty"`    // some runs have passed
+	Messages []string `toml:"messages,omitempty"` // otherwise, all that one run has had; see Patterns
+
+	// These are the flags of the trial that has had it. Without a Seed, it has occurred on real Go.
+	Seed    uint64      `toml:"seed,omitempty"`
+	Run     string      `toml:"run,omitempty"`
+	Skip    string      `toml:"skip,omitempty"`
+	Omit    []string    `toml:"omit,omitempty"`
+	Shuffle string      `toml:"shuffle,omitempty"`
+	With    []vary.Kind `toml:"with,omitempty"`
+	Without []vary.Kind `toml:"without,omitempty"`
+}
+
+func (e Entry) identity() finding.Identity {
+	return finding.Identity{Signature: e.Signature, Code: e.Code}
+}
+
+// Names reports whether a failure of the entry's test has its identity. Real Go shows only the place of a check, and ends a deadlock
+// like any hang. So where it is involved, it is enough that one of the two has all the code of the other.
+func (e Entry) Names(f sim.Failure) bool {
+	id := f.Identity()
+	if e.Seed != 0 && !f.IsReal {
+		return e.identity().Covers(id)
+	}
+	hasSameCode := hasAll(e.Code, id.Code) || hasAll(id.Code, e.Code)
+	return isSameGist(headOf(e.Signature), headOf(id.Signature)) && hasSameCode || e.namesAsReleased(f)
+}
+
+// headOf returns a signature without its functions.
+func headOf(signature string) string {
+	if i := strings.LastIndex(signature, ", in "); i >= 0 {
+		signature = signature[:i]
+	}
+	if signature == string(sim.Deadlock) {
+		return string(sim.Hang)
+	}
+	return signature
+}
+
+func isSameGist(saved, now string) bool {
+	return saved == now || finding.Identity{Signature: saved}.Covers(finding.Identity{Signature: now})
+}
+
+// hasAll reports whether some code has all the statements of another that are known.
+func hasAll(code, other []string) bool {
+	return !slices.ContainsFunc(other, func(statement string) bool {
+		return statement != "" && !slices.ContainsFunc(code, func(own string) bool { return secret.Same(own, statement) })
+	})
+}
+
+// Lists reports whether the entry has a message for each of those that its failure has had in one run. So another row of a table is new.
+func (e Entry) Lists(messages []string) bool {
+	left := slices.Clone(e.Messages)
+	slices.SortStableFunc(left, func(a, b string) int { return strings.Count(a, anyWord) - strings.Count(b, anyWord) })
+	for _, message := range messages {
+		i := slices.IndexFunc(left, func(pattern string) bool {
+			return slices.EqualFunc(strings.Fields(pattern), wordsOf(message), func(p, word string) bool { return p == word || p == anyWord })
+		})
+		if i < 0 {
+			return e.Messages == nil
+		}
+		left = slices.Delete(left, i, i+1)
+	}
+	return true
+}
+
+// anyWord stands for a word of a message that may differ in the next run.
+const anyWord = "*"
+
+// wordsOf splits a message. It replaces secrets, and what an edit or another machine would change: paths and lines.
+func wordsOf(message string) []string {
+	words := strings.Fields(secret.MaskAll(message))
+	for i, word := range words {
+		if strings.ContainsAny(word, `/\`) || strings.Contains(word, ".go:") || strings.Contains(word, secret.Placeholder) {
+			words[i] = anyWord
+		}
+	}
+	return words
+}
+
+// Patterns returns the Messages of an entry, given those that its failure has had in each of some runs. They keep the words that all
+// runs have in common. A single run cannot tell whether a number is one of those. If the runs differ in more than words, it returns nil.
+func Patterns(runs [][]string) (patterns []string) {
+	if len(runs) == 0 || slices.ContainsFunc(runs, func(run []string) bool { return len(run) != len(runs[0]) }) {
+		return nil
+	}
+	for i := range runs[0] {
+		words := wordsOf(runs[0][i])
+		for _, run := range runs {
+			other := wordsOf(run[i])
+			if len(other) != len(words) {
+				return nil
+			}
+			for k, word := range words {
+				if word != other[k] || len(runs) == 1 && strings.ContainsAny(word, "0123456789") {
+					words[k] = anyWord
+				}
+			}
+		}
+		patterns = append(patterns, strings.Join(words, " "))
+	}
+	return patterns
+}
+
+// ByPackage returns some entries by their packages, and then by their tests.
+func ByPackage(entries []Entry) map[string]map[string][]Entry {
+	all := make(map[string]map[string][]Entry)
+	for _, e := range entries {
+		if all[e.Package] == nil {
+			all[e.Package] = make(map[string][]Entry)
+		}
+		all[e.Package][e.Test] = append(all[e.Package][e.Test], e)
+	}
+	return all
+}

@@ -1,0 +1,130 @@
+package suite
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/cause"
+	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/text/transcript"
+)
+
+// A fakeSimulator says whether TestA fails in a trial, and what that costs.
+type fakeSimulator func(sim.PlainTrial) (fails bool, cost time.Duration)
+
+func (f fakeSimulator) RunPlain(ctx context.Context, t sim.PlainTrial) (sim.PlainRun, error) {
+	fails, cost := f(t)
+	log := &transcript.Test{Name: "TestA", Verdict: transcript.Pass}
+	run := sim.PlainRun{Log: &transcript.Test{Acts: []transcript.Act{{Subtest: log}}}, CPU: cost}
+	if run.Facts.Fingerprint = "1"; fails {
+		log.Verdict = transcript.Fail
+		run.Failures = []sim.Failure{{Test: "TestA", How: sim.Check, Text: "a_test.go:9: lost", Callers: []stack.Frame{{File: "a_test.go", Line: 9}}}}
+	}
+	return run, ctx.Err()
+}
+
+func (fakeSimulator) ExplainPlain(context.Context, sim.PlainTrial, sim.Failure, bool) *cause.Cause {
+	return nil
+}
+
+// searched gives TestA five seeds, and decides its outcome without real Go.
+func searched(ctx context.Context, o Options, fake fakeSimulator) *search {
+	o.Parallel, o.Progress = 1, func(string) {}
+	r, p := newRun(o), &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
+	r.simulatorOf = func(*Package, recipe, string) simulator { return fake }
+	s := r.newSearch(p, p.Tests[0])
+	p.searches = []*search{s}
+	s.advance(ctx, 5, time.Time{}, 1) // the only error is that of ctx
+	s.conclude()
+	r.decide(p)
+	return s
+}
+
+func TestHowManySeedsATestGets(t *testing.T) {
+	for name, test := range map[string]struct {
+		fails bool
+		cost  time.Duration
+		want  int
+	}{
+		"a cheap one":                    {false, time.Millisecond, 5},
+		"a costly one":                   {false, 700 * time.Millisecond, 3},
+		"a very costly one":              {false, time.Minute, 2},
+		"a cheap one that always fails":  {true, time.Millisecond, steadySeeds},
+		"a costly one that always fails": {true, time.Minute, policy.SteadyTrials},
+	} {
+		s := searched(t.Context(), Options{}, func(sim.PlainTrial) (bool, time.Duration) { return test.fails, test.cost })
+		if s.seeds != test.want || (s.test.Cost > 0) != (test.want < 5) {
+			t.Errorf("%s: got %d seeds and the cost %v, want %d", name, s.seeds, s.test.Cost, test.want)
+		}
+	}
+}
+
+func TestWhichTrialsAreRare(t *testing.T) {
+	with := []vary.Kind{vary.Stall}
+	for name, test := range map[string]struct {
+		Options
+		want string // an x for each of the first trials that may be
+	}{
+		"five seeds, or -count":    {Options{}, "........."},
+		"the replay of a release":  {Options{Seed: 7}, "........."},
+		"-for":                     {Options{For: time.Hour}, ".....x.x."},
+		"-for from a seed":         {Options{For: time.Hour, Seed: 7}, ".....x.x."},
+		"-with":                    {Options{With: with}, ".x.x.x.x."},
+		"the replay of a rare one": {Options{With: with, Seed: 7}, "x........"},
+	} {
+		got, s := []byte("........."), newRun(test.Options).newSearch(nil, &Test{Name: "TestA"})
+		for n := range got {
+			for seed := range uint64(20) {
+				if s.rareKinds(n, seed) != nil {
+					got[n] = 'x'
+				}
+			}
+		}
+		if string(got) != test.want {
+			t.Errorf("%s: got %s, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestVerdictDoesNotWaitForShrinking(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	trials := 0
+	s := searched(ctx, Options{}, func(sim.PlainTrial) (bool, time.Duration) {
+		if trials++; trials == 3 { // the first that explains
+			interrupt()
+		}
+		return trials > 1, 0
+	})
+	if f := s.failures[0]; f.Outcome != policy.Fails || f.Replay() == "" {
+		t.Errorf("got %+v", f)
+	}
+}
+
+func TestBusyMachineProvesWhatAFailureNeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := searched(t.Context(), Options{With: []vary.Kind{vary.ReusedPort}}, func(t sim.PlainTrial) (bool, time.Duration) {
+			time.Sleep(time.Second)
+			return t.Plan.Vary[vary.ReusedPort] > 0, 50 * time.Millisecond
+		})
+		if causes := s.failures[0].Report.Causes; !slices.Equal(causes, []string{"it needs a port that is handed out again"}) {
+			t.Errorf("got %q", causes)
+		}
+	})
+}
+
+func TestFailureOnRealGoGetsMoreSeeds(t *testing.T) {
+	s := searched(t.Context(), Options{}, func(t sim.PlainTrial) (bool, time.Duration) { return t.Plan.Vary[vary.Stall] > 0, time.Millisecond })
+	if s.failures != nil {
+		t.Fatal("the usual seeds have a stall")
+	}
+	if err := s.seekReplay(t.Context(), 1); err != nil || len(s.failures) != 1 || !s.failures[0].Evidence.FailsAnyway() {
+		t.Errorf("got %v, and %d failures after %d seeds", err, len(s.failures), s.seeds)
+	}
+}
