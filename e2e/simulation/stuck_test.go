@@ -23,9 +23,14 @@ func TestStuckGoroutinesAreReported(t *testing.T) {
 			}
 			// The second run of each trial does not look for them, and has to have the same fingerprint.
 			env := "DIST_SEED=1 DIST_STRICT=all DIST_SIMULATE=twice WHERE=" + where
-			p.run(test, env+" WAY=deadlock", 0, `!leaked`,
-				`probably deadlocked`+on+`: simulation.\(\*ledger\).audit waits for a lock at stuck_test.go:\d+ \(started at stuck_test.go:\d+\); replay: DIST_SEED=1 `,
-				`probably deadlocked`+on+`: simulation.\(\*ledger\).transfer`)
+			p.run(test, env+" WAY=held", 0, `!leaked`,
+				`probably deadlocked`+on+`: simulation.\(\*ledger\).audit waits for a lock at stuck_test.go:\d+ \(started at stuck_test.go:\d+\); replay: DIST_SEED=1 `)
+			status, verdict := 1, `stuck_test.go:\d+: deadlock: goroutines wait for each other's locks`
+			if where == "killed" { // the record of a trial ends without those goroutines
+				status, verdict = 0, `no failure found`
+			}
+			p.run(test, env+" WAY=deadlock DIST_EXPLORE_SHRINK=0", status, verdict, `!leaked`,
+				`probably deadlocked`+on+`: simulation.\(\*ledger\).audit`, `probably deadlocked`+on+`: simulation.\(\*ledger\).transfer`)
 			p.run(test, env+" WAY=leak", 0, `!deadlocked`,
 				`leaked`+on+`: simulation.askWithTimeout.func1 waits to send on a channel at stuck_test.go:\d+ \(2 goroutines, started at`,
 				`leaked`+on+`: simulation.drain\S+ waits to receive`)
@@ -65,6 +70,14 @@ func TestLeaksFailOnRequest(t *testing.T) {
 	p.run(ordinaryStuck, env+"WAY=leak", 1, `the test fails with DIST_SEED=1, after 1 seed:\s+leaked on node-1`, `replay: DIST_SEED=1`, `!two modes differ`, `!may not repeat`)
 	p.run(searchStuck, env+"WAY=deadlock", 1, `found a failure.*\s+probably deadlocked on node-1: .*audit.*\s+probably deadlocked`, `go test replays it from now on`)
 	p.run(searchStuck+"/^[0-9a-f]+$", env+"WAY=deadlock", 1, `the saved plan fails, after 1 try`)
+}
+
+func TestPlanOfADeadlockIsSaved(t *testing.T) {
+	p := newProject(t, searches)
+	const env = "WHERE=node WAY=deadlock"
+	p.run(searchStuck, env, 1, `deadlock: goroutines wait for each other's locks`, `go test replays it from now on`)
+	p.run(searchStuck+"/^[0-9a-f]+$", env, 1, `the saved plan fails, after 1 try`)
+	p.run(searchStuck+"/^[0-9a-f]+$", "WHERE=node WAY=held", 0, `!deadlocked`)
 }
 
 func TestHangInTheProcessOfTheTest(t *testing.T) {

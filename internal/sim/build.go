@@ -56,6 +56,7 @@ type Simulator struct {
 	tempRoot  func() (string, error) // a directory that does not outlive the run
 	coverHash func() (string, error) // see ownCoverHash
 	covered   atomic.Int64           // see saveCoverage
+	hadCycle  atomic.Bool            // of locks, in some trial
 
 	mu     sync.Mutex // held during a build
 	binary *binary

@@ -12,10 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/rerun"
@@ -46,64 +44,43 @@ func (s *Simulator) unpackOrdinary(report job.Report) (trial.Result, error) {
 
 // resultOf returns the result of a run. It fails if the test has not even begun.
 func (s *Simulator) resultOf(run job.OrdinaryRun) (trial.Result, error) {
-	top := s.test.ID.Top
+	top, output := s.test.ID.Top, s.outputOf(run)
 	o := &trial.Ordinary{
-		Transcript: transcript.Parse(top, string(run.Output), capture.FramingOf(s.goVersion)), Summary: run.Summary,
-		IsSearch: run.IsSearch, HasFaults: run.HasFaults, Hangs: run.Hang != nil,
-		SelectsNothing: bytes.Contains(run.Output, []byte("\ntesting: warning: no tests to run\n")),
+		Transcript: transcript.Parse(top, output.text, output.cutFraming), Summary: run.Summary,
+		IsSearch: run.IsSearch, HasFaults: run.HasFaults, Hangs: run.Hang != nil, SelectsNothing: output.selectsNothing(),
 	}
 	r := trial.Result{Ordinary: o}
-
-	exit := cmp.Or(run.Exit, "exit status 0")
-	failed := o.Transcript.FirstFailure()
-	fail := func(how, text string) {
-		r.Failures = []trial.Failure{trial.NewFailure(finding.New(finding.Assertion, failed.Name+" "+how), text)}
-	}
-	switch verdict := o.Transcript.Verdict; {
+	switch failures := output.withEnd(nil); {
 	case run.IsSearch:
-	case o.Hangs:
-		fail("hangs", describeHang(run.Hang))
-	case !o.Transcript.HasBegun:
+	case !o.Hangs && !o.Transcript.HasBegun:
 		return r, fmt.Errorf("the test binary ended with %s before the test began: TestMain runs again for each seed\n%s",
-			exit, excerpt.Lines(string(run.Output), "  "))
-	case verdict == "":
-		fail("exits", cmp.Or(panicIn(run.Output), fmt.Sprintf("the test binary ended with %s during %s", exit, failed.Name)))
-	case verdict == transcript.Fail:
-		text := cmp.Or(panicIn(run.Output), o.Transcript.Cause, failed.Name+" failed")
-		if all := leaselog.Parse(run.Summary).Failures; len(all) > 0 && all[0].Text != "" {
-			text = strings.TrimPrefix(all[0].At+": "+all[0].Text, ": ")
-		}
-		fail("fails "+failed.Attr("dist.code"), trial.Failure{Text: text}.Line()) // the transcript has the rest
-	case run.Exit != "":
-		fail("fails afterwards", "the test binary ended with "+exit+" after the test")
-	case verdict == transcript.Skip, o.SelectsNothing:
+			cmp.Or(run.Exit, "exit status 0"), excerpt.Lines(output.text, "  "))
+	case failures != nil:
+		r.Failures = []trial.Failure{asFinding(failures[0], o)}
+	case o.Transcript.Verdict == transcript.Skip, o.SelectsNothing:
 		r.Skipped = top + " was skipped"
 	}
 	return r, nil
 }
 
-// panicIn returns the panic with which some output ends, after its place in the user's code; "" if there is none.
-func panicIn(output []byte) string {
-	message, frames := firstPanic(string(output))
-	if len(frames) > 0 {
-		return frames[0].Place() + ": " + message
-	}
-	return message
-}
-
-// firstPanic returns the message of the first panic in some output, or "", and its frames in the user's code.
-func firstPanic(rest string) (message string, frames []stack.Frame) {
-	for line := range strings.Lines(rest) {
-		rest = rest[len(line):]
-		p, ok := stack.ParsePanic(strings.TrimSpace(line))
-		if !ok {
-			continue
+// asFinding returns the failure of a test with nodes in the form that its search has for all trials.
+func asFinding(f Failure, o *trial.Ordinary) trial.Failure {
+	failed, how := o.Transcript.FirstFailure(), "fails afterwards"
+	switch verdict := o.Transcript.Verdict; {
+	case f.How.IsHang():
+		how = "hangs"
+	case verdict == "":
+		how = "exits"
+	case verdict == transcript.Fail:
+		if how = "fails " + failed.Attr("dist.code"); f.How == Check {
+			f.Text = cmp.Or(o.Transcript.Cause, f.Text)
 		}
-		if all := stack.Parse(rest); len(all) > 0 {
-			return p.Message, stack.OfUser(all[0].Frames)
+		if all := leaselog.Parse(o.Summary).Failures; len(all) > 0 && all[0].Text != "" {
+			f.Text = strings.TrimPrefix(all[0].At+": "+all[0].Text, ": ")
 		}
+		f.Text = trial.Failure{Text: f.Text}.Line() // the transcript has the rest
 	}
-	return "", nil
+	return trial.NewFailure(finding.New(finding.Assertion, failed.Name+" "+how), f.Text)
 }
 
 // RunReal is a trial.Runner that runs the ordinary test on real processes, with the plan's seed. It keeps no artifacts.

@@ -21,8 +21,8 @@ func TestVerdictOnOrdinaryRun(t *testing.T) {
 		{output: begun + passed, want: judge.Passed},
 		{output: begun + "no newline" + passed, want: judge.Passed},
 		{output: begun + "^--- SKIP: TestX (0.00s)\n", want: judge.Skipped},
-		{output: begun + passed + "testing: warning: no tests to run\n", want: judge.Skipped},
-		{output: begun + passed, exit: "exit status 1", want: judge.Failed, text: "after the test"},
+		{output: begun + passed + "testing: warning: no tests to run\n^PASS\n", want: judge.Skipped},
+		{output: begun + passed, exit: "exit status 1", want: judge.Failed, text: "outside the test"},
 		{output: begun + passed, hang: &job.Hang{Test: inTestMain}, want: judge.Failed, text: "in p.TestMain"},
 		{output: begun + "--- PASS: TestX (0.00s)\n", want: judge.Failed, text: "exit status 0 during TestX"},
 		{output: begun + "^--- FAIL: TestX (0.00s)\n", want: judge.Failed, text: "TestX failed"}, // TestMain has dropped the status

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -76,19 +75,14 @@ func (s *Simulator) RunPlain(ctx context.Context, t PlainTrial) (PlainRun, error
 }
 
 func (s *Simulator) runPlain(ctx context.Context, j job.Job) (PlainRun, job.Report, error) {
-	records := j.Records // a trial that records does not tell of a crash after its tests, nor of stuck goroutines
+	records := j.Records // see addRecord
 	j.Records = false
 	j, report, err := s.executePlain(ctx, j)
 	if err == nil && report.Plain.CrashedAfter > 0 {
 		j, report, err = s.linger(ctx, j, report)
 	}
 	if err == nil && (records || waitsForLock(report)) {
-		j.Records = true
-		recorded, recordErr := s.execute(ctx, j)
-		report.Record, report.CPU = recorded.Record, report.CPU+recorded.CPU
-		if trouble.IsMarked(recordErr) {
-			err = recordErr
-		}
+		err = s.addRecord(ctx, j, &report)
 	}
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
@@ -115,16 +109,6 @@ func (s *Simulator) linger(ctx context.Context, j job.Job, report job.Report) (j
 	}
 	return j, report, nil
 }
-
-// waitsForLock reports whether some goroutine of a trial has waited for a lock for long. Only a record shows who holds that.
-func waitsForLock(r job.Report) bool {
-	if hang := r.Ordinary.Hang; hang != nil && !r.Ordinary.IsCutOff {
-		return slices.ContainsFunc(stack.Parse(hang.Test), func(g stack.Goroutine) bool { return g.HasState("sync.Mutex", "sync.RWMutex") })
-	}
-	return slices.ContainsFunc(r.Facts.Stuck, isDeadlocked)
-}
-
-func isDeadlocked(s facts.Stuck) bool { return s.Kind == facts.Deadlocked }
 
 // watchdogTime is the time after the tests from which a crash that none of them has started is taken for a watchdog of TestMain.
 const watchdogTime = 5 * time.Second
@@ -177,13 +161,10 @@ func (s *Simulator) plainRun(j job.Job, report job.Report, err error) PlainRun {
 		r.Stop = stopAt(err)
 		return r
 	}
-	o := plainOutput{
-		OrdinaryRun: *report.Ordinary, Observed: *report.Plain, text: string(report.Ordinary.Output), cutFraming: capture.FramingOf(s.goVersion),
-		Races: report.Races, length: report.Facts.Length, hasLingered: j.Plain.Linger > 0,
-	}
-	o.log = transcript.Parse("", o.text, o.cutFraming)
+	o := s.outputOf(*report.Ordinary)
+	o.Observed, o.Races, o.length, o.hasLingered = *report.Plain, report.Races, report.Facts.Length, j.Plain.Linger > 0
 	r.Log, r.Limits, r.Inputs, r.Failures = o.log, o.Limits, o.Inputs, o.checks()
-	r.SelectsNothing = strings.HasSuffix(o.text[:strings.LastIndex(o.text, "\n\x16PASS")+1], "\ntesting: warning: no tests to run\n")
+	r.SelectsNothing = o.selectsNothing()
 	switch {
 	case report.Problem != "":
 		r.Stop = stopAt(limitAt(report.Stack, report.Problem))
@@ -205,7 +186,7 @@ func (s *Simulator) plainRun(j job.Job, report job.Report, err error) PlainRun {
 }
 
 // addStuck makes failures of the goroutines that are stuck for good: with leaks of all, and otherwise of a cycle of locks.
-func (r *PlainRun) addStuck(o plainOutput, leaks, hasCycle bool) {
+func (r *PlainRun) addStuck(o testOutput, leaks, hasCycle bool) {
 	stuck, first := r.Facts.Stuck, slices.IndexFunc(r.Facts.Stuck, isDeadlocked)
 	switch n := len(r.Failures); {
 	case n > 0 && r.Failures[n-1].How.IsHang():
@@ -215,7 +196,7 @@ func (r *PlainRun) addStuck(o plainOutput, leaks, hasCycle bool) {
 		r.Failures = o.stuck(stuck)
 	case hasCycle && first >= 0:
 		r.Failures = o.stuck(stuck[first : first+1])
-		r.Failures[0].Text, r.Failures[0].HasCycle = stuck[first].Place+": deadlock: goroutines wait for each other's locks", true
+		r.Failures[0].Text, r.Failures[0].HasCycle = describeCycle(stuck[first]), true
 	default:
 		return
 	}

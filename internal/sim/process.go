@@ -35,7 +35,7 @@ func (s *Simulator) newJob(spec trial.Spec) job.Job {
 		Epoch: s.test.Config.Simulation.Date,
 		Args:  append([]string{path.Join(job.BinDir, path.Base(s.test.Package)+".test")}, s.launch.Args...),
 		Dir:   s.launch.Dir, Test: s.test.ID.Path, Ordinary: s.test.Ordinary, Discard: spec.Discard, Verbose: s.test.Twice,
-		FindStuck: s.test.Leaks || !spec.Replay,
+		FindStuck: s.test.Leaks || !spec.Replay || !spec.Discard || s.hadCycle.Load(), // the tries that shrink another failure need not look
 	}
 	if j.Ordinary {
 		keep := "failed"

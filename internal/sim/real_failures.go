@@ -168,6 +168,21 @@ func panicOf(output string) (f Failure, ok bool) {
 	return f, message != ""
 }
 
+// firstPanic returns the message of the first panic in some output, or "", and its frames in the user's code.
+func firstPanic(rest string) (message string, frames []stack.Frame) {
+	for line := range strings.Lines(rest) {
+		rest = rest[len(line):]
+		p, ok := stack.ParsePanic(strings.TrimSpace(line))
+		if !ok {
+			continue
+		}
+		if all := stack.Parse(rest); len(all) > 0 {
+			return p.Message, stack.OfUser(all[0].Frames)
+		}
+	}
+	return "", nil
+}
+
 // lastFailed returns the innermost of the last subtests, as far as they have failed, or else t.
 func lastFailed(t *transcript.Test) *transcript.Test {
 	for _, a := range slices.Backward(t.Acts) {

@@ -67,6 +67,9 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	r.Plan.Fingerprint = r.Simulation.Fingerprint
 	r.Repeat = &spec
 	verdict := judge.Trial(r, spec.Known).Verdict
+	if spec.Replay && verdict == judge.Passed { // no seed would replay them
+		r.Simulation.Stuck = nil
+	}
 	if !spec.Replay && (verdict == judge.Failed || verdict == judge.Known) {
 		r.Plan.Origin = encodeOrigin(spec, r.Plan)
 	}

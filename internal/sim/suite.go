@@ -77,10 +77,11 @@ func (p Package) List(ctx context.Context, t Test, l Launch) ([]string, *job.Inp
 	names := testName().FindAllString(list, -1)
 	switch {
 	case run.Hang != nil:
-		return nil, nil, errors.New("the set-up of the package hangs in a simulation")
+		return nil, nil, errors.New("its TestMain or an init function hangs in a simulation")
 	case run.Exit != "" && (report.Races == nil || names == nil): // the trials report a data race, which real Go might miss
-		line := excerpt.FirstLine(cmp.Or(panicIn(run.Output), strings.TrimSpace(before+after)))
-		return nil, nil, fmt.Errorf("the set-up of the package fails in a simulation: %s", cmp.Or(line, run.Exit))
+		crash, _ := panicOf(string(run.Output))
+		line := excerpt.FirstLine(cmp.Or(crash.Text, strings.TrimSpace(before+after)))
+		return nil, nil, fmt.Errorf("its TestMain or an init function fails in a simulation: %s", cmp.Or(line, run.Exit))
 	case names == nil:
 		return nil, nil, errors.New("the package lists no tests in a simulation")
 	}

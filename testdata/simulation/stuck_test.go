@@ -111,6 +111,9 @@ func getStuck(_ context.Context, way string) error {
 		go theLedger.transfer()
 		go theLedger.audit()
 		go drain(time.Tick(time.Millisecond))
+	case "held": // which is no cycle, since somebody may yet unlock it
+		theLedger.journal.Lock()
+		go theLedger.audit()
 	case "leak":
 		askWithTimeout()
 		askWithTimeout()

@@ -57,7 +57,12 @@ func main() {
 	confine()
 	report := run()
 	if Job.RunOnAt > 0 {
-		write(job.Report{Facts: facts.Simulation{Stuck: runOn(unstopped, nodes()...)}})
+		found := job.Epilogue{Stuck: runOn(unstopped, nodes()...)}
+		if Job.Records {
+			found.Record = recording.end(nodes()...)
+		}
+		write(job.Report{})
+		write(found)
 		return
 	}
 	report.Coverage, report.Facts.Stuck, report.RunOnAt = readCoverage(), stuck, suspect

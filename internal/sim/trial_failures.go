@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/failure/datarace"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/facts"
@@ -16,10 +17,10 @@ import (
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file finds the failures in a trial of plain tests.
+// This file finds the failures in a trial of test functions, with nodes or without.
 
-// plainOutput is a report, with its output parsed.
-type plainOutput struct {
+// testOutput is what such a trial has printed and reported. One with nodes has no Observed, since its session notes the failed checks.
+type testOutput struct {
 	job.OrdinaryRun
 	job.Observed
 	Races       []datarace.Report
@@ -30,9 +31,20 @@ type plainOutput struct {
 	hasLingered bool
 }
 
+func (s *Simulator) outputOf(run job.OrdinaryRun) testOutput {
+	o := testOutput{OrdinaryRun: run, text: string(run.Output), cutFraming: capture.FramingOf(s.goVersion)}
+	o.log = transcript.Parse("", o.text, o.cutFraming)
+	return o
+}
+
+// selectsNothing reports whether -run or -skip has left out all subtests.
+func (o testOutput) selectsNothing() bool {
+	return strings.HasSuffix(o.text[:strings.LastIndex(o.text, "\n\x16PASS")+1], "\ntesting: warning: no tests to run\n")
+}
+
 // workedFor returns the test to blame for what a goroutine has done that some test has started. A server of a parent, or of TestMain,
 // works for the subtest that is running, if that is only one.
-func (o plainOutput) workedFor(starter string) string {
+func (o testOutput) workedFor(starter string) string {
 	running := o.log.Innermost(func(t *transcript.Test) bool { return t.IsRunning() && transcript.Contains(starter, t.Name) })
 	if len(running) == 1 {
 		return running[0].Name
@@ -41,12 +53,12 @@ func (o plainOutput) workedFor(starter string) string {
 }
 
 // isBlamedForRace reports whether package testing has failed a test for a data race. It blames all tests that are running.
-func (o plainOutput) isBlamedForRace(f job.Failure) bool {
+func (o testOutput) isBlamedForRace(f job.Failure) bool {
 	return o.Races != nil && slices.ContainsFunc(f.Callers, func(f stack.Frame) bool { return f.Function == "testing.(*common).checkRaces" })
 }
 
 // checks returns the data races, and the failures that the tests have reported to package testing.
-func (o plainOutput) checks() (all []Failure) {
+func (o testOutput) checks() (all []Failure) {
 	for _, r := range o.Races {
 		race := Failure{Test: r.Test, How: Race, Text: r.String(), Callers: r.Sites(), At: o.length}
 		if i := slices.IndexFunc(o.Failures, o.isBlamedForRace); race.Test == "" && i >= 0 { // TestMain has started its goroutine
@@ -109,7 +121,7 @@ func userFrames(frames []stack.Frame) []stack.Frame {
 }
 
 // withEnd adds to the failed checks of a trial what has ended it, and what else has failed.
-func (o plainOutput) withEnd(checks []Failure) []Failure {
+func (o testOutput) withEnd(checks []Failure) []Failure {
 	running := o.log.Innermost((*transcript.Test).IsRunning)
 	end := Failure{Test: o.workedFor(o.EndedBy), How: Exit, At: o.length, IsFatal: true}
 	status := cmp.Or(o.Exit, "exit status 0")
@@ -142,7 +154,7 @@ func (o plainOutput) withEnd(checks []Failure) []Failure {
 }
 
 // withSilentFailures adds the failures of tests that have ended, and of TestMain, which have called no method of testing.T.
-func (o plainOutput) withSilentFailures(checks []Failure) []Failure {
+func (o testOutput) withSilentFailures(checks []Failure) []Failure {
 	for _, t := range o.log.Innermost(func(t *transcript.Test) bool { return t.Verdict == transcript.Fail }) { // as an Example does
 		isBystander := slices.ContainsFunc(o.Failures, func(f job.Failure) bool { return f.Test == t.Name && o.isBlamedForRace(f) })
 		if !isBystander && !slices.ContainsFunc(checks, func(f Failure) bool { return transcript.Contains(t.Name, f.Test) }) {
@@ -157,7 +169,7 @@ func (o plainOutput) withSilentFailures(checks []Failure) []Failure {
 }
 
 // afterTests returns what was printed after the last line of package testing.
-func (o plainOutput) afterTests() string {
+func (o testOutput) afterTests() string {
 	_, rest, _ := strings.Cut(o.text[max(strings.LastIndexByte(o.text, '\x16'), 0):], "\n")
 	if !strings.Contains(o.text, "\x16") {
 		return o.text
@@ -166,7 +178,7 @@ func (o plainOutput) afterTests() string {
 }
 
 // lastWords returns a newline and the line that probably says why the process has exited, or "".
-func (o plainOutput) lastWords() string {
+func (o testOutput) lastWords() string {
 	lines := strings.Split(strings.TrimSpace(o.afterTests()), "\n")
 	line := lines[len(lines)-1] // as of log.Fatal
 	if o.TestsEndAt > 0 && !o.hasLingered {
@@ -175,7 +187,7 @@ func (o plainOutput) lastWords() string {
 	return strings.TrimRight("\n"+strings.TrimSpace(line), "\n")
 }
 
-func (o plainOutput) hang(running []*transcript.Test) Failure {
+func (o testOutput) hang(running []*transcript.Test) Failure {
 	f := Failure{How: Hang, Text: describeHang(o.Hang), At: o.length, IsFatal: true}
 	if o.Hang.IsForGood {
 		f.How = Deadlock
@@ -194,7 +206,7 @@ func (o plainOutput) hang(running []*transcript.Test) Failure {
 }
 
 // stuck returns the failures for goroutines that a trial has left stuck for good.
-func (o plainOutput) stuck(found []facts.Stuck) (all []Failure) {
+func (o testOutput) stuck(found []facts.Stuck) (all []Failure) {
 	for i, f := range failuresOf(found) {
 		at := stack.Frame{Function: found[i].Function, File: found[i].Place}
 		all = append(all, Failure{How: Stuck, Text: f.Text, Message: found[i].Wait, Callers: []stack.Frame{at}, At: o.length, IsAfterEnd: true})
