@@ -77,6 +77,14 @@ func TestKnownFailuresHideNothingWorse(t *testing.T) {
 	r.expect("TestLatin", fateKnown)
 }
 
+func TestKnownFailureHidesNoneOfTestMain(t *testing.T) {
+	s := newModule(t, "known")
+	const command = `"$DISTKIT" simulate -known=known.toml `
+	s.run(command+"-accept ./leaks", 0)
+	s.run(command+"./leaks", 0, `known failures:\n  TestKnown .*\n\n`)
+	s.run("WORSE=1 "+command+"./leaks", 1, `a handle has leaked`, `outside its tests`)
+}
+
 func TestAcceptKeepsItsFindings(t *testing.T) {
 	s := newModule(t, "known")
 	cmd := s.command(`"$DISTKIT" simulate -real=false -for=1h -run=TwoChecks -accept -known=known.toml`)

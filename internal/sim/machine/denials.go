@@ -39,11 +39,12 @@ func askingTest() string {
 
 var denials []denial
 
-// probes has prefixes of the functions of the standard library, and of dist's dependencies, that find out what a machine has,
+// probes has prefixes of the functions of the standard library, and of common dependencies, that find out what a machine has,
 // and do without it.
 var probes = []string{
 	"net.maxListenerBacklog", "net.(*ipStackCapabilities).probe", "net.initMPTCPavailable", "net.srcAddrs", "syscall.init.0",
 	"github.com/hanwen/go-fuse/v2/splice.", "internal/poll.SendFile", "internal/poll.Splice",
+	"google.golang.org/protobuf/internal/detrand.",
 }
 
 // noteDenial is called on the goroutine that has made the system call.

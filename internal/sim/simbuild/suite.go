@@ -45,6 +45,7 @@ type SuitePackage struct {
 	Path, Dir string
 	HasTests  bool
 	Tests     []string // the tests, fuzz tests and examples that go test passes to its TestMain
+	HasMain   bool     // that is the package's own
 	UsesDist  bool     // its tests import dist, so they are built with the simulator of that module
 	GoVersion string   // that builds it
 

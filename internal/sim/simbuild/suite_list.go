@@ -77,7 +77,8 @@ func (g packageGraph) suitePackage(root *gobuild.Package, goVersion string, f go
 	if main == nil {
 		return p
 	}
-	p.HasTests, p.Tests = true, testsOf(main)
+	p.HasTests = true
+	p.Tests, p.HasMain = testsOf(main)
 	for _, pkg := range p.real {
 		p.UsesDist = p.UsesDist || pkg.IsDist()
 		if err := checkCgo(pkg, f); err != nil {
@@ -147,13 +148,14 @@ func pathsOf(packages []*SuitePackage) (paths []string) {
 // tableRow matches a row in the tables of the main file that go test generates.
 var tableRow = lazy.Regexp(`(?m)^\s*\{"((?:Test|Fuzz|Example)[^"]*)", _x?test\.`)
 
-// testsOf reads the names of tests from their main package. go list writes no file for tests that it cannot parse.
-func testsOf(main *gobuild.Package) (names []string) {
+// testsOf reads the names of tests from their main package, and whether it calls a TestMain. go list writes no file for tests that it cannot parse.
+func testsOf(main *gobuild.Package) (names []string, hasMain bool) {
 	for _, name := range main.GoFiles {
 		source, _ := os.ReadFile(name)
+		hasMain = hasMain || bytes.Contains(source, []byte("test.TestMain(m)"))
 		for _, row := range tableRow().FindAllSubmatch(source, -1) {
 			names = append(names, string(row[1]))
 		}
 	}
-	return names
+	return names, hasMain
 }

@@ -112,8 +112,9 @@ func (s *search) describePart(own *tally, hasStopped bool) {
 	case own.failures != nil:
 		shown, part.Reason = own.failures[0].trial, own.failures[0].Text
 	}
-	if denials := shown.deniedTo(own.name); denials != nil && !hasStopped {
-		part.Evidence.Denial, part.Reason = subject(denials[0]), strings.TrimSpace(part.Reason+"\n"+denials[0].Request)
+	if shown.deniedTo(own.name) != nil && !hasStopped {
+		denial := shown.likeliestDenial(own.name)
+		part.Evidence.Denial, part.Reason = subject(denial), strings.TrimSpace(part.Reason+"\n"+denial.Request)
 	}
 	if !s.rules.IsReplay && !s.test.HasNodes {
 		part.Shows = s.command(s.pkg, shown.recipe)

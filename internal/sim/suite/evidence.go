@@ -165,7 +165,7 @@ func (e *evidence) weigh(f *Failure) {
 		return !slices.ContainsFunc(f.lacked, func(thing string) bool { return !slices.Contains(p.lacked, thing) })
 	}
 	if f.lacked != nil && !slices.ContainsFunc(passes, lacksAsMuch) {
-		f.Evidence.Denial = subject(f.trial.deniedTo(f.Test)[0])
+		f.Evidence.Denial = subject(f.trial.likeliestDenial(f.Test))
 	}
 }
 

@@ -159,9 +159,6 @@ func (g *goTestRun) wait() {
 }
 
 func (g *goTestRun) isRunning() bool {
-	if g == nil {
-		return false
-	}
 	select {
 	case <-g.ended:
 		return false

@@ -47,15 +47,38 @@ func (r *run) runPastCrashes(ctx context.Context, p *Package, e *evidence, c goT
 		t := r.addReal(p, e, ran)
 		e.hasRunAll = c.run == nil && (ran.Verdict != transcript.Fail || ran.HasEnded && !r.FailFast)
 		for _, f := range e.failures {
-			isAccepted := r.Accept || f.Evidence.Known != policy.New
-			if f.IsFatal && f.trial == t && isAccepted && f.Test != "" && !slices.Contains(p.crashers, f.Test) {
+			if f.IsFatal && f.trial == t && r.accepts(f) && f.Test != "" && !slices.Contains(p.crashers, f.Test) {
 				p.crashers = append(p.crashers, f.Test)
 			}
 		}
 		if len(p.crashers) == len(c.skip) {
-			return nil
+			return r.askMain(ctx, p, e, c, t)
 		}
 	}
+}
+
+// accepts reports whether a failure on real Go is known, or is about to be.
+func (r *run) accepts(f *Failure) bool { return r.Accept || f.Evidence.Known != policy.New }
+
+// askMain runs a command again without the parts that have known failures, if its last run has had some and no others. TestMain may look
+// for leaks only after a pass, and a failure of its own looks like the exit after a failed test.
+func (r *run) askMain(ctx context.Context, p *Package, e *evidence, c goTestCommand, last *trial) error {
+	isRedAnyway := slices.ContainsFunc(e.failures, func(f *Failure) bool { return f.Test == "" || !r.accepts(f) })
+	if !p.built.HasMain || last.Failures == nil || isRedAnyway {
+		return nil
+	}
+	c.skip = nil
+	for _, f := range e.failures {
+		c.skip = append(c.skip, f.Test)
+	}
+	ran, err := r.goTest(ctx, p, c)
+	if err != nil {
+		return err
+	}
+	if failures := sim.RealFailures(ran, p.Dir); len(failures) == 1 && failures[0].Test == "" { // a test may need those that are left out
+		r.addReal(p, e, ran)
+	}
+	return nil
 }
 
 // addReal adds a run on real Go to some evidence.

@@ -76,8 +76,7 @@ func (r *run) repeatAll(ctx context.Context, packages []*Package, length time.Du
 // isRepeatable reports whether only real Go has judged some part of the test, and nothing has failed.
 func (t *Test) isRepeatable() bool {
 	isLeftToReal := func(part *Part) bool { return part.Decision.Cause != "" && part.Evidence.Real == policy.Passed }
-	isRed := func(part *Part) bool { return part.Decision.Outcome == policy.Fails }
-	return !t.HasNodes && slices.ContainsFunc(t.Parts, isLeftToReal) && !slices.ContainsFunc(t.Parts, isRed)
+	return !t.HasNodes && slices.ContainsFunc(t.Parts, isLeftToReal) && t.outcome() != policy.Fails
 }
 
 // repeat runs the repeater that has had the least time, until none fits before a deadline. A package has one process at a time, as

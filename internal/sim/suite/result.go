@@ -202,6 +202,14 @@ func (t *Test) failures() (all []*Failure) {
 	return all
 }
 
+// outcome returns the worst of its parts.
+func (t *Test) outcome() (worst policy.Outcome) {
+	for _, part := range t.Parts {
+		worst = max(worst, part.Decision.Outcome)
+	}
+	return worst
+}
+
 // hasLimit reports whether the test itself has met a limit that ends its trials, or has had none.
 func (t *Test) hasLimit() bool {
 	return slices.ContainsFunc(t.Parts, func(part *Part) bool { return part.Name == t.Name && part.Evidence.Limit != "" })

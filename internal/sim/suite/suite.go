@@ -231,7 +231,7 @@ func (r *run) showProgress() (done func()) {
 				continue
 			}
 			line := fmt.Sprintf("elapsed: %v, %d of %d tests simulated, %d trials", time.Since(r.began).Round(time.Second), r.judged.Load(), r.tests.Load(), r.trials.Load())
-			if r.first.isRunning() {
+			if r.testsAllAtOnce() && r.first.isRunning() {
 				line += "; go test is still running"
 			}
 			r.Progress(line)

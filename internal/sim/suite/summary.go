@@ -166,7 +166,8 @@ func (s *Summary) addPart(p *Package, part *Part) {
 		if f.IsAdded {
 			s.Accepted = append(s.Accepted, f.Entry)
 		}
-		if f.isKnown() {
+		isListed := f.IsReal && slices.ContainsFunc(part.Failures, func(other *Failure) bool { return !other.IsReal && other.Entry.Signature == f.Entry.Signature })
+		if f.isKnown() && !isListed {
 			join(&s.Known, groupOf(p, f), m)
 		} else if f.isShown() {
 			join(&s.Failures, groupOf(p, f), m)
@@ -291,7 +292,7 @@ func (s *Summary) Headline() string {
 	case s.Unfinished+s.LeftOut > 0:
 		return "not all tests have run"
 	}
-	return "no test matches, or TestMain has run none"
+	return "no test matches"
 }
 
 // Work returns the counts: "12 tests simulated in 48 trials, 1 only on real Go".

@@ -56,6 +56,13 @@ func (t *trial) deniedTo(name string) (denials []job.Limit) {
 	return denials
 }
 
+// likeliestDenial returns the first in deniedTo that is not TestMain's, since libraries probe the machine as they start, or else the
+// first. There has to be one.
+func (t *trial) likeliestDenial(name string) job.Limit {
+	denials := t.deniedTo(name)
+	return denials[max(slices.IndexFunc(denials, func(l job.Limit) bool { return l.Test != "" }), 0)]
+}
+
 // lackedBy returns the things in deniedTo, sorted, in words that are the same with each seed.
 func (t *trial) lackedBy(name string) (things []string) {
 	for _, l := range t.deniedTo(name) {

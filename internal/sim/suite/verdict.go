@@ -107,6 +107,7 @@ func (r *run) end(ctx context.Context, p *Package) {
 	for _, t := range p.withMain() {
 		r.judge(p, t)
 	}
+	p.IsCutOff = p.IsCutOff || p.Main.outcome() == policy.Open && !r.hasFailure.Load()
 	p.searches, p.together, p.real, p.nodes = nil, nil, evidence{}, evidence{} // the logs of a large suite would fill the memory
 }
 
@@ -135,16 +136,10 @@ func (r *run) judge(p *Package, t *Test) {
 
 // verdictOf returns the verdict of a test, given its log on real Go, which may be nil.
 func (r *run) verdictOf(p *Package, t *Test, real *transcript.Test) transcript.Verdict {
-	worst := policy.Passes
-	for _, part := range t.Parts {
-		worst = max(worst, part.Decision.Outcome)
-	}
-	isCutShort := t.Seeds == 0 && !t.hasLimit() && !t.HasNodes || t.Seeds > 0 && !t.IsSearched && r.For == 0
-	switch {
+	switch worst := t.outcome(); {
 	case worst == policy.Fails:
 		return transcript.Fail
-	case worst == policy.Open, isCutShort, t.Name == "":
-		p.IsCutOff = p.IsCutOff || t.Name == "" && worst == policy.Open && !r.hasFailure.Load()
+	case worst == policy.Open, r.lacksSeeds(t), t.Name == "":
 		return ""
 	case real != nil && real.Verdict == transcript.Skip, real == nil && (!t.isSimulated() || p.real.hasRunAll):
 		return transcript.Skip
@@ -152,6 +147,14 @@ func (r *run) verdictOf(p *Package, t *Test, real *transcript.Test) transcript.V
 		return transcript.Pass
 	}
 	return t.Verdict
+}
+
+// lacksSeeds reports whether the run has ended before a test has had its trials.
+func (r *run) lacksSeeds(t *Test) bool {
+	if t.Seeds == 0 {
+		return !t.hasLimit() && !t.HasNodes
+	}
+	return !t.IsSearched && r.For == 0
 }
 
 // log returns that of the failure's part in its trial; nil if there is none.
