@@ -187,6 +187,29 @@ func partition(t *testing.T) {
 	}
 }
 
+// The end of its first connection is still on its way when the node is isolated.
+//
+//dist:nodes=2 ports=http simulate
+func TestPartitionAfterClose(t *testing.T) {
+	subject(t)
+	c := dist.Require(t)
+	c.Serve(t.Context(), serve)
+	ask := func() error {
+		defer http.DefaultClient.CloseIdleConnections()
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		_, err := send(ctx, c.Node(0).Addr("http"), "GET", "/keys/00", "")
+		return err
+	}
+	if err := ask(); err != nil {
+		t.Fatal(err)
+	}
+	c.Client().Link(c.Node(0)).Cut()
+	if !has(noTraffic) && ask() == nil {
+		t.Error("the client has reached the node across the partition")
+	}
+}
+
 //dist:nodes=1 ports=http
 func TestPowerFailure(t *testing.T) {
 	subject(t)
@@ -252,6 +275,29 @@ func search(t *testing.T) {
 		if !has(noTraffic) {
 			w.Check()
 		}
+	})
+}
+
+//dist:nodes=3 ports=http simulate
+func TestSimulatedSearchWithOwnLoad(t *testing.T) { searchWithOwnLoad(t) }
+
+//dist:nodes=3 ports=http
+func TestSearchWithOwnLoad(t *testing.T) { searchWithOwnLoad(t) }
+
+func searchWithOwnLoad(t *testing.T) {
+	subject(t)
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		c.Serve(t.Context(), serve)
+		t.Faults(c)
+		if has(noTraffic) {
+			return
+		}
+		dist.Eventually(t, time.Minute, func(t testing.TB) {
+			if _, err := send(t.Context(), c.Node(0).Addr("http"), "GET", "/keys/00", ""); err != nil {
+				t.Fatal(err)
+			}
+		})
 	})
 }
 

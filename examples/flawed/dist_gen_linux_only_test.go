@@ -18,10 +18,13 @@ func init() {
 		Tests: []requirement.Test{
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}, Faults: true},
 			{Name: "TestSimulatedPartition", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}, Simulate: true}, Faults: true, Simulated: true},
+			{Name: "TestPartitionAfterClose", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}, Simulate: true}, Faults: true, Simulated: true},
 			{Name: "TestPowerFailure", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}, Disks: true},
 			{Name: "TestWorkload", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 			{Name: "TestSearch", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}, Faults: true, Disks: true},
 			{Name: "TestSimulatedSearch", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}, Simulate: true}, Faults: true, Disks: true},
+			{Name: "TestSimulatedSearchWithOwnLoad", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}, Simulate: true}, Faults: true, Disks: true},
+			{Name: "TestSearchWithOwnLoad", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}, Faults: true, Disks: true},
 			{Name: "TestNamedFault", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}, Faults: true, Disks: true},
 			{Name: "TestOptionalFault", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}, Optional: true}, Faults: true, Disks: true},
 			{Name: "TestDefaultFaults", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}, Faults: true, Disks: true},

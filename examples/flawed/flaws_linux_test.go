@@ -88,19 +88,22 @@ func with(common, own map[flaw]result) map[flaw]result {
 }
 
 var subjects = map[string]map[flaw]result{
-	"TestPartition":          ofPartition,
-	"TestSimulatedPartition": ofPartition,
-	"TestPowerFailure":       {noFUSE: fails("fuse")},
-	"TestWorkload":           {noFixture: fails("404"), blind: fails("not checked|invalid"), crash: fails("nil pointer")},
-	"TestSearch":             ofSearch,
-	"TestSimulatedSearch":    ofSearch,
-	"TestNamedFault":         {noFUSE: fails(`\[fault:power-off\]`)},
-	"TestOptionalFault":      {noFUSE: {"SKIP", `\[fault:power-off\]`}},
-	"TestDefaultFaults":      {noFUSE: {"SKIP", `not covered: .*fault:power-off`}},
-	"TestCrashes":            ofStore,
-	"TestDiskErrors":         ofStore,
-	"TestExchanges":          with(ofService, map[flaw]result{noFixture: fails(`\[rows\]`), crash: fails("nil pointer")}),
-	"TestInterleavings":      with(ofService, map[flaw]result{noFixture: fails(`\[conflict\]`)}),
+	"TestPartition":                  ofPartition,
+	"TestSimulatedPartition":         ofPartition,
+	"TestPartitionAfterClose":        {noTraffic: fails(`\[idle\]`)},
+	"TestSearchWithOwnLoad":          {noTraffic: fails(`\[idle:ports\]`)},
+	"TestSimulatedSearchWithOwnLoad": {noTraffic: fails(`\[idle:ports\]`)},
+	"TestPowerFailure":               {noFUSE: fails("fuse")},
+	"TestWorkload":                   {noFixture: fails("404"), blind: fails("not checked|invalid"), crash: fails("nil pointer")},
+	"TestSearch":                     ofSearch,
+	"TestSimulatedSearch":            ofSearch,
+	"TestNamedFault":                 {noFUSE: fails(`\[fault:power-off\]`)},
+	"TestOptionalFault":              {noFUSE: {"SKIP", `\[fault:power-off\]`}},
+	"TestDefaultFaults":              {noFUSE: {"SKIP", `not covered: .*fault:power-off`}},
+	"TestCrashes":                    ofStore,
+	"TestDiskErrors":                 ofStore,
+	"TestExchanges":                  with(ofService, map[flaw]result{noFixture: fails(`\[rows\]`), crash: fails("nil pointer")}),
+	"TestInterleavings":              with(ofService, map[flaw]result{noFixture: fails(`\[conflict\]`)}),
 }
 
 func TestFlaws(t *testing.T) {

@@ -43,6 +43,8 @@ type Node struct {
 	Place   Place
 	Group   string
 	After   []string // the groups that its program waits for
+
+	HasPorts bool
 }
 
 // An Executor carries out the ops of one layer. The network's executor gets one op at a time. The other executors get one op at a

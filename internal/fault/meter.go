@@ -26,6 +26,7 @@ type Meter struct {
 	surveys atomic.Bool // each new connection reads it, so it needs no lock
 	// These are read for each message; see HasHeard.
 	listens, heardNode, heardClient atomic.Bool
+	isUsed                          atomic.Bool // see IsUsed
 
 	mu     sync.Mutex
 	links  map[Target][]*Entry
@@ -78,12 +79,22 @@ func (m *Meter) Listen() { m.listens.Store(true) }
 
 // Hear notes a message on any link. A sender that is not known counts as a node.
 func (m *Meter) Hear(link Target) {
+	m.noteUse()
 	heard := &m.heardNode
 	if link.From == Client || link.To == Client {
 		heard = &m.heardClient
 	}
 	if m.listens.Load() && !heard.Load() {
 		heard.Store(true)
+	}
+}
+
+// IsUsed reports whether any link has ever carried a message or a new connection, even in an earlier test.
+func (m *Meter) IsUsed() bool { return m.isUsed.Load() }
+
+func (m *Meter) noteUse() {
+	if !m.IsUsed() { // a store for each message would pass the line of the cache from core to core
+		m.isUsed.Store(true)
 	}
 }
 
@@ -156,7 +167,7 @@ func (m *Meter) Surveys() bool { return m.surveys.Load() }
 
 // Dial notes a connection, or a flow of datagrams.
 func (m *Meter) Dial(link Target) {
-	if !m.Surveys() {
+	if m.noteUse(); !m.Surveys() {
 		return
 	}
 	m.mu.Lock()

@@ -35,7 +35,7 @@ func Executors(l Lease) map[fault.Layer]fault.Executor {
 func Nodes(info lease.Info, programs map[string]*config.Program, inPods bool) []fault.Node {
 	nodes := make([]fault.Node, len(info.Nodes))
 	for i, n := range info.Nodes {
-		nodes[i] = fault.Node{Name: n.Name, Program: n.Program, Group: n.Group, Place: fault.InProcess}
+		nodes[i] = fault.Node{Name: n.Name, Program: n.Program, Group: n.Group, Place: fault.InProcess, HasPorts: len(n.Addr) > 0}
 		if p := programs[n.Program]; p != nil {
 			nodes[i].After = p.After
 		}

@@ -23,7 +23,7 @@ var (
 	}
 	Idle = &Kind{
 		Name:   "idle",
-		Missed: "No fault [hits](fault-kinds.md#hits) anything. If an ordinary test has network faults, disk faults or failpoints, one of those has to hit.",
+		Missed: "No fault [hits](fault-kinds.md#hits) anything. If an ordinary test has network faults, disk faults or failpoints, one of those has to hit. If a search breaks the links of nodes with ports, something has to use them.",
 		Remedy: "make the system work while a fault is active",
 	}
 	Hit = &Kind{

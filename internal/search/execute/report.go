@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -35,6 +36,7 @@ func (x *Executor) Report() Report {
 	r.Steps, r.Results, r.Hits = slices.Clone(r.Steps), slices.Clone(r.Results), maps.Clone(r.Hits)
 	r.Excuses = slices.Clone(r.Excuses)
 	r.Points = point.Sum(r.Points)
+	r.Owed = r.Owed.With(x.owedTraffic(r.Steps[:r.Reached])...)
 	for i := range r.Steps {
 		s := &r.Steps[i]
 		if s.Aim != "" { // it was skipped, or is still armed
@@ -47,6 +49,20 @@ func (x *Executor) Report() Report {
 		}
 	}
 	return r
+}
+
+// owedTraffic returns an item if some drawn steps break the network between nodes with ports. Kills hit even nodes that nobody talks to,
+// so a load with a wrong address would pass otherwise.
+func (x *Executor) owedTraffic(steps []faultplan.Step) owed.List {
+	proxy, err := x.Lenient.Proxy()
+	onLinks := slices.ContainsFunc(steps, func(s faultplan.Step) bool {
+		return s.Kind != faultplan.Wait && fault.Lookup(s.Kind).Layer == fault.Network
+	})
+	hasPorts := slices.ContainsFunc(x.Lenient.Nodes(), func(n fault.Node) bool { return n.HasPorts })
+	if err != nil || !onLinks || !x.drawn || !hasPorts {
+		return nil
+	}
+	return owed.List{owed.Idle.Item("ports", proxy.Meter().IsUsed(), owed.Chance, "nothing was ever sent to the address of a node")}
 }
 
 // A journal is the Report that concurrent steps write to.

@@ -75,6 +75,13 @@ func (d *direction) hear() { d.meter.Hear(d.link) }
 
 func (h *half) hit(effect fault.Effect) { h.direction.Load().hit(effect, &h.counted) }
 
+// hitFor counts an effect on a parcel.
+func (h *half) hitFor(p parcel, effect fault.Effect) {
+	if !p.isEcho {
+		h.hit(effect)
+	}
+}
+
 func random(c network.Condition) bool { return picksDatagrams(c) || c.Jitter > 0 }
 
 // picksDatagrams reports whether a condition has a fault that hits single datagrams, and leaves streams alone.

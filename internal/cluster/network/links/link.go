@@ -24,6 +24,7 @@ type link struct {
 
 	identifying sync.Mutex                   // also held to change from
 	unanswered  atomic.Bool                  // the last bytes that were passed on went to the node
+	isClosing   atomic.Bool                  // some end has closed its half
 	filter      atomic.Pointer[fault.Filter] // nil unless the link is tapped
 	past        past
 
@@ -69,6 +70,9 @@ type parcel struct {
 	bytes []byte
 	what  kind
 	due   time.Time
+
+	// isEcho says that it only ends a connection that the other end has closed already. A fault that holds it has hit nothing.
+	isEcho bool
 }
 
 type kind int
@@ -328,6 +332,8 @@ func (h *half) run() {
 		}
 		if n > 0 {
 			h.direction.Load().hear()
+		} else {
+			p.isEcho = h.isClosing.Swap(true)
 		}
 		if h.admits(p) && h.pass(p) != nil || p.what != data {
 			return
@@ -354,7 +360,7 @@ func (h *half) pass(p parcel) error {
 		if h.ended {
 			return errEnded
 		}
-		one := parcel{what: p.what}
+		one := parcel{what: p.what, isEcho: p.isEcho}
 		size := min(len(rest), piece(h.condition))
 		one.bytes, rest = append([]byte(nil), rest[:size]...), rest[size:]
 		h.enqueue(one)
@@ -373,7 +379,7 @@ func (h *half) pass(p parcel) error {
 
 // enqueue adds to the queue, and finds out when it is to arrive.
 func (h *half) enqueue(p parcel) {
-	h.hit(fault.Slowed)
+	h.hitFor(p, fault.Slowed)
 	p.due = h.pace.next(h.condition, h.direction.Load().chance, len(p.bytes), time.Now())
 	h.queue = append(h.queue, p)
 	h.queued += len(p.bytes)
@@ -432,7 +438,7 @@ func (h *half) write(p parcel) error {
 		h.unacked = h.unacked || h.blocked()
 		for h.condition.Cut && !h.ended {
 			h.parked = true
-			h.hit(fault.Held)
+			h.hitFor(p, fault.Held)
 			h.changed.Wait()
 		}
 		h.parked = false

@@ -30,6 +30,7 @@ type Conn struct {
 
 	ends       [2]*Socket // the dialer's, and the server's
 	unanswered bool       // the last data that arrived was the dialer's
+	isClosing  bool       // some end has sent a FIN or an RST
 }
 
 // A stream is the state of one end of a connection.
@@ -57,6 +58,9 @@ type segment struct {
 	due     time.Duration
 	effect  *sched.Effect // of the write that it is part of; may be nil
 	isGated bool          // see Link.Gate
+
+	// isFarewell says that it only ends a connection that was closed before any cut, or by the other end. Holding it hits nothing.
+	isFarewell bool
 }
 
 type segmentKind int
@@ -331,6 +335,9 @@ func (s *Socket) transmit(seg segment) {
 	if seg.kind == syn && s.link.isSlow() { // a dial that times out never gets to send data
 		s.link.hit(Slowed, s.conn)
 	}
+	if seg.kind == fin || seg.kind == rst {
+		seg.isFarewell, s.conn.isClosing = s.conn.isClosing || !s.link.Cut, true
+	}
 	s.out = append(s.out, seg)
 	s.inFlight += len(seg.data)
 	seg.effect.SetInFlight(true)
@@ -360,7 +367,9 @@ func (s *Socket) schedule() {
 	if len(s.out) == 0 {
 		s.slowed = false
 	} else if cut := s.obstacle(); cut != nil {
-		cut.hit(Held, s.conn)
+		if !s.out[0].isFarewell {
+			cut.hit(Held, s.conn)
+		}
 	} else if !s.delivery.Pending() && s.canDeliver() {
 		s.delivery = s.host.net.queue.At(s.out[0].due, s.deliver)
 	}
