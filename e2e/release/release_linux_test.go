@@ -144,7 +144,7 @@ func TestRelease(t *testing.T) {
 	})
 
 	t.Run("simulate", func(t *testing.T) {
-		if err := os.CopyFS(filepath.Join(w.dir, "shop"), os.DirFS(checkout+"/cmd/dist/guide/testdata/shop")); err != nil {
+		if err := os.CopyFS(filepath.Join(w.dir, "shop"), os.DirFS(checkout+"/e2e/guide/testdata/shop")); err != nil {
 			t.Fatal(err)
 		}
 		w.sh(t, ".", `GOBIN="$PWD/bin" go install `+module+"/cmd/distkit@"+version)

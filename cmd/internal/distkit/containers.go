@@ -74,7 +74,7 @@ func lastEngine() (path string) {
 
 func (d *daemon) survey(ctx context.Context, remove bool) (external.Survey, error) {
 	// Do not use a run directory, because creating one removes leftovers.
-	dir, lock, err := makeTestDir()
+	dir, lock, err := makeTestDir("")
 	if err != nil {
 		return external.Survey{}, err
 	}

@@ -97,18 +97,18 @@ const (
 	testLock      = "lock"
 )
 
-// makeTestDir makes the directory of a dist test. It first removes those of commands that were killed: they may hold the test
-// binaries of a whole module, and few users run distkit clean.
-func makeTestDir() (dir string, lock *lockfile.File, err error) {
-	removeDeadTests("")
-	if dir, err = os.MkdirTemp("", testDirPrefix); err != nil {
+// makeTestDir makes the directory of a dist test, in some directory or with "" in the usual one. It first removes those of commands
+// that were killed: they may hold the test binaries of a whole module, and few users run distkit clean.
+func makeTestDir(parent string) (dir string, lock *lockfile.File, err error) {
+	removeDeadTests(parent)
+	if dir, err = os.MkdirTemp(parent, testDirPrefix); err != nil {
 		return "", nil, err
 	}
 	return lockTestDir(dir)
 }
 
-// makeSteadyTestDir is like makeTestDir, in some directory or with "" in the usual one. The name is the same as in the last run, unless
-// that is taken: it becomes the GOTMPDIR of go test, which caches the result of a test that uses t.TempDir only for the same value.
+// makeSteadyTestDir is like makeTestDir, but the name is the same as in the last run, unless that is taken:
+// it becomes the GOTMPDIR of go test, which caches the result of a test that uses t.TempDir only for the same value.
 func makeSteadyTestDir(parent string) (dir string, lock *lockfile.File, err error) {
 	removeDeadTests(parent)
 	const steadyNames = 8
@@ -118,10 +118,7 @@ func makeSteadyTestDir(parent string) (dir string, lock *lockfile.File, err erro
 			return lockTestDir(dir)
 		}
 	}
-	if dir, err = os.MkdirTemp(parent, testDirPrefix); err != nil {
-		return "", nil, err
-	}
-	return lockTestDir(dir)
+	return makeTestDir(parent)
 }
 
 func removeDeadTests(other string) {

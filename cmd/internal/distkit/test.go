@@ -132,7 +132,7 @@ func (r *testRun) start(ctx context.Context) error {
 
 	var err error
 	var lock *lockfile.File
-	if r.tmp, lock, err = makeTestDir(); err != nil {
+	if r.tmp, lock, err = makeTestDir(""); err != nil {
 		return fmt.Errorf("make a directory for this run: %w", err)
 	}
 	defer lock.Remove()

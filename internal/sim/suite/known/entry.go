@@ -78,9 +78,8 @@ func (e Entry) Lists(messages []string) bool {
 	left := slices.Clone(e.Messages)
 	slices.SortStableFunc(left, func(a, b string) int { return strings.Count(a, anyWord) - strings.Count(b, anyWord) })
 	for _, message := range messages {
-		i := slices.IndexFunc(left, func(pattern string) bool {
-			return slices.EqualFunc(strings.Fields(pattern), wordsOf(message), func(p, word string) bool { return p == word || p == anyWord })
-		})
+		words := wordsOf(message)
+		i := slices.IndexFunc(left, func(pattern string) bool { return matches(strings.Fields(pattern), words) })
 		if i < 0 {
 			return e.Messages == nil
 		}
@@ -89,8 +88,15 @@ func (e Entry) Lists(messages []string) bool {
 	return true
 }
 
-// anyWord stands for a word of a message that may differ in the next run.
-const anyWord = "*"
+// anyWord stands for a word of a message that may differ in the next run, and anyRest, at the end, for any number of them.
+const anyWord, anyRest = "*", "**"
+
+func matches(pattern, words []string) bool {
+	if n := len(pattern) - 1; n >= 0 && pattern[n] == anyRest && len(words) >= n {
+		pattern, words = pattern[:n], words[:n]
+	}
+	return slices.EqualFunc(pattern, words, func(p, word string) bool { return p == word || p == anyWord })
+}
 
 // wordsOf splits a message. It replaces secrets, and what an edit or another machine would change: paths and lines.
 func wordsOf(message string) []string {
@@ -104,17 +110,18 @@ func wordsOf(message string) []string {
 }
 
 // Patterns returns the Messages of an entry, given those that its failure has had in each of some runs. They keep the words that all
-// runs have in common. A single run cannot tell whether a number is one of those. If the runs differ in more than words, it returns nil.
+// runs have in common. A single run cannot tell whether a number is one of those. If the runs differ in the number of their messages, it
+// returns nil.
 func Patterns(runs [][]string) (patterns []string) {
 	if len(runs) == 0 || slices.ContainsFunc(runs, func(run []string) bool { return len(run) != len(runs[0]) }) {
 		return nil
 	}
 	for i := range runs[0] {
-		words := wordsOf(runs[0][i])
+		words, rest := wordsOf(runs[0][i]), []string(nil)
 		for _, run := range runs {
 			other := wordsOf(run[i])
 			if len(other) != len(words) {
-				return nil
+				words, rest = words[:min(len(words), len(other))], []string{anyRest}
 			}
 			for k, word := range words {
 				if word != other[k] || len(runs) == 1 && strings.ContainsAny(word, "0123456789") {
@@ -122,7 +129,7 @@ func Patterns(runs [][]string) (patterns []string) {
 				}
 			}
 		}
-		patterns = append(patterns, strings.Join(words, " "))
+		patterns = append(patterns, strings.Join(slices.Concat(words, rest), " "))
 	}
 	return patterns
 }

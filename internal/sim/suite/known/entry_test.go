@@ -77,6 +77,8 @@ func TestMessages(t *testing.T) {
 		"a number that never varies": {`row 3 is wrong|row 3 is wrong`, `row 4 is wrong`, false},
 		"a number that does":         {`row 3 at port 41|row 3 at port 97`, `row 3 at port 5`, true},
 		"a path":                     {`no /home/ann/a|no /home/ann/a`, `no /home/bob/a`, true},
+		"a list that varies":         {`plum: got a|plum: got a b c`, `plum: got a d`, true},
+		"another row with a list":    {`plum: got a|plum: got a b c`, `pear: got a`, false},
 		"runs that differ in length": {`lost 1|lost 1;lost 2`, `lost 5;lost 6;lost 7`, true},
 	} {
 		var runs [][]string
