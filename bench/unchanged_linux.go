@@ -30,7 +30,7 @@ var unchangedLines = []line{{
 	rounds: 3,
 }, {
 	name:  "unchanged_seeds",
-	doc:   "wall time of distkit simulate -real=false for those tests, with five seeds",
+	doc:   "wall time of distkit simulate -real=false for those tests, with the default seeds",
 	floor: "go test",
 	measure: inUnchanged(func(u *unchanged) sample {
 		return sample{ours: u.run("distkit", "simulate", "-real=false", "./small").wall, floor: u.run("go", "test", "-count=1", "./small").wall}
