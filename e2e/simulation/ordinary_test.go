@@ -121,7 +121,7 @@ func TestTimeoutShowsTheLineOfOrdinaryTest(t *testing.T) {
 
 func TestRareFailureOfOrdinaryTestRepeats(t *testing.T) {
 	p := newProject(t, searches)
-	found := p.run("TestWay", p.passingSeed("TestWay", "WAY=rare")+" WAY=rare DIST_EXPLORE=10m", 1, `one seed in fifty`, `fails without any variation`, replayCommand.String(), fingerprint.String())
+	found := p.run("TestWay", p.passingSeed("TestWay", "WAY=rare")+" WAY=rare DIST_EXPLORE=10m", 1, `one seed in fifty`, `it needs no yield or other variation`, replayCommand.String(), fingerprint.String())
 	command := replayCommand.FindStringSubmatch(found)
 	for range 3 {
 		p.run(command[2], "WAY=rare "+command[1], 1, `after 1 seed`, fingerprint.FindString(found))

@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/server"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/internal/testenv/e2e"
@@ -175,7 +176,9 @@ func (s shop) buildSuite(suite simbuild.Suite, env []string, flags ...string) ma
 		suite.Patterns = []string{"./..."}
 	}
 	options := gobuild.Options{Dir: s.dir, Env: append(s.command("").Env, env...), Flags: gobuild.Flags{Args: flags}}
-	built, err := sim.BuildSuite(s.t.Context(), suite, options)
+	servers := server.NewPool(2)
+	s.t.Cleanup(servers.Close)
+	built, err := sim.BuildSuite(s.t.Context(), suite, options, servers)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -325,7 +328,9 @@ func TestRejectionsAgreeWithGoTest(t *testing.T) {
 			out := s.run(`"$DISTKIT" simulate `+real+args, 2)
 			for name, details := range want {
 				rejection := regexp.MustCompile(`/` + name + ` \[(build|setup) failed\]`)
-				if name == "cgolink" && real == "-real=false" { // which links nothing
+				// Then go test has only what does not build for simulation, unless the user asks for vet. It never links.
+				isLeftOut := !slices.Contains([]string{"signature", "noimport", "missing"}, name) && vet != "all"
+				if real == "-real=false" && (isLeftOut || name == "cgolink") {
 					continue
 				}
 				isRejected := rejection.MatchString(out)

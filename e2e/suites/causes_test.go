@@ -109,3 +109,39 @@ func TestRecordIsBounded(t *testing.T) {
 		t.Errorf("a process has taken %d MB", megabytes)
 	}
 }
+
+func TestRandomCausesAreNamed(t *testing.T) {
+	s := newModule(t, "dice")
+	r := s.runJSON("", "-real=false -count=100 -skip=Idle", 1)
+	needs := map[string]string{
+		"TestNumber": "certain random numbers", "TestBytes": "certain random numbers", "TestHash": "certain random numbers",
+		"TestMap": "a certain order of the map", "TestSelect": "a certain choice among the ready cases of the select",
+		"TestClock": "certain numbers from the generator that is seeded with the time",
+	}
+	for test, need := range needs {
+		r.expect(test, fateRed, `it needs `+need+` at `+s.placeOf("dice_test.go", test), `!(?s)it needs (a )?certain[^\n]*\nit needs`, `!no yield or other`)
+	}
+	r.expect("TestOrder", fateRed, `!it needs (a )?certain`)
+	r.expect("TestTwins", fatePass)
+
+	name := filepath.Join(s.dir, "dice_test.go")
+	writeFile(t, name, bytes.ReplaceAll(readFile(t, name), []byte("// log: "), nil))
+	for test, need := range needs {
+		s.run(r.replayOf(test), 1, need)
+	}
+}
+
+// The tests are named, so they get stalls without any flag.
+func TestWhatHasWokenTheOtherSide(t *testing.T) {
+	s := newModule(t, "dice")
+	r := s.runJSON("", "-real=false -run=Idle", 1)
+	for test, row := range map[string]string{
+		"TestIdleTimer": "sets a timer for 20ms", "TestIdleContext": "sets a timer for 20ms", "TestIdleDeadline": "sets a timer for 20ms",
+		"TestIdleWaker": "closes quit",
+	} {
+		r.expect(test, fateRed, row+`, `+s.placeOf("timers_test.go", test))
+		if !strings.Contains(r.stderr, test+" of example.com/dice fails with -seed=") {
+			t.Errorf("%s was not announced:\n%s", test, r.stderr)
+		}
+	}
+}

@@ -31,7 +31,7 @@ func TestDataRaces(t *testing.T) {
 	r.expect("TestRacyBetweenPrints", fateRed, `data race`, `it needs a goroutine that yields`)
 	r.expect("TestRacyWaitGroup", fateRed, `data race on a WaitGroup`, `Wait in the test`, `Add in the goroutine started at `+at("late"))
 	r.expect("TestRacyWithAtomic", fateRed, `racy_test.go:\d+: data race with racy_test.go`, `!sim_race`)
-	r.expect("TestRacyInShortSubtests", fateParent, `data race with racy_test.go`, `-seed=1,`)
+	r.expect("TestRacyInShortSubtests", fateParent, `data race with racy_test.go`, `after 1 seed:`)
 	r.expect("TestWithOtherReads", fateRed, `data race`, `together with TestWithOtherWrites`)
 	r.expect("TestRacyInParallel/bystander", fatePass)
 	r.expect("TestRacyCounterAgain/innocent", fatePass)

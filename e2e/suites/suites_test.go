@@ -136,7 +136,7 @@ func TestNoTestIsDropped(t *testing.T) {
 		logs[e.Test] += e.Output
 	}
 	for test, want := range map[string]struct{ verdict, obstacle, log string }{
-		"TestSleeps":        {"pass", "", `5 trials`},
+		"TestSleeps":        {"pass", "", `30 trials`},
 		"TestOpens":         {"pass", "", `1 trial in`},
 		"TestAsItIs":        {"pass", "", `fingerprint`},
 		"TestDate":          {"pass", "", `fingerprint`},
@@ -182,7 +182,7 @@ func TestFlakesAreGroupedAndReplayed(t *testing.T) {
 	if text, _ := os.ReadFile(summary); !bytes.Contains(text, []byte("sold twice")) {
 		t.Errorf("the summary of the step is %q", text)
 	}
-	sold := regexp.MustCompile(`sold twice: \d+\n`).FindString(out)
+	sold := regexp.MustCompile(`(?m)^  flaky_test.go:27: (sold twice: \d+\n)`).FindStringSubmatch(out)[1] // that of the shrunk trial
 	command := replay.FindStringSubmatch(out)[1]
 	if wrong := e2e.Wrong(command, ` -date=20\d\d-`, ` -tags=full `); wrong != nil {
 		t.Errorf("%s: %v", command, wrong)

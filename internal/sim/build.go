@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/fault/preempt/sitename"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/server"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sim/toolchain"
@@ -69,6 +70,10 @@ type binary struct {
 	programs     []string          // by their names in the configuration
 	sites        map[string][]byte // see job.Job
 	defaultSites bool              // likewise
+
+	// These are only for plain tests.
+	isAlone bool // see job.AloneVariable
+	servers *server.Pool
 }
 
 // An Unavailable error says why a test, or this machine, needs real processes.

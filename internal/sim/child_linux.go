@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"io"
 	"math"
 	"os"
@@ -9,7 +8,7 @@ import (
 	"runtime"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/distkit/dist/internal/sim/server"
 )
 
 // RunChild runs a process that cannot outlive this one, and that Ctrl-C does not reach.
@@ -39,11 +38,10 @@ func RunTree(cmd *exec.Cmd) error {
 
 // runTrial is RunChild, and returns the standard error. That is a file, from which the trial reads back the race detector's reports.
 func runTrial(cmd *exec.Cmd) (stderr string, err error) {
-	fd, err := unix.MemfdCreate("stderr", unix.MFD_CLOEXEC)
+	f, err := server.MemoryFile("stderr")
 	if err != nil {
-		return "", fmt.Errorf("create a file in memory: %w", err)
+		return "", err
 	}
-	f := os.NewFile(uintptr(fd), "stderr")
 	defer f.Close()
 	cmd.Stderr = f
 	err = RunChild(cmd)

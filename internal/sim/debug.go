@@ -55,7 +55,7 @@ func (s *Simulator) debug(ctx context.Context, j job.Job, fingerprint string, te
 		return err
 	}
 	cmd := exec.CommandContext(ctx, dlv, "exec", b.path, "--headless", "--api-version=2", "--listen=127.0.0.1:0", "-r", "stdin:"+input, "-r", "stdout:"+output)
-	cmd.Env = append(runtimeEnv(), "XDG_CONFIG_HOME="+dir, "DIST_DEBUG=all") // see simIsDebugged in the runtime
+	cmd.Env = append(b.env(j), "XDG_CONFIG_HOME="+dir, "DIST_DEBUG=all") // see simIsDebugged in the runtime
 	err = serveDelve(cmd, func(addr string) { tell(fmt.Sprintf(debugInstructions, fingerprint, addr)) })
 	if ctx.Err() != nil {
 		return fmt.Errorf("stay in Delve: %w: pass -timeout=0", context.Cause(ctx))

@@ -66,13 +66,17 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 		}
 		j.Singles = &yields
 	}
-	j.Records = !failure.ShowsBothSides
-	last, failure, fails := run(ctx, j)
-	if !fails || j.Records && last.Record == nil {
+	recorded := j
+	recorded.Records = !failure.ShowsBothSides
+	last, failure, fails := run(ctx, recorded)
+	if !fails || recorded.Records && last.Record == nil {
 		return nil
 	}
 	c := &cause.Cause{Record: last.Record, Failure: failure, Yields: yields, Yielded: last.Facts.Yielded, IsMinimal: isMinimal, Delay: delay, Source: source.Lines}
-	if saves && j.Records {
+	if last.Plain != nil && isMinimal && first.CPU < diceCPU {
+		c.Dice = neededDice(ctx, j, last.Plain.Dice, run)
+	}
+	if saves && recorded.Records {
 		const name = "events.txt"
 		if dir := s.store(map[string][]byte{name: c.Dump()}, ""); dir != "" {
 			c.File = filepath.Join(dir, name)
@@ -92,13 +96,15 @@ func (s *Simulator) Explain(ctx context.Context, spec trial.Spec, as judge.Judgm
 
 // ExplainPlain is like Explain, for a failure in a trial of plain tests.
 func (s *Simulator) ExplainPlain(ctx context.Context, t PlainTrial, f Failure, saves bool) *cause.Cause {
-	return s.explain(ctx, s.plainJob(t), saves, func(ctx context.Context, j job.Job) (job.Report, cause.Failure, bool) {
+	j := s.plainJob(t)
+	j.Plain.ListsDice = true
+	return s.explain(ctx, j, saves, func(ctx context.Context, j job.Job) (job.Report, cause.Failure, bool) {
 		run, report, err := s.runPlain(ctx, j)
 		for _, again := range run.Failures {
 			if f.How.IsHang() && again.How.IsHang() { // a shorter wait cannot tell them apart
 				again.How = f.How
 			}
-			if err == nil && (again.Test == f.Test || again.Test == "") && again.Origin() == f.Origin() {
+			if err == nil && (again.Is(f) || again.Test == "" && again.Origin() == f.Origin()) {
 				return report, cause.Failure{Test: again.Test, At: again.At, ShowsBothSides: f.How == Race}, true
 			}
 		}

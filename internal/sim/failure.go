@@ -55,6 +55,9 @@ func (f Failure) Origin() string {
 	return origin
 }
 
+// Is reports whether a failure of any trial of the same build is this one, whatever its message.
+func (f Failure) Is(other Failure) bool { return other.Test == f.Test && other.Origin() == f.Origin() }
+
 // Gist returns the words of the message that are the same each time.
 func (f Failure) Gist() string { return finding.Gist(validText(f.Message)) }
 

@@ -29,13 +29,16 @@ type PlainTrial struct {
 	Without []vary.Kind    // see job.Job
 	Omit    []string       // see job.Plain
 	Singles *[]vary.Single // see job.Job
+
+	// MayRestore lets a process run it that has been restored after other trials. That changes only its cost.
+	MayRestore bool
 }
 
 // NewPlainTrial returns the trial of a seed, with some rare variations, and without some variations or parts of them.
 func NewPlainTrial(seed uint64, with, without []vary.Kind) PlainTrial {
 	t := PlainTrial{Plan: faultplan.Plan{Seed: seed}, Without: without}
 	if !faultplan.IsLean(seed) {
-		t.Plan.Vary = vary.Draw(seed)
+		t.Plan.Vary = vary.Draw(WithoutDice(seed))
 	}
 	t.Plan.Vary = t.Plan.Vary.WithRare(with).Without(without)
 	return t
@@ -57,7 +60,9 @@ type PlainRun struct {
 
 	SelectsNothing bool // -run or -skip has left out all subtests
 	Facts          facts.Simulation
+	Efforts        job.Efforts
 	CPU            time.Duration
+	Service        job.Service
 }
 
 // A Stop is a limit of the simulation that has ended a trial.
@@ -127,10 +132,20 @@ func (s *Simulator) DebugPlain(ctx context.Context, t PlainTrial, fingerprint st
 	return s.debug(ctx, j, fingerprint, tell)
 }
 
-// plainJob keeps those settings of the user's environment that tests with nodes do without.
 func (s *Simulator) plainJob(t PlainTrial) job.Job {
-	j := s.newJob(trial.Spec{Plan: t.Plan, Discard: true})
-	j.Plain, j.Without, j.Singles = &job.Plain{Omit: t.Omit}, t.Without, t.Singles
+	if IsShared(t.Plan.Seed) {
+		return s.sharedJob(t)
+	}
+	return s.wholeJob(t)
+}
+
+// wholeJob keeps those settings of the user's environment that tests with nodes do without.
+func (s *Simulator) wholeJob(t PlainTrial) job.Job {
+	plan := t.Plan
+	plan.Seed = WithoutDice(plan.Seed)
+	j := s.newJob(trial.Spec{Plan: plan, Discard: true})
+	j.Plain, j.Without, j.Singles, j.MayRestore = &job.Plain{Omit: t.Omit}, t.Without, t.Singles, t.MayRestore
+	j.Plain.HasDice = plan.Seed != t.Plan.Seed || IsShared(plan.Seed)
 	j.Env = slices.DeleteFunc(j.Env, func(v string) bool { return strings.HasPrefix(v, "TMPDIR=") })
 	if zone, ok := s.launch.lookup("TZ"); ok {
 		j.Env = append(j.Env, "TZ="+zone)
@@ -156,7 +171,7 @@ func tempDirLike(real string) string {
 
 // plainRun returns the result of a job. err is that of its execution.
 func (s *Simulator) plainRun(j job.Job, report job.Report, err error) PlainRun {
-	r := PlainRun{Log: new(transcript.Test), Facts: report.Facts, CPU: report.CPU}
+	r := PlainRun{Log: new(transcript.Test), Facts: report.Facts, CPU: report.CPU, Service: report.Service}
 	if report.Ordinary == nil { // the process has left no report, or has printed too much
 		r.Stop = stopAt(err)
 		return r
@@ -164,7 +179,7 @@ func (s *Simulator) plainRun(j job.Job, report job.Report, err error) PlainRun {
 	o := s.outputOf(*report.Ordinary)
 	o.Observed, o.Races, o.length, o.hasLingered = *report.Plain, report.Races, report.Facts.Length, j.Plain.Linger > 0
 	r.Log, r.Limits, r.Inputs, r.Failures = o.log, o.Limits, o.Inputs, o.checks()
-	r.SelectsNothing = o.selectsNothing()
+	r.SelectsNothing, r.Efforts = o.selectsNothing(), o.Efforts
 	switch {
 	case report.Problem != "":
 		r.Stop = stopAt(limitAt(report.Stack, report.Problem))

@@ -79,8 +79,9 @@ func checksOf(t *transcript.Test, dir string) (all []Failure) {
 		}
 		if !isLog(at) {
 			first, _, _ := strings.Cut(m[3], "\n")
+			message := messageOf(m[3])
 			all = append(all, Failure{
-				Test: t.Name, How: Check, Text: at.Place() + ": " + messageOf(m[3]), Message: messageOf(m[3]), Callers: []stack.Frame{at},
+				Test: t.Name, How: Check, Text: at.Place() + ": " + message, Message: message, Callers: []stack.Frame{at},
 				Released: finding.Gist(first),
 			})
 		}

@@ -33,6 +33,7 @@ func decodeReport(output []byte) (r job.Report, err error) {
 	r.Facts.Stuck, r.Record = later.Stuck, later.Record
 	if r.Plain != nil {
 		r.Plain.CrashedAfter, r.Plain.Inputs = later.CrashedAfter, later.Inputs
+		r.Plain.Efforts.Tests = r.Plain.Efforts.Tests.Plus(later.Effort)
 	}
 	return r, nil
 }

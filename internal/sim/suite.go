@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/server"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sim/toolchain"
@@ -24,11 +25,13 @@ import (
 type Package struct {
 	*simbuild.SuitePackage
 	tempDir string
+	servers *server.Pool
 }
 
-// BuildSuite builds the tests of some packages. The caller sets all of s but its Tool, Supports and Import, and owns its directory.
+// BuildSuite builds the tests of some packages. The caller sets all of s but its Tool, Supports and Import, and owns its directory
+// and the servers.
 // The error is a refusal with a remedy, or the machine's trouble.
-func BuildSuite(ctx context.Context, s simbuild.Suite, o gobuild.Options) ([]Package, error) {
+func BuildSuite(ctx context.Context, s simbuild.Suite, o gobuild.Options, servers *server.Pool) ([]Package, error) {
 	s.Tool, s.Supports, s.Import = toolchain.Module(), support.Platform, simulation.Package
 	o.Root = func() (string, error) { return s.Dir, nil }
 	built, err := simbuild.BuildSuite(ctx, s, o)
@@ -42,7 +45,7 @@ func BuildSuite(ctx context.Context, s simbuild.Suite, o gobuild.Options) ([]Pac
 				return nil, p.Err
 			}
 		}
-		packages = append(packages, Package{p, s.Dir})
+		packages = append(packages, Package{p, s.Dir, servers})
 	}
 	return packages, nil
 }
@@ -52,7 +55,7 @@ func (p Package) Simulator(t Test, l Launch) *Simulator {
 	t.Package, t.Ordinary = p.Path, true
 	t.Only = true // so that no remedy names DIST_SIMULATE
 	return &Simulator{
-		test: t, launch: l, goVersion: p.GoVersion, binary: &binary{path: p.Executable},
+		test: t, launch: l, goVersion: p.GoVersion, binary: &binary{path: p.Executable, isAlone: !p.UsesDist, servers: p.servers},
 		tempRoot:  func() (string, error) { return p.tempDir, nil },
 		coverHash: func() (string, error) { return "", nil }, // go test does not read the files
 	}

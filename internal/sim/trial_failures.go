@@ -64,7 +64,7 @@ func (o testOutput) checks() (all []Failure) {
 		if i := slices.IndexFunc(o.Failures, o.isBlamedForRace); race.Test == "" && i >= 0 { // TestMain has started its goroutine
 			race.Test = o.Failures[i].Test
 		}
-		if !slices.ContainsFunc(all, func(old Failure) bool { return old.Test == race.Test && old.Origin() == race.Origin() }) {
+		if !slices.ContainsFunc(all, race.Is) {
 			all = append(all, race)
 		}
 	}
@@ -82,7 +82,7 @@ func (o testOutput) checks() (all []Failure) {
 			next.How = Panic // a framework has recovered from it
 		}
 		isRepeat := slices.ContainsFunc(all, func(old Failure) bool { // as FailNow after Error
-			return old.Test == next.Test && old.Origin() == next.Origin() && (text == "" || old.Text == next.Text)
+			return old.Is(next) && (text == "" || old.Text == next.Text)
 		})
 		switch specs := ginkgoFailures(next, o.text, text); {
 		case specs != nil:

@@ -23,6 +23,10 @@ func (s *Simulator) executePlain(ctx context.Context, j job.Job) (job.Job, job.R
 	plain := *j.Plain
 	plain.HasTurnover = true
 	j.Plain, j.Epoch = &plain, j.Epoch.Truncate(unit).Add(-first.TurnoverAt)
+	if j.SetUp != nil { // which no other trial shares now
+		j.SetUp, j.MayRestore = new(*j.SetUp), false
+		j.SetUp.Epoch = j.Epoch
+	}
 	report, err := s.execute(ctx, j)
 	report.CPU += first.CPU
 	return j, report, err

@@ -16,13 +16,15 @@ import (
 	"github.com/distkit/dist/internal/sim/cause"
 )
 
-// This file finds the variations that a failure of plain tests needs, with the shrinker of searches.
+// This file finds the variations that a failure of plain tests needs.
 
 const (
 	// variationsCPU is the time for that. A project can have many flaky tests.
 	variationsCPU = 5 * time.Second
 	// costlyHang is the CPU time of a hang that takes too long to repeat it many times.
 	costlyHang = 2 * time.Second
+	// fewYields is how many yields explain a failure well enough.
+	fewYields = 3
 )
 
 // A LeastVaried is a trial that varies as little as a failure allows.
@@ -32,8 +34,18 @@ type LeastVaried struct {
 	Proven  []vary.Kind // without which it has passed
 }
 
-// FewestVariations shrinks a trial whose run has had a failure. rerun runs the same tests.
-func FewestVariations(ctx context.Context, t PlainTrial, run PlainRun, f Failure, rerun func(context.Context, PlainTrial) (PlainRun, error)) LeastVaried {
+// A Shrinker shrinks trials of the same tests that have a failure.
+type Shrinker struct {
+	Failure
+	Rerun   func(context.Context, PlainTrial) (PlainRun, error)
+	Explain func(context.Context, PlainTrial) *cause.Cause // see Simulator.ExplainPlain
+}
+
+// Shrink returns the least varied form of a trial whose run has had the failure, and its cause, which may be nil.
+//
+// Most failures need only a few yields of the schedule that they have. Other schedules cost ten times as many trials, so it tries
+// them only if more is left.
+func (s Shrinker) Shrink(ctx context.Context, t PlainTrial, run PlainRun) (LeastVaried, *cause.Cause) {
 	least := LeastVaried{PlainTrial: t, Yielded: run.Facts.Yielded}
 	for _, kind := range run.Facts.Unused {
 		least.Plan = least.Plan.Without(kind)
@@ -41,24 +53,49 @@ func FewestVariations(ctx context.Context, t PlainTrial, run PlainRun, f Failure
 	if t.Singles != nil { // it has been shrunk before
 		least.Proven = slices.Collect(maps.Keys(least.Plan.Vary))
 	}
-	if t.Singles != nil || least.Plan.Vary == nil || f.How.IsHang() && run.CPU > costlyHang {
-		return least
+	if t.Singles != nil || least.Plan.Vary == nil || s.How.IsHang() && run.CPU > costlyHang {
+		return s.explained(ctx, least)
 	}
+	if alone, ok := s.withOnlyYields(ctx, least); ok {
+		alone, why := s.explained(ctx, alone)
+		if why != nil && why.IsMinimal && len(why.Yields) <= fewYields {
+			return alone, why
+		}
+	}
+	return s.explained(ctx, s.inAnySchedule(ctx, least, run))
+}
+
+// withOnlyYields removes all variations but yields and stalls, and reports whether the trial still fails.
+func (s Shrinker) withOnlyYields(ctx context.Context, l LeastVaried) (_ LeastVaried, fails bool) {
+	others := slices.DeleteFunc(l.Plan.Vary.Rows(), func(row vary.Row) bool { return row.Kind == vary.Yield || row.IsStall() })
+	if len(others) == 0 {
+		return l, true
+	}
+	for _, row := range others {
+		l.Plan = l.Plan.Without(row.Kind)
+	}
+	run, err := s.Rerun(ctx, l.PlainTrial)
+	l.Yielded = run.Facts.Yielded
+	return l, err == nil && slices.ContainsFunc(run.Failures, s.Is)
+}
+
+// inAnySchedule removes the variations that the failure can do without in some schedule, with the shrinker of searches.
+func (s Shrinker) inAnySchedule(ctx context.Context, least LeastVaried, run PlainRun) LeastVaried {
 	// The shrinker sees only this failure, whatever else a trial has.
 	resultOf := func(t PlainTrial, run PlainRun) trial.Result {
 		r := trial.Result{Plan: t.Plan, Simulation: run.Facts, Took: run.CPU}
-		if slices.ContainsFunc(run.Failures, func(other Failure) bool { return other.Test == f.Test && other.Origin() == f.Origin() }) {
-			r.Failures = []trial.Failure{trial.NewFailure(finding.New(finding.Assertion, "it fails"), f.Text)}
+		if slices.ContainsFunc(run.Failures, s.Is) {
+			r.Failures = []trial.Failure{trial.NewFailure(finding.New(finding.Assertion, "it fails"), s.Text)}
 		}
 		return r
 	}
 	var cpu atomic.Int64 // so that a busy machine explains a failure as well as an idle one
 	clock := func() time.Time { return time.Unix(0, cpu.Load()) }
 	searcher := &search.Searcher{Parallel: 1, Runner: func(ctx context.Context, spec trial.Spec, _ func(trial.Phase)) trial.Result {
-		calmer := t
+		calmer := least.PlainTrial
 		calmer.Plan = spec.Plan
 		calmer.Plan.Schedule += uint64(spec.Try)
-		run, err := rerun(ctx, calmer)
+		run, err := s.Rerun(ctx, calmer)
 		if err != nil {
 			return trial.Result{Plan: calmer.Plan, Aborted: true}
 		}
@@ -71,12 +108,14 @@ func FewestVariations(ctx context.Context, t PlainTrial, run PlainRun, f Failure
 	return least
 }
 
-// Take adds what the single yields of the trial have shown. why may be nil.
-func (l *LeastVaried) Take(why *cause.Cause) {
+// explained adds what the single yields of a trial show.
+func (s Shrinker) explained(ctx context.Context, l LeastVaried) (LeastVaried, *cause.Cause) {
+	why := s.Explain(ctx, l.PlainTrial)
 	if why == nil {
-		return
+		return l, nil
 	}
 	if l.Yielded = why.Yielded; why.IsMinimal {
 		l.Plan.Vary, l.Proven = l.Plan.Vary.ForYields(why.Yields), append(l.Proven, vary.Yield, vary.Stall)
 	}
+	return l, why
 }

@@ -38,12 +38,13 @@ another schedule, and a failure prints a command that replays it exactly. The mo
 not mention dist, and dist changes none of its files. In such a module, go tool cannot
 find this command. Run "go install ./cmd/distkit" in dist's checkout, and use that copy.
 
-Each test is simulated alone, with five seeds, and then with the other tests of its
-package. The command fails whenever go test does, and for each flake. Passes are cached.
+Each test is simulated alone, with five to 30 seeds, and then with the other tests of its
+package. One that -run names gets a short search. The command fails whenever go test
+does, and for each flake. Passes are cached.
 
   -for DURATION   for that long in all, try new seeds and rare variations, and repeat
                   on real Go what cannot be simulated
-  -real=false     leave go test out, except for the tests that fail every trial
+  -real=false     leave go test and vet out, except for the tests that fail every trial
   -seed N         run only this seed, and nothing on real Go
   -shrunk TEXT    with -seed: run only the yields that a replay command lists
   -omit TEST      with -seed: leave out exactly this test or subtest; may be repeated
@@ -59,7 +60,7 @@ package. The command fails whenever go test does, and for each flake. Passes are
   -C dir          change to dir first
 
 Build flags, -run, -skip, -short, -shuffle, -vet, -v, -json, -cover and the flags of the
-test binaries work as with go test. -count multiplies the number of seeds, and uses no
+test binaries work as with go test. -count=N gives each test 5N seeds, and uses no
 cached result. -p is the number of trials at once, and -timeout limits the real time of
 each trial, and of each package on real Go. Benchmarks, fuzzing and profiles need go test.
 

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim/kernel/dice"
 	"github.com/distkit/dist/internal/sim/record"
 	"github.com/distkit/dist/internal/text/columns"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/result"
 )
@@ -24,6 +26,8 @@ type Cause struct {
 	Yielded   []vary.Yielded // their lines
 	IsMinimal bool           // the failure needs each of them
 	Delay     time.Duration  // that they have to add up to; 0 for none, and if that is not known
+
+	Dice []dice.Die // with other numbers from any of which the trial passes
 
 	// Source returns the lines of a file, by its name in a stack trace, or nil. They give locks and channels their names.
 	Source func(file string) []string
@@ -47,11 +51,25 @@ const (
 	maxYields, fewYields = 3, 5
 )
 
-// Lines returns what is to be added to a result: a table of the operations that matter, and the goroutines that are blocked for good.
-// Either may be missing. A nil Cause has no lines.
+// diceNeeds completes "it needs".
+var diceNeeds = map[dice.Kind]string{
+	dice.Number: "certain random numbers",
+	dice.Map:    "a certain order of the map",
+	dice.Select: "a certain choice among the ready cases of the select",
+	dice.Clock:  "certain numbers from the generator that is seeded with the time",
+}
+
+// Lines returns what is to be added to a result: the random numbers and a table of the operations that matter, and the goroutines
+// that are blocked for good. Each may be missing. A nil Cause has no lines.
 func (c *Cause) Lines(rest result.Text) (lines []string) {
-	if c == nil || c.Record == nil {
+	if c == nil {
 		return nil
+	}
+	for _, d := range c.Dice {
+		lines = append(lines, inert.Line(fmt.Sprintf("it needs %s at %s, in %s", diceNeeds[d.Kind], d.At.Place(), lastName(d.At))))
+	}
+	if c.Record == nil {
+		return lines
 	}
 	if c.Delay > 0 {
 		lines = append(lines, fmt.Sprintf("it needs a delay of %v: the code probably assumes a quick machine", c.Delay.Round(10*time.Microsecond)))
@@ -63,6 +81,9 @@ func (c *Cause) Lines(rest result.Text) (lines []string) {
 	}
 	const aboveRows = 2 // a doubt, and the heads
 	rows, doubt := l.selectRows(c, min(max(screen-rest.Lines()-len(lines)-len(below)-aboveRows, minRows), maxRows))
+	if len(c.Dice) > 0 && len(c.Yields) == 0 { // the order of the operations is not to blame
+		return append(lines, below...)
+	}
 	if table := w.table(l, rows); len(table.Heads) > 1 || len(rows) > 1 && len(c.Yields) > 0 {
 		if doubt != "" {
 			lines = append(lines, doubt+":")

@@ -126,7 +126,7 @@ func (l *log) selectRows(c *Cause, most int) (_ []int, doubt string) {
 	isOver := func(y int) bool { return l.next(y) < l.end }
 	yields = slices.Concat(slices.DeleteFunc(slices.Clone(yields), isOver), slices.DeleteFunc(yields, func(y int) bool { return !isOver(y) }))
 
-	shown, hasConflict := 0, false
+	shown, first, hasConflict := 0, l.end, false
 	for _, y := range yields {
 		own, conflicts := l.overtaken(y)
 		if isOver(y) && (len(yields) > fewYields && !c.IsMinimal || len(yields) > maxYields && !conflicts) {
@@ -136,8 +136,9 @@ func (l *log) selectRows(c *Cause, most int) (_ []int, doubt string) {
 		if maps.Copy(both, own); len(both) > most || shown == maxYields {
 			break
 		}
-		rows, shown, hasConflict = both, shown+1, hasConflict || conflicts
+		rows, shown, first, hasConflict = both, shown+1, min(first, y), hasConflict || conflicts
 	}
+	l.addWakers(rows, first, most)
 	switch {
 	case shown == 0:
 		doubt = "dist cannot tell which operations matter; these are the last ones"

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/sim/kernel/dice"
 )
 
 // This file has what passes for plain tests: those without nodes, which distkit simulate runs. One trial may have several, and each
@@ -19,6 +20,37 @@ type Plain struct {
 	TempDirs []string
 	// HasTurnover says that Job.Epoch fits the Report.TurnoverAt of an earlier run.
 	HasTurnover bool
+
+	// IsSetUp says that the job ends before the first test. The next job goes on from there, and its Args, Env and Dir do not count.
+	IsSetUp bool
+	// Such a next job begins after Delay of virtual time, with UserSeed as the value of DIST_SEED.
+	Delay    time.Duration
+	UserSeed uint64
+
+	// HasDice gives each line its own random numbers.
+	HasDice bool
+	// Reroll gives some dice other numbers than the seed does.
+	Reroll dice.Reroll
+	// ListsDice fills in Observed.Dice.
+	ListsDice bool
+}
+
+// An Effort is a measure of what a part of a trial has cost. Unlike CPU time, it is the same on each machine, however busy, to
+// within some kilobytes.
+type Effort struct {
+	Work      time.Duration // about the CPU time that a quick machine needs, apart from computations that allocate nothing
+	Allocated int64         // bytes
+}
+
+// Plus returns the sum of two efforts.
+func (e Effort) Plus(other Effort) Effort {
+	return Effort{e.Work + other.Work, e.Allocated + other.Allocated}
+}
+
+// Efforts are those of the two parts of a trial.
+type Efforts struct {
+	SetUp, Tests Effort // all is set-up if no test has begun
+	SetUpVaries  bool   // another seed could have changed that
 }
 
 // Observed is what the machine has seen of plain tests. A test is named as by testing.T.Name, and "" stands for none.
@@ -26,6 +58,8 @@ type Observed struct {
 	Failures []Failure
 	Limits   []Limit
 	Inputs   *Inputs
+	Dice     []dice.Die
+	Efforts  Efforts
 
 	EndedBy      string        // the test whose goroutine has crashed, exited with an error, or met the Problem
 	TestsEndAt   time.Duration // of virtual time; 0 if they have not ended

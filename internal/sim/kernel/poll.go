@@ -97,6 +97,11 @@ func (t target) deadline(mode int) time.Duration {
 	return t.process.Host.clock.virtual(deadline)
 }
 
+// HasTimedOut reports whether the result of a system call says that the deadline of a descriptor has expired.
+func HasTimedOut(trap uintptr, result int) bool {
+	return (trap == trapPollReset || trap == trapPollWait) && result == pollTimeout
+}
+
 func pollReset(t target, a Args) (int, syscall.Errno) {
 	switch {
 	case t.poller.closing:

@@ -151,7 +151,8 @@ func TestDenials(t *testing.T) {
 	p.a.call(unix.SYS_SOCKET, unix.AF_NETLINK, unix.SOCK_RAW)
 	p.a.keepAlive(p.client)
 	p.b.setOption(p.server, unix.IPPROTO_TCP, unix.TCP_CORK, 1)
-	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/kallsyms; a: netlink; b: the socket option 3 of level 6")
+	p.b.call(unix.SYS_SETSOCKOPT, p.b.socket(unix.AF_INET, unix.SOCK_DGRAM), unix.IPPROTO_IP, unix.IP_ADD_MEMBERSHIP, make([]byte, 8), 8)
+	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/kallsyms; a: netlink; b: the socket option 3 of level 6; b: multicast")
 }
 
 func TestSocketsOfTheMachineAreDenied(t *testing.T) {

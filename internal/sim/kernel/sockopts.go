@@ -21,6 +21,16 @@ func isOffload(o netstack.Option) bool {
 	return o.Level == unix.IPPROTO_UDP && (o.Name == unix.UDP_SEGMENT || o.Name == unix.UDP_GRO)
 }
 
+// joinsGroup reports whether an option has a socket receive what is sent to a multicast address.
+func joinsGroup(o netstack.Option) bool {
+	switch o {
+	case option(unix.IPPROTO_IP, unix.IP_ADD_MEMBERSHIP), option(unix.IPPROTO_IP, unix.MCAST_JOIN_GROUP),
+		option(unix.IPPROTO_IPV6, unix.IPV6_JOIN_GROUP), option(unix.IPPROTO_IPV6, unix.MCAST_JOIN_GROUP):
+		return true
+	}
+	return false
+}
+
 // hasLevel reports whether the socket has the protocol that an option belongs to.
 func (t target) hasLevel(o netstack.Option) bool {
 	switch o.Level {
@@ -51,6 +61,9 @@ func setsockopt(t target, a Args) (int, syscall.Errno) {
 	case o == option(unix.SOL_SOCKET, unix.SO_BINDTODEVICE):
 		name, _, _ := bytes.Cut(array[byte](a[3], a[4]), []byte{0})
 		return 0, t.bindToDevice(string(name))
+	case joinsGroup(o): // no interface has multicast, and libraries that discover their peers do without
+		t.process.deny("multicast")
+		return 0, unix.ENODEV
 	case o == option(unix.IPPROTO_TCP, unix.TCP_CONGESTION): // the name of an algorithm
 		return 0, 0
 	case o == linger && at[unix.Linger](a[3]).Onoff == 0:

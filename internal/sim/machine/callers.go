@@ -124,6 +124,8 @@ type caller struct {
 	pc     uintptr
 	user   *stack.Frame // the innermost; may be nil
 	traits traits       // of the frames below that
+
+	outermost stack.Frame // of those; zero if there are none
 }
 
 // knownCallers is a cache. A map would draw its seed from the numbers of the process that happens to create it.
@@ -132,15 +134,21 @@ var knownCallers [1 << 11]caller
 // attribute returns the innermost frame of the user's code, or nil, and the traits of the frames below it.
 func attribute(callers []uintptr) (user *stack.Frame, between traits) {
 	for _, pc := range callers {
-		c := &knownCallers[pc%uintptr(len(knownCallers))]
-		if c.pc != pc {
-			*c = callerAt(pc)
-		}
+		c := knownCaller(pc)
 		if between |= c.traits; c.user != nil {
 			return c.user, between
 		}
 	}
 	return nil, between
+}
+
+// knownCaller returns an entry of the cache, which the next call may replace.
+func knownCaller(pc uintptr) *caller {
+	c := &knownCallers[pc%uintptr(len(knownCallers))]
+	if c.pc != pc {
+		*c = callerAt(pc)
+	}
+	return c
 }
 
 func callerAt(pc uintptr) caller {
@@ -151,7 +159,7 @@ func callerAt(pc uintptr) caller {
 			c.user = &f
 			break
 		}
-		c.traits |= t
+		c.traits, c.outermost = c.traits|t, f
 	}
 	return c
 }

@@ -52,7 +52,7 @@ func noteDenial(host, what string) {
 	if has(denials, what) {
 		return
 	}
-	frames := stack.Callers()
+	frames := framesOf(ownCallers())
 	trap := slices.IndexFunc(frames, func(f stack.Frame) bool { return f.Package() == "syscall" })
 	if trap < 0 { // the kernel has asked for itself
 		return

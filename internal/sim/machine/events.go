@@ -25,14 +25,16 @@ const (
 	eventClock                    // the clock is read
 	eventOperation                // the one that the text names, on the object at the address n
 	eventSelected                 // the test that the text names is about to run; the answer 1 leaves it out
+	eventTestsBegin               // the first test is about to run; the answer 1 has it wait for eventTestsResume
+	eventTestsResume              // the answer is the value for DIST_SEED
 )
 
-// watchEvents is called before the test's process starts.
+// watchEvents is called before the test's process starts, and again after a shared set-up.
 func watchEvents() {
 	var wanted uint
 	if Job.Plain != nil {
 		Kernel.DeniesServers, Kernel.Net.ScattersPorts = true, true
-		wanted |= 1<<eventFailure | 1<<eventVariable | 1<<eventEnvironment | 1<<eventTestsEnd
+		wanted |= 1<<eventFailure | 1<<eventVariable | 1<<eventEnvironment | 1<<eventTestsEnd | 1<<eventTestsBegin | 1<<eventTestsResume
 	}
 	if Job.Plain != nil && Job.Plain.Omit != nil {
 		wanted |= 1 << eventSelected
@@ -62,6 +64,12 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 		noteVariable(text)
 	case eventEnvironment:
 		readsEnvironment = true
+	case eventTestsBegin:
+		if beginTests() {
+			return 1
+		}
+	case eventTestsResume:
+		return time.Duration(Job.Plain.UserSeed)
 	case eventTestsEnd:
 		plain.TestsEndAt = now()
 		return Job.Plain.Linger

@@ -72,7 +72,7 @@ func (g userGoroutine) explainsHang() bool {
 func isPastCutOff() bool {
 	var now syscall.Timespec
 	syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, unix.CLOCK_REALTIME, uintptr(unsafe.Pointer(&now)), 0)
-	return !Job.CutOff.IsZero() && now.Nano() > Job.CutOff.UnixNano()
+	return Job.CutOff != 0 && now.Nano() > Job.CutOff
 }
 
 func describeHang(isCutOff bool) *job.Hang {

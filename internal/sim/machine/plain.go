@@ -58,7 +58,10 @@ func completePlain(r *job.Report) {
 		request := facts.Request(d.what, d.asker)
 		run.Limits = append(run.Limits, job.Limit{Test: d.test, Request: request, IsAfterFailure: d.isAfterFailure})
 	}
-	run.Inputs = inputs()
+	run.Inputs, run.Efforts = inputs(), effortsSoFar()
+	if Job.Plain.ListsDice {
+		run.Dice = slices.Concat(setUpDice, trialDice.Rolled())
+	}
 	r.Plain = &run
 }
 

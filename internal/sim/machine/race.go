@@ -17,7 +17,10 @@ func InKernel(f func()) {
 	f()
 }
 
-// enter is InKernel for the exported functions of this package. It returns the way out.
+// enter is InKernel for the exported functions of this package. It returns the way out. The detector would see its call, but
+// not its return.
+//
+//go:norace
 func enter() (leave func()) {
 	hide()
 	return show

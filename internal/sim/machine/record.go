@@ -287,11 +287,11 @@ func (r *recorder) note(b *body, e record.Event, callers []uintptr) {
 // noteWait adds a sleep or a timer.
 func (r *recorder) noteWait(b *body, length time.Duration, callers []uintptr) {
 	from := r.originOf(callers)
-	if !from.isDirect {
+	if !from.isDirect && !from.inDeadline {
 		return
 	}
 	e := record.Event{Op: record.Sleep, Length: length} // the callers lack time.Sleep itself, unless nothing is inlined
-	if from.inTimer {
+	if from.inTimer || from.inDeadline {
 		e.Op = record.Timer
 	}
 	r.note(b, e, callers)
@@ -317,6 +317,11 @@ func (r *recorder) noteCall(b *body, trap uintptr, connection uint32, errno sysc
 	r.note(b, e, ownCallers())
 }
 
+// noteDeadline adds the end of a wait for a descriptor whose deadline has expired.
+func (r *recorder) noteDeadline(b *body) {
+	r.note(b, record.Event{Op: record.Timeout, Note: "the deadline of a read or a write"}, ownCallers())
+}
+
 // unmaskFakeTimers corrects the runtime, which takes any channel for one time.Time to be that of a timer. Fake clocks have such
 // channels too, and send on them.
 func (r *recorder) unmaskFakeTimers() {
@@ -327,7 +332,7 @@ func (r *recorder) unmaskFakeTimers() {
 		}
 	}
 	for i, e := range r.Events {
-		if e.Op == record.Timeout && isFake[e.Objects[0]] {
+		if e.Op == record.Timeout && e.Objects != nil && isFake[e.Objects[0]] {
 			r.Events[i].Op = record.Receive
 		}
 	}

@@ -22,6 +22,7 @@ type origin struct {
 
 	inContext, inPipe, inTimer bool // the innermost callers belong to such an object
 	inMain, inTest, inPanic    bool
+	inDeadline                 bool // that of a descriptor is set
 }
 
 // originOf takes return addresses, the innermost first.
@@ -40,6 +41,7 @@ func (r *recorder) originOf(callers []uintptr) origin {
 		inTimer: calls(framesOf(callers[:min(len(callers), 2)]), "time.New", "time.After", "time.(", "context."),
 		inMain:  calls(all, "runtime.simMain"), inTest: calls(all, "testing.tRunner"), inPanic: calls(all, "runtime.gopanic"),
 	}
+	o.inDeadline = calls(nearest, "internal/poll.simSetDeadline")
 	o.stack = r.stackOf(framesOfUser(all))
 	if len(r.origins) > record.MaxEvents { // a recursion can have any number
 		clear(r.origins)

@@ -82,7 +82,8 @@ func runOnAfterExit() (e job.Epilogue) {
 	endedAt := now()
 	e.Stuck = runOn(settling(), Kernel.Processes()...)
 	if Job.Plain != nil {
-		e.Inputs = inputs()
+		e.Inputs, e.Effort = inputs(), effortSince()
+		e.Effort.Work += time.Duration(leakSearches) * leakSearchTime
 		if crashedAt > 0 && crashedAt <= endedAt+settlingTime { // the wait for a lock's holder may have run on for much longer
 			e.CrashedAfter = crashedAt - plain.TestsEndAt
 		}

@@ -89,11 +89,15 @@ func (b *body) beforeEnd(isIntact bool) {
 // inspect records the goroutines of some processes that are stuck.
 func inspect(processes ...*kernel.Process) { noteStuck(withProofs(processes...)) }
 
+// leakSearches counts the collections of withProofs.
+var leakSearches int
+
 // withProofs is userGoroutines, but also finds out which have leaked.
 func withProofs(processes ...*kernel.Process) []userGoroutine {
 	all := userGoroutines(processes...)
 	if slices.ContainsFunc(all, userGoroutine.mayLeak) {
 		withLeaks(func() { all = userGoroutines(processes...) })
+		leakSearches++
 	}
 	return all
 }

@@ -73,12 +73,13 @@ func checkSimulable(f gobuild.Flags) error {
 	return nil
 }
 
-// withDebugInfo returns flags with which the linker keeps the debug information, or else leaves it out unless the user wants it.
+// withDebugInfo returns flags with which the linker keeps the debug information, or else leaves it out unless the user wants it. The
+// compiler would spend a tenth of its time on that.
 func withDebugInfo(args []string, keep bool) []string {
 	if keep {
 		return append(args, "-ldflags="+goflags.Value(args, "ldflags")+" -s=false -w=false")
 	}
-	return append([]string{"-ldflags=-s -w"}, args...)
+	return append([]string{"-ldflags=-s -w", "-gcflags=all=-dwarf=false"}, args...)
 }
 
 func (s Simulation) key() []string {
@@ -351,6 +352,9 @@ func markForEdits(b *gobuild.Builder, pkg, key string, matches func(pattern stri
 
 // editToolchain builds toolexec and the linker, and adds the flags that use them.
 func editToolchain(ctx context.Context, b *gobuild.Builder, env *gobuild.GoEnv, module map[string][]byte) error {
+	if b.Options.Getenv("GOGC") == "" { // the compiler and the linker would spend a fifth of their time on collecting garbage
+		b.Options.Env = append(slices.Clip(b.Options.Environ()), "GOGC=300")
+	}
 	_, toolexec, err := b.BuildTool(ctx, env, "simulate", module, "./toolexec")
 	if err != nil {
 		return err
@@ -359,11 +363,11 @@ func editToolchain(ctx context.Context, b *gobuild.Builder, env *gobuild.GoEnv, 
 	if err != nil { // it needs no input, so this is never a limit
 		return b.Fail("run "+toolexec, err)
 	}
-	linkerArgs := []string{"-toolexec=" + goflags.Join([]string{toolexec, "-", "0"})}
+	linkerArgs := []string{"-toolexec=" + goflags.Join([]string{toolexec, "-", "0"}), "-gcflags=cmd/...=-dwarf=false"}
 	for line := range strings.Lines(string(packages)) {
 		pkg, key, _ := strings.Cut(strings.TrimSpace(line), " ")
 		if strings.HasPrefix(pkg, "cmd/") {
-			linkerArgs = append(linkerArgs, "-gcflags="+pkg+"=-dist-simulate="+key)
+			linkerArgs = append(linkerArgs, "-gcflags="+pkg+"=-dwarf=false -dist-simulate="+key)
 		} else {
 			markForEdits(b, pkg, key, func(pattern string) bool { return pattern == "all" || pattern == pkg })
 		}

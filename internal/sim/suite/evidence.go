@@ -29,6 +29,7 @@ type tally struct {
 	failedTrials int
 	passes       []pass // the distinct ones
 	calmPasses   int
+	isAnnounced  bool
 
 	shown   *trial // its last, unless an earlier one has got further
 	skipped *trial // the first in which it has skipped itself; may be nil

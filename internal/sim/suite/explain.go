@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/internal/search/campaign/output"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
@@ -26,7 +27,7 @@ func (s *search) explainNew(ctx context.Context) error {
 		if f.isCertain || !f.Evidence.FailsAnyway() {
 			continue
 		}
-		if f.isCertain = true; s.For > 0 || f.How.IsHang() { // the result may take long
+		if f.isCertain = true; !s.rules.IsReplay || f.How.IsHang() { // the result may take long
 			s.announce(f)
 		}
 		if s.Accept {
@@ -55,8 +56,13 @@ func (s *search) explainRest(ctx context.Context) error {
 	return nil
 }
 
-// announce shows a failure at once.
+// announce shows a failure at once, if it is the first of its part.
 func (s *search) announce(f *Failure) {
+	own := s.tally(f.Test)
+	if own.isAnnounced && !f.How.IsHang() {
+		return
+	}
+	own.isAnnounced = true
 	problem := f.Text
 	if !f.How.IsHang() {
 		problem = excerpt.FirstLine(problem)
@@ -87,7 +93,7 @@ func (s *search) explain(ctx context.Context, f *Failure) error {
 		return err
 	}
 	if f.Evidence.IsFlake() || f.Evidence.Source == policy.Proof {
-		if again, err := s.try(ctx, f.trial.recipe); err != nil {
+		if again, err := s.tryAnew(ctx, f.trial.recipe); err != nil {
 			return err
 		} else if again.Facts.Fingerprint != f.trial.Facts.Fingerprint {
 			f.Report.Notes = append(f.Report.Notes, "the simulation may not repeat exactly: a second run had another fingerprint")
@@ -99,14 +105,19 @@ func (s *search) explain(ctx context.Context, f *Failure) error {
 // shrink adds to the report of a failure what it needs, and its table. The log and the replay become those of the shrunk trial.
 func (s *search) shrink(ctx context.Context, f *Failure) error {
 	t, report := f.trial, &f.Report
-	least := sim.FewestVariations(ctx, t.plan(), t.PlainRun, f.Failure, func(ctx context.Context, plan sim.PlainTrial) (sim.PlainRun, error) {
-		return s.execute(ctx, t.recipe, plan)
-	})
-	why := s.simulatorOf(s.pkg, t.recipe, "").ExplainPlain(ctx, least.PlainTrial, f.Failure, s.Verbose)
-	least.Take(why)
-	if f.Evidence.IsSteady() && f.Evidence.Source == policy.Trial && !s.rules.IsReplay {
+	least, why := sim.Shrinker{
+		Failure: f.Failure,
+		Rerun: func(ctx context.Context, plan sim.PlainTrial) (sim.PlainRun, error) {
+			return s.execute(ctx, t.recipe, plan)
+		},
+		Explain: func(ctx context.Context, plan sim.PlainTrial) *cause.Cause {
+			return s.simulatorOf(s.pkg, t.recipe, "").ExplainPlain(ctx, plan, f.Failure, s.Verbose)
+		},
+	}.Shrink(ctx, s.planOf(t.recipe), t.PlainRun)
+	switch {
+	case f.Evidence.IsSteady() && f.Evidence.Source == policy.Trial && !s.rules.IsReplay:
 		report.Causes = append(report.Causes, "it fails with every seed")
-	} else {
+	case least.Plan.Vary != nil, why == nil || why.Dice == nil:
 		report.Causes = append(report.Causes, output.Needs(least.Plan.Vary, least.Proven)...)
 	}
 	report.Causes = append(report.Causes, output.Yields(least.Plan.Vary, least.Yielded)...)
@@ -119,7 +130,7 @@ func (s *search) shrink(ctx context.Context, f *Failure) error {
 	var err error
 	if c := t.recipe; !t.isCalm() {
 		if c.shrunk = vary.NewShrunk(least.Plan.Schedule, least.Plan.Vary, why.Yields); c.shrunk != nil {
-			if t, err = s.try(ctx, c); f.occursIn(t) {
+			if t, err = s.tryAnew(ctx, c); f.occursIn(t) {
 				f.moveTo(t)
 				report.Problem, report.Next[0].Text = f.Text, s.command(s.pkg, t.recipe)
 			}

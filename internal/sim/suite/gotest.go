@@ -195,9 +195,11 @@ func (r *run) goTest(ctx context.Context, p *Package, c goTestCommand) (*transcr
 // what each package has covered.
 func (r *run) testsAllAtOnce() bool { return r.rules.RunsReal && !r.Cover }
 
-// needsVetting reports whether the first go test has a package, if it runs no tests. A replay only has to say what does not compile.
+// needsVetting reports whether the first go test has a package, if it runs no tests. If the user has left go test out, it only has to say
+// what does not compile. Vetting would compile everything a second time.
 func (r *run) needsVetting(p *Package) bool {
-	return !p.IsCached && (!r.rules.IsReplay || p.built.Err != nil)
+	isWanted := r.rules.RunsReal || r.Vet != "" && r.Vet != "off"
+	return !p.IsCached && (isWanted || p.built.Err != nil)
 }
 
 // skipLinker is a -toolexec that writes an empty file in place of each binary. Linking is most of the cost of a test that does not run.

@@ -3,16 +3,14 @@ package suite
 import (
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"slices"
-	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	seeds "github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -52,6 +50,13 @@ type search struct {
 	omissions int           // the parts that it has added to base.omit
 	isOver    bool          // no seed could change the result
 
+	// See seeds.go.
+	efforts  job.Efforts   // the sum for the usual seeds
+	allotted int           // seeds; 0 for only those that advance is asked for
+	cpuLimit time.Duration // at which it forgoes the rest of those
+	block    seedBlock
+	services [job.NumServices]atomic.Int64 // how many trials have had each
+
 	shown     *trial   // whose log is shown; nil before the first
 	details   []string // a line for each of the first trials
 	stuck     []stuckIn
@@ -67,29 +72,6 @@ func (r *run) newSearch(p *Package, t *Test) *search {
 	return s
 }
 
-// seedSource returns the seeds of a search. Unless the user has named one, the first is calm, so a test that cannot be simulated
-// shows that at once.
-func (r *run) seedSource() func() uint64 {
-	next, count := seedsFrom(cmp.Or(r.Seed, seeds.PlainSeed(0))), 0
-	return func() uint64 {
-		if count++; count == seeds.PlainTrials+1 && r.For > 0 && r.Seed == 0 {
-			next = seedsFrom(seeds.NewSeed(rand.Uint64()))
-		}
-		return next()
-	}
-}
-
-func seedsFrom(first uint64) func() uint64 {
-	random := seeds.NewRandom(first)
-	return func() uint64 {
-		spec, _ := random.Next()
-		return spec.Plan.Seed
-	}
-}
-
-// newShuffle returns a random value for -shuffle.
-func newShuffle() string { return strconv.Itoa(1 + rand.IntN(1e9)) }
-
 // advance tries seeds until the search has had so many, and until some time, width of them at once.
 func (s *search) advance(ctx context.Context, least int, until time.Time, width int) error {
 	s.pkg.begin()
@@ -97,7 +79,7 @@ func (s *search) advance(ctx context.Context, least int, until time.Time, width 
 	for !s.isOver && s.goesOn(ctx) {
 		n := s.seedsWanted(least)
 		if time.Now().Before(until) {
-			n = width
+			n = s.batch(width)
 		}
 		if n == 0 {
 			s.test.IsSearched = true
@@ -105,13 +87,23 @@ func (s *search) advance(ctx context.Context, least int, until time.Time, width 
 		}
 		if s.seeds == 0 { // only that shows whether more are needed
 			n = 1
+		} else if s.seeds < seeds.PlainTrials { // the later seeds depend on these
+			n = min(n, seeds.PlainTrials-s.seeds)
 		}
-		if err := s.trySeeds(ctx, min(n, width)); err != nil {
+		if err := s.trySeeds(ctx, min(n, s.batch(width)), width); err != nil {
 			return err
 		}
 	}
 	s.test.IsSearched = s.test.IsSearched || s.isOver
 	return nil
+}
+
+// batch returns how many seeds to try before looking at their results. Cores wait for the slowest trial of a batch, but those after a
+// failure are wasted.
+func (s *search) batch(width int) int {
+	const mostCPU = 20 * time.Millisecond // for each core
+	perCore := min(s.seeds/8/width, int(mostCPU*time.Duration(s.seeds)/max(s.cpu, 1)))
+	return width * max(perCore, 1)
 }
 
 // seedsWanted returns how many more seeds the search needs, to have had so many and to know which of its failures are flakes.
@@ -121,14 +113,21 @@ func (s *search) seedsWanted(least int) int {
 	}
 	// A replay needs to know that only of a test that may depend on the others.
 	isOnlyReplay := s.rules.IsReplay && (len(s.pkg.searches) == 1 || s.alone != nil)
-	isUndecided := !isOnlyReplay && slices.ContainsFunc(s.failures, func(f *Failure) bool { return f.Evidence.WantsSeeds() })
-	if isUndecided && s.seeds < steadySeeds && (s.cpu < steadyCost || !s.isSteadyEnough()) {
+	if !isOnlyReplay && s.isUndecided() && s.seeds < steadySeeds && (s.cpu < steadyCost || !s.isSteadyEnough()) {
 		return steadySeeds - s.seeds
+	}
+	if s.seeds < s.allotted && s.cpu+s.cpu/time.Duration(s.seeds) < s.cpuLimit {
+		return s.allotted - s.seeds
 	}
 	if s.seeds < least && s.For == 0 {
 		s.test.Cost = s.cpu / time.Duration(s.seeds)
 	}
 	return 0
+}
+
+// isUndecided reports whether further seeds could change the outcome of some failure.
+func (s *search) isUndecided() bool {
+	return slices.ContainsFunc(s.failures, func(f *Failure) bool { return f.Evidence.WantsSeeds() })
 }
 
 // isSteadyEnough reports whether the policy can do without further trials, for each failure that no trial has got past.
@@ -142,69 +141,78 @@ func (s *search) isSteadyEnough() bool {
 func (s *search) seekReplay(ctx context.Context, tests int) error {
 	s.drawsRare = true
 	for limit := s.cpu + replayCost/time.Duration(tests); s.seeds < replaySeeds && s.cpu < limit && !s.isOver && s.failures == nil; {
-		if err := s.trySeeds(ctx, s.share(tests)); err != nil {
+		if err := s.trySeeds(ctx, s.share(tests), s.share(tests)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// nextRecipe returns that of the nth seed of the search, from 0.
-func (s *search) nextRecipe(n int) recipe {
-	c := s.base.withSeed(s.nextSeed())
-	c.with = s.rareKinds(n, c.seed)
-	if isReplayed := n == 0 && (s.alone != nil || len(s.pkg.searches) == 1); isReplayed {
-		c.shrunk = s.Shrunk
+// trySeeds runs the next n seeds, width of them at once, and takes their results in their order.
+func (s *search) trySeeds(ctx context.Context, n, width int) error {
+	type attempt struct {
+		recipe recipe
+		trial  *trial
+		err    error
 	}
-	if s.alone != nil && s.rules.WantsAnyOrder {
-		if s.isVaried = true; n > 0 || s.Seed != 0 { // the order of the source shows which tests need their predecessors
-			c.shuffle = newShuffle()
-		}
+	attempts := make([]*attempt, n)
+	for i := range attempts {
+		attempts[i] = &attempt{recipe: s.nextRecipe(s.seeds + i)}
 	}
-	return c
-}
-
-// rareKinds returns the rare variations for the nth seed. Every other trial goes without, since only such a trial can show that a
-// failure is a flake: see tally.addEnd.
-func (s *search) rareKinds(n int, seed uint64) []vary.Kind {
-	switch {
-	case n == 0 && s.Seed != 0:
-		return s.With
-	case n%2 == 0, s.rules.IsReplay:
-		return nil
-	case s.With == nil && s.drawsRare && n >= seeds.PlainTrials:
-		return vary.DrawRare(seed)
-	}
-	return s.With
-}
-
-// trySeeds runs the next few seeds at once, and takes their results in their order.
-func (s *search) trySeeds(ctx context.Context, n int) error {
-	trials, errs := make([]*trial, n), make([]error, n)
-	var wg sync.WaitGroup
-	for i := range n {
-		c := s.nextRecipe(s.seeds + i)
-		wg.Go(func() { trials[i], errs[i] = s.try(ctx, c) })
-	}
-	wg.Wait()
-	for i, t := range trials {
-		if errs[i] != nil || s.isOver {
-			return errs[i]
+	each(width, attempts, func(a *attempt) { a.trial, a.err = s.confirm(ctx, a.recipe) })
+	for _, a := range attempts {
+		t := a.trial
+		if a.err != nil || s.isOver {
+			return a.err
 		}
 		s.seeds++
 		s.trials.Add(1)
 		s.cpu += t.CPU
+		s.addEfforts(t.Efforts)
 		if err := s.follow(ctx, t); err != nil {
 			return err
+		}
+		if s.seeds == seeds.PlainTrials {
+			s.allot()
 		}
 	}
 	return nil
 }
 
-// try runs the trial of a recipe. The result has only those rare variations that it has had an occasion for.
+// confirm is like try. But if a restored process shows anything new, the trial is run again in a new one, as its replay would be. So
+// no verdict rests on restoring.
+func (s *search) confirm(ctx context.Context, c recipe) (*trial, error) {
+	t, err := s.try(ctx, c)
+	isNew := func(occurred sim.Failure) bool {
+		return !slices.ContainsFunc(s.failures, func(f *Failure) bool { return f.Is(occurred) && f.Gist() == occurred.Gist() })
+	}
+	if err != nil || !t.Service.IsRestored() || t.Stop == nil && !slices.ContainsFunc(t.Failures, isNew) {
+		return t, err
+	}
+	return s.tryAnew(ctx, c)
+}
+
+// try runs the trial of a recipe in the cheapest way.
 func (s *search) try(ctx context.Context, c recipe) (*trial, error) {
-	run, err := s.execute(ctx, c, c.plan())
-	if odds := c.plan().Plan.Vary; c.shrunk == nil { // otherwise they serve the replay without -shrunk
+	return s.tryPlan(ctx, c, s.planOf(c))
+}
+
+// tryAnew runs the trial of a recipe in a new process.
+func (s *search) tryAnew(ctx context.Context, c recipe) (*trial, error) {
+	return s.tryPlan(ctx, c, c.plan())
+}
+
+// planOf returns the plan of a recipe, for a server if that pays.
+func (s *search) planOf(c recipe) sim.PlainTrial {
+	plan := c.plan()
+	plan.MayRestore = s.mayRestore(c.seed)
+	return plan
+}
+
+// tryPlan runs the plan of a recipe. The result has only those rare variations that it has had an occasion for.
+func (s *search) tryPlan(ctx context.Context, c recipe, plan sim.PlainTrial) (*trial, error) {
+	run, err := s.execute(ctx, c, plan)
+	if odds := plan.Plan.Vary; c.shrunk == nil { // otherwise they serve the replay without -shrunk
 		c.with = slices.DeleteFunc(slices.Clone(c.with), func(kind vary.Kind) bool { return odds[kind] == 0 || slices.Contains(run.Facts.Unused, kind) })
 	}
 	return &trial{recipe: c, PlainRun: run}, err
@@ -221,6 +229,7 @@ func (s *search) execute(ctx context.Context, c recipe, plan sim.PlainTrial) (si
 	run, err := s.simulatorOf(s.pkg, c, coverDir).RunPlain(ctx, plan)
 	s.pkg.inputs.add(run.Inputs)
 	s.spent.Add(int64(run.CPU))
+	s.services[run.Service].Add(1)
 	// What no test is to blame for belongs to the only one.
 	if run.Stop != nil {
 		run.Stop.Test = cmp.Or(run.Stop.Test, c.top)
@@ -247,7 +256,7 @@ func (s *search) follow(ctx context.Context, t *trial) (err error) {
 			s.tally(t.top).stopped, s.isOver = t, true
 			return nil
 		}
-		if t, err = s.try(ctx, again); err != nil {
+		if t, err = s.confirm(ctx, again); err != nil {
 			return err
 		}
 		if s.failures != nil { // otherwise a few limits would cost a test its seeds

@@ -52,7 +52,7 @@ func TestHowManySeedsATestGets(t *testing.T) {
 		cost  time.Duration
 		want  int
 	}{
-		"a cheap one":                    {false, time.Millisecond, 5},
+		"a cheap one":                    {false, time.Millisecond, everyTest.seeds},
 		"a costly one":                   {false, 700 * time.Millisecond, 3},
 		"a very costly one":              {false, time.Minute, 2},
 		"a cheap one that always fails":  {true, time.Millisecond, steadySeeds},

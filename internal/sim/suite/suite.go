@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/sim/server"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/rerun"
@@ -34,12 +35,12 @@ type Options struct {
 	Vet        string   // the value of -vet
 	Shuffle    string   // "on" or a number; "" for the order of the source
 	Args       []string // for the test binaries
-	HasCount   bool     // no cached result will do
+	HasCount   bool     // each test gets exactly Seeds, and no cached result will do
 
 	Real     bool          // go test runs all tests too, unless only one seed is wanted
 	Seed     uint64        // the only seed, or with For the first; 0 if the user has named none
 	Shrunk   *vary.Shrunk  // how the trial of Seed is shrunk; may be nil
-	Seeds    int           // for each test, if there is neither Seed nor For
+	Seeds    int           // for each test, if there is neither Seed nor For; a cheap one gets more, unless HasCount
 	For      time.Duration // how long to try new seeds, for all tests together
 	Date     time.Time     // when the simulated clock starts
 	HasDate  bool          // the user has named it
@@ -83,6 +84,7 @@ type run struct {
 	first       *goTestRun                          // which builds and vets the packages, and usually runs them
 	began       time.Time                           // nothing has run before
 	trimOnce    sync.Once
+	servers     *server.Pool
 	abort       context.CancelCauseFunc
 
 	// simulatorOf returns the simulator for the tests of a recipe. Unit tests replace it.
@@ -99,10 +101,13 @@ type simulator interface {
 	ExplainPlain(context.Context, sim.PlainTrial, sim.Failure, bool) *cause.Cause
 }
 
+// serversPerSlot is how many idle servers are kept for each trial that may run at once. Under -for, the tests take turns.
+const serversPerSlot = 4
+
 func newRun(o Options) *run {
 	r := &run{Options: o, slots: make(chan struct{}, o.Parallel), realSlots: make(chan struct{}, o.Parallel), realShuffle: o.Shuffle}
 	r.rules = policy.Rules{RunsReal: o.Real && o.Seed == 0 && !o.Debug, IsReplay: o.Seed != 0 && o.For == 0, HasDate: o.HasDate, WantsAnyOrder: o.Shuffle == "on"}
-	r.known = known.ByPackage(o.Known)
+	r.known, r.servers = known.ByPackage(o.Known), server.NewPool(serversPerSlot*o.Parallel)
 	r.simulatorOf = func(p *Package, c recipe, coverDir string) simulator { return r.simulator(p, c, coverDir) }
 	if !o.Strict && !slices.Contains(o.Without, vary.SplitWrite) {
 		r.Without = append(slices.Clip(o.Without), vary.SplitWrite)
@@ -121,6 +126,7 @@ func Run(ctx context.Context, o Options, report func(*Package)) error {
 	defer func() {
 		r.abort(nil)
 		r.first.wait()
+		r.servers.Close()
 	}()
 	packages, err := r.start(ctx)
 	if err != nil {
@@ -213,7 +219,7 @@ func (r *run) build(ctx context.Context, patterns []string, isCached func(*simbu
 	}
 	what := simbuild.Suite{Patterns: patterns, Simulator: internal.Simulator(), Machine: internal.Machine, Debug: r.Debug, Dir: dir, IsCached: isCached}
 	env := append(slices.Clip(r.Env), "GOFLAGS="+r.GoFlags+" ") // never empty, or the build would ask the go command again
-	return sim.BuildSuite(ctx, what, gobuild.Options{Dir: r.Dir, Env: env, Flags: gobuild.Flags{Args: slices.Clone(r.BuildFlags)}})
+	return sim.BuildSuite(ctx, what, gobuild.Options{Dir: r.Dir, Env: env, Flags: gobuild.Flags{Args: slices.Clone(r.BuildFlags)}}, r.servers)
 }
 
 // showProgress prints a line now and then, ever more rarely, until done is called.

@@ -79,18 +79,13 @@ func subject(l job.Limit) string {
 	return thing
 }
 
-// is reports whether a failure of any trial of the same build is this one, whatever its message.
-func (f *Failure) is(other sim.Failure) bool {
-	return other.Test == f.Test && other.Origin() == f.Origin()
-}
-
-func (f *Failure) occursIn(t *trial) bool { return slices.ContainsFunc(t.Failures, f.is) }
+func (f *Failure) occursIn(t *trial) bool { return slices.ContainsFunc(t.Failures, f.Is) }
 
 // moveTo has another trial show the failure, which occurs in that.
 func (f *Failure) moveTo(t *trial) {
-	i := slices.IndexFunc(t.Failures, func(other sim.Failure) bool { return f.is(other) && other.Gist() == f.Gist() })
+	i := slices.IndexFunc(t.Failures, func(other sim.Failure) bool { return f.Is(other) && other.Gist() == f.Gist() })
 	if i < 0 {
-		i = slices.IndexFunc(t.Failures, f.is)
+		i = slices.IndexFunc(t.Failures, f.Is)
 	}
 	f.Failure, f.trial = t.Failures[i], t
 }

@@ -81,7 +81,7 @@ func (f *Failure) repeats(earlier *Failure) bool {
 	if f.IsReal {
 		return earlier.IsReal || isAlike || !earlier.Evidence.HasPassed
 	}
-	return f.is(earlier.Failure) || !f.Evidence.HasPassed && !earlier.Evidence.HasPassed && f.Evidence.Source == policy.Trial
+	return f.Is(earlier.Failure) || !f.Evidence.HasPassed && !earlier.Evidence.HasPassed && f.Evidence.Source == policy.Trial
 }
 
 // end gives the tests of a package their verdicts, once all has run.

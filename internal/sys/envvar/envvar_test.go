@@ -41,7 +41,8 @@ func TestMeant(t *testing.T) {
 
 // plumbing has the variables through which dist talks to its helper processes.
 var plumbing = []string{
-	"DIST_AGENT", "DIST_CLOCK_LAUNCH", "DIST_DISK_LAUNCH", "DIST_DISK_SERVER", "DIST_GATE", "DIST_POD_IP", "DIST_PREEMPT", "DIST_SWITCH", "DIST_UP", "DIST_VERIFIER",
+	"DIST_AGENT", "DIST_ALONE", "DIST_CLOCK_LAUNCH", "DIST_DISK_LAUNCH", "DIST_DISK_SERVER", "DIST_GATE", "DIST_MODE", "DIST_POD_IP",
+	"DIST_PREEMPT", "DIST_SWITCH", "DIST_UP", "DIST_VERIFIER",
 }
 
 // A variable that Table lacks would have no help, and nobody would be told of its misspellings.

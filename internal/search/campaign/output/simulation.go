@@ -41,7 +41,7 @@ func variations(f *campaign.Failure) (lines []string) {
 // Needs says which of the variations of a failed trial matter. proven has those without which it has passed.
 func Needs(odds vary.Odds, proven []vary.Kind) (lines []string) {
 	if odds == nil {
-		return []string{"it fails without any variation, such as a short read or a goroutine that yields"}
+		return []string{"it needs no yield or other variation: this seed's order of goroutines, times and random numbers are enough"}
 	}
 	var unproven []string
 	for _, row := range odds.Rows() {

@@ -78,6 +78,9 @@ const firstAddress = 32 << 40
 // nextAddress returns a hint for a new mapping, which Linux follows if the range is free.
 func (fs *FS) nextAddress() uintptr { return firstAddress + fs.mapped }
 
+// HasMapped reports whether any process has ever mapped memory.
+func (fs *FS) HasMapped() bool { return fs.mapped > 0 }
+
 // find returns the index of the first mapping that ends after an address.
 func (mem *Memory) find(addr uintptr) int {
 	return sort.Search(len(mem.mappings), func(i int) bool { return mem.mappings[i].End > addr })

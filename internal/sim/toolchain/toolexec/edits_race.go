@@ -18,7 +18,8 @@ const aliased = "addr = simRaceAlias(addr)"
 var raceEdits = map[string][]edit{
 	"runtime": {
 		// The machine's goroutines are never seen.
-		after("newg.raceignore = 0", "; simRaceStart(newg)"),
+		after("newg.raceignore = 0", "; newg.simHidden = 0; simRaceStart(newg)"),
+		before("\tgcAssistBytes int64", "simHidden int32"),
 		// A report belongs in the log of its process, and fails only that.
 		onEntry("racecallback(cmd uintptr, ctx unsafe.Pointer)", "simRaceNoteReport()"),
 		onEntry("RaceErrors() int", "if p := simGuest(); p != nil { return p.simRaceErrors() }"),
@@ -66,8 +67,16 @@ func eachRange(code string) (all string) {
 	return all
 }
 
-// raceAssembly has the edits of raceFile. They do for memory accesses what simRaceAlias does.
+// unlessHidden ends a function of raceFile at once for a goroutine that the detector ignores.
+const unlessHidden = "; CMPL g_simHidden(R14), $0; JEQ 2(PC); RET"
+
+// raceAssembly has the edits of raceFile.
 var raceAssembly = []edit{
+	// The detector would ignore the simulator's accesses anyway, but only after a call of C.
+	after("racecalladdr<>(SB), NOSPLIT, $0-0", unlessHidden),
+	after("racefuncenter<>(SB), NOSPLIT|NOFRAME, $0-0", unlessHidden),
+	after("racefuncexit(SB), NOSPLIT, $0-0", unlessHidden),
+	// This does for memory accesses what simRaceAlias does.
 	after("\tJAE\tret", eachRange("MOVQ RARG1, R10; SUBQ runtime·simRaceRanges+%d(SB), R10; CMPQ R10, runtime·simRaceRanges+%d(SB); "+
 		"MOVQ runtime·simRaceRanges+%d(SB), R13; JB shift")+"; JMP call; shift: ADDQ R13, RARG1"),
 	// The detector itself executes an atomic operation, so that gets a copy of the word, which is copied back if it has changed.

@@ -47,7 +47,7 @@ var runtimeUses = []edit{
 	varies("legacy_fastrand() uint32"),
 	varies("legacy_fastrandn(n uint32) uint32"),
 	varies("legacy_fastrand64() uint64"),
-	after("pollorder = pollorder[:norder]", "; simSelectVaries(scases, nsends)"),
+	after("pollorder = pollorder[:norder]", "; simSelectVaries(scases, nsends, pollorder)"),
 }
 
 // libraryUses has the edits of the other packages.

@@ -1,0 +1,70 @@
+package sim
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/distkit/dist/internal/failure/ddmin"
+	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/kernel/dice"
+)
+
+// This file finds the random numbers that a failure of plain tests needs: see package dice.
+
+const (
+	// diceCPU is the time after which no further trial is begun for that.
+	diceCPU = 2 * time.Second
+	// maxDice is how many dice explain a failure.
+	maxDice = 3
+	// rerolls is how often the dice get other numbers before the failure is taken not to need theirs. A failure that three in four
+	// numbers cause is then missed once in thirty times.
+	rerolls = 12
+	// fewRerolls is for a failure that has an explanation already.
+	fewRerolls = 2
+)
+
+// neededDice returns those of the dice of a job whose other numbers let it pass. It has been shrunk to single yields.
+func neededDice(ctx context.Context, j job.Job, left []dice.Die, run jobRunner) (needed []dice.Die) {
+	limited, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var spent time.Duration
+	passes := func(salt uint64, some []dice.Die) bool {
+		report, _, fails := run(ctx, rerolled(j, salt, some))
+		if spent += report.CPU; spent > diceCPU {
+			cancel()
+		}
+		return !fails && report.Ordinary != nil && report.Problem == ""
+	}
+	tries := rerolls
+	if len(*j.Singles) > 0 {
+		tries = fewRerolls
+	}
+	for salt := uint64(1); tries > 0 && len(left) > 0 && limited.Err() == nil; salt++ {
+		if tries--; !passes(salt, left) {
+			continue
+		}
+		found, isMinimal := ddmin.Minimize(limited, left, func(some []dice.Die) bool { return len(some) > 0 && passes(salt, some) })
+		if needed = append(needed, found...); !isMinimal || len(needed) > maxDice {
+			return nil // any change of the numbers changes the schedule, so none of them is the cause
+		}
+		tries, left = fewRerolls, slices.DeleteFunc(slices.Clone(left), func(d dice.Die) bool { return slices.Contains(found, d) })
+	}
+	return needed
+}
+
+// rerolled returns a job in which some dice have other numbers.
+func rerolled(j job.Job, salt uint64, some []dice.Die) job.Job {
+	reroll := dice.Reroll{Salt: salt}
+	for _, d := range some {
+		reroll.Dice = append(reroll.Dice, d.ID)
+	}
+	j.Plain = new(*j.Plain)
+	j.Plain.Reroll = reroll
+	if slices.ContainsFunc(reroll.Dice, dice.ID.IsOfSetUp) { // which no other trial shares now
+		j.SetUp, j.MayRestore = new(*j.SetUp), false
+		j.SetUp.Plain = new(*j.SetUp.Plain)
+		j.SetUp.Plain.Reroll = reroll
+	}
+	return j
+}

@@ -1,0 +1,53 @@
+//go:build linux && (amd64 || arm64)
+
+package machine
+
+import (
+	"cmp"
+
+	"github.com/distkit/dist/internal/sim/kernel/dice"
+)
+
+// This file tells the runtime which stream of random numbers a line of a plain test has.
+
+var (
+	trialDice dice.Set
+	setUpDice []dice.Die // of a shared set-up that is over
+
+	// knownStreams is a cache, by a hash of the callers.
+	knownStreams [1 << 8]struct {
+		hash   uint64
+		stream *uint64
+	}
+)
+
+// newDice begins the dice of the job.
+func newDice() {
+	setUpDice, trialDice = trialDice.Rolled(), dice.Set{Seed: Job.Seed, Reroll: Job.Plain.Reroll, IsSetUp: Job.Plain.IsSetUp}
+	clear(knownStreams[:])
+	setDice(streamAt)
+}
+
+// streamAt runs on the goroutine that draws. callers has its return addresses, the innermost first.
+func streamAt(kind dice.Kind, callers []uintptr) *uint64 {
+	var between traits
+	var last caller
+	hash, callee := uint64(kind)+1, ""
+	for _, pc := range callers {
+		callee, last = cmp.Or(last.outermost.Function, callee), *knownCaller(pc)
+		hash, between = (hash+uint64(pc))*0x9e3779b97f4a7c15, between|last.traits
+		if last.user != nil {
+			break
+		}
+	}
+	known := &knownStreams[hash>>56]
+	switch {
+	case known.hash == hash:
+	case last.user != nil:
+		known.stream = trialDice.Stream(kind, *last.user, cmp.Or(last.outermost.Function, callee), between&(seedless|own) == 0)
+	default: // a goroutine of the standard library
+		known.stream = trialDice.Stream(kind, knownCaller(callers[min(2, len(callers)-1)]).outermost, "", false)
+	}
+	known.hash = hash
+	return known.stream
+}

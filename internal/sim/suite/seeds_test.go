@@ -1,0 +1,116 @@
+package suite
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/job"
+)
+
+// A weighedSimulator gives all trials the same efforts, and keeps their plans.
+type weighedSimulator struct {
+	fakeSimulator
+	efforts job.Efforts
+
+	mu     sync.Mutex
+	trials []sim.PlainTrial
+}
+
+func (w *weighedSimulator) RunPlain(ctx context.Context, t sim.PlainTrial) (sim.PlainRun, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.trials = append(w.trials, t)
+	run, err := w.fakeSimulator.RunPlain(ctx, t)
+	if run.Efforts = w.efforts; t.MayRestore {
+		run.Service = job.Served
+	}
+	return run, err
+}
+
+// search gives TestA its seeds, so many at once.
+func (w *weighedSimulator) search(t *testing.T, o Options, width int) *search {
+	o.Parallel, o.Progress, o.Seeds = width, func(string) {}, max(o.Seeds, 5)
+	r, p := newRun(o), &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
+	r.simulatorOf = func(*Package, recipe, string) simulator { return w }
+	s := r.newSearch(p, p.Tests[0])
+	p.searches = []*search{s}
+	if err := s.advance(t.Context(), o.Seeds, time.Time{}, width); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func (w *weighedSimulator) seeds() (seeds []uint64) {
+	for _, t := range w.trials {
+		seeds = append(seeds, t.Plan.Seed)
+	}
+	slices.Sort(seeds)
+	return seeds
+}
+
+func passing(setUp, tests, cpu time.Duration, varies bool) *weighedSimulator {
+	return &weighedSimulator{
+		fakeSimulator: func(sim.PlainTrial) (bool, time.Duration) { return false, cpu },
+		efforts:       job.Efforts{SetUp: job.Effort{Work: setUp}, Tests: job.Effort{Work: tests}, SetUpVaries: varies},
+	}
+}
+
+func TestSeedsGoByWork(t *testing.T) {
+	const ms = time.Millisecond
+	named, counted := Options{Selection: sim.Selection{Run: "A"}}, Options{HasCount: true, Seeds: 45}
+	for name, test := range map[string]struct {
+		Options
+		setUp, tests  time.Duration
+		varies        bool
+		seeds, setUps int // the latter are those that are shared
+	}{
+		"a tiny test":                     {Options{}, 0, 0, false, everyTest.seeds, 0},
+		"a heavy one":                     {Options{}, 0, 100 * ms, false, 7, 0},
+		"one between":                     {Options{}, 0, 5 * ms, false, 14, 0},
+		"a named one":                     {named, 0, 18500 * time.Microsecond, false, 106, 0},
+		"-count":                          {counted, 0, 10 * ms, false, 45, 0},
+		"a costly set-up":                 {counted, 100 * ms, 0, false, 45, 1},
+		"a costly set-up that varies":     {counted, 100 * ms, 10 * ms, true, 45, 5},
+		"a cheap set-up that varies":      {counted, 5 * ms, 0, true, 45, 0},
+		"a costly set-up, without -count": {Options{}, 100 * ms, 0, false, everyTest.seeds, 1},
+	} {
+		idle := passing(test.setUp, test.tests, test.tests, test.varies)
+		idle.search(t, test.Options, 1)
+		setUps := make(map[uint64]bool)
+		for n, trial := range idle.trials {
+			if seed := trial.Plan.Seed; sim.IsShared(seed) {
+				setUps[seed/sim.SeedsPerSetUp] = true
+			}
+			if isUsual := n < 5; isUsual && sim.IsShared(trial.Plan.Seed) || !isUsual && trial.Plan.Vary[vary.Yield] == 0 {
+				t.Errorf("%s: the trial %d is %+v", name, n, trial)
+			}
+		}
+		if len(idle.trials) != test.seeds || len(setUps) != test.setUps {
+			t.Errorf("%s: got %d seeds and %d shared set-ups, want %d and %d", name, len(idle.trials), len(setUps), test.seeds, test.setUps)
+		}
+		busy := passing(test.setUp, test.tests, 3*test.tests, test.varies)
+		if busy.search(t, test.Options, 8); !slices.Equal(busy.seeds(), idle.seeds()) {
+			t.Errorf("%s: a slow machine with more cores has other seeds", name)
+		}
+	}
+}
+
+func TestNoVerdictRestsOnARestoredProcess(t *testing.T) {
+	w := &weighedSimulator{fakeSimulator: func(t sim.PlainTrial) (bool, time.Duration) { return t.MayRestore, 0 }}
+	if s := w.search(t, Options{}, 2); s.failures != nil || !slices.ContainsFunc(w.trials, func(t sim.PlainTrial) bool { return t.MayRestore }) {
+		t.Errorf("got the failures %v from %+v", s.failures, w.trials)
+	}
+}
+
+func TestLargeHeapsStayInNewProcesses(t *testing.T) {
+	w := passing(0, 0, 0, false)
+	w.efforts.Tests.Allocated = 2 * restorable
+	if w.search(t, Options{}, 1); slices.ContainsFunc(w.trials, func(t sim.PlainTrial) bool { return t.MayRestore }) {
+		t.Errorf("got %+v", w.trials)
+	}
+}
