@@ -73,9 +73,24 @@ func (r *tester) stopIfDoomed() {
 	}
 }
 
+// stop stops a test that has failed and cannot go on: at once, or else at its next call or fault.
+func (r *tester) stop() {
+	if r != nil && r.held.T().Failed() {
+		r.doomed.Store(true)
+		r.stopIfDoomed()
+	}
+}
+
 // injected returns err, the result of injecting a fault, which has already been reported. If the fault was refused,
 // it stops the test instead.
 func (r *tester) injected(err error) error {
+	if errors.Is(err, fault.ErrNotSimulated) {
+		if me := current(); me != nil && me.t.Context().Err() == nil {
+			me.t.Helper()
+			me.t.Skip("dist: " + err.Error())
+		}
+		return err
+	}
 	if r != nil && err != nil && wasRefused(err) && !r.tolerates(err) && r.held.T().Failed() { // a wrapper of t may have expected the error
 		r.doomed.Store(true)
 	}

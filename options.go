@@ -54,6 +54,9 @@ func Ports(names ...string) Option {
 // [Restart].
 func Late() Option { return option(nil, func(r *requirement.Requirement) { r.Late = true }) }
 
+// Embedded makes the nodes objects in the test's process, which [Node.Embed] starts: embedded in a directive. The test is then simulated.
+func Embedded() Option { return option(nil, func(r *requirement.Requirement) { r.Embedded = true }) }
+
 // Args adds arguments to those of the nodes' [program.NAME], for this test. They are templates as the
 // args in distributed.toml. The test gets a cluster that was started with the same ones. Where the test
 // has groups, all programs get them, or those of one [Group] alone.
@@ -70,7 +73,7 @@ func Env(vars ...string) Option {
 
 // Group asks for nodes of one kind, where a test needs several kinds: group=NAME in a
 // directive, of which there is then one for each group. The options are Nodes, which has to be
-// there, Min, Program, Ports, Late, Args and Env.
+// there, Min, Program, Ports, Late, Embedded, Args and Env.
 //
 //	c := dist.Require(t, dist.Group("broker", dist.Nodes(3)), dist.Group("worker", dist.Nodes(4)))
 //

@@ -153,6 +153,8 @@ func (p *planPass) readOption(fn *function, arg ast.Expr) option {
 	case "Args", "Env": // of a program, which no plan has
 	case "Late":
 		o.Late = true
+	case "Embedded":
+		o.Embedded = true
 	case "Reuse":
 		o.Reuse = true
 	case "Shared":

@@ -105,8 +105,12 @@ func (c *callsPass) fromInit(fn *function) bool {
 // checkPlain reports whether fn may be a function that nodes can look up, and
 // reports a finding if it is not.
 func (c *callsPass) checkPlain(u use, fn ast.Expr) bool {
+	remedy := ""
+	if u.name == "Serve" || u.name == "Do" {
+		remedy = "; for a closure, add the word embedded to the directive, and call Node.Embed or Node.Run"
+	}
 	bad := func(what string) bool {
-		c.report(vet.NotPlain, fn, nil, "%s given to %s: a node can only look up package-level functions", what, u.callee())
+		c.report(vet.NotPlain, fn, nil, "%s given to %s: a node can only look up package-level functions%s", what, u.callee(), remedy)
 		return false
 	}
 	fn = ast.Unparen(fn)

@@ -157,6 +157,7 @@ func (p *planPass) planTest(fn *function, calls []*reached) vet.Test {
 		t.Requirement.Shared = true // also where subtests share clusters of several programs
 	}
 	p.planSimulation(fn, stated, &t.Test)
+	p.checkEmbedding(fn, t.Requirement, calls)
 	if fn.stated != nil {
 		t.Pos, t.Why = fn.stated.at().pos, needs.Comments(stated)
 	} else {

@@ -58,6 +58,7 @@ func newReached(options []option, n *need, step *edge, next *reached) *reached {
 			}
 		}
 		r.Late = r.Late || o.Late
+		r.Embedded = r.Embedded || o.Embedded
 		r.Reuse = r.Reuse || o.Reuse
 		r.Shared = r.Shared || o.Shared
 		r.Optional = r.Optional || o.Optional

@@ -17,13 +17,17 @@ import (
 // directive.
 func (p *planPass) planSimulation(fn *function, stated requirement.Requirement, t *requirement.Test) {
 	r := &t.Requirement
-	if !r.Simulate && !r.SimulateOnly {
+	if !r.Simulate && !r.SimulateOnly && !needs.Embeds(*r) {
 		return
 	}
 	word := needs.WordSimulate
 	switch {
 	case r.SimulateOnly: // even as a default, since such a test must never run on real processes
 		word = needs.WordSimulateOnly
+	case needs.Embeds(*r) && !stated.Simulate:
+		if word = needs.WordEmbedded; fn.kind != 'T' { // a shared harness must not cost a project its benchmarks
+			return
+		}
 	case !stated.Simulate: // the package's default is meant for its searches
 		r.Simulate = p.maySearch(fn)
 		return
@@ -74,6 +78,21 @@ func (p *planPass) obstacleToSimulation(fn *function, r requirement.Requirement)
 		return "no other test can reach its cluster: remove the word shared"
 	}
 	return ""
+}
+
+// checkEmbedding reports a test that passes a closure to a node which is a process.
+func (p *planPass) checkEmbedding(fn *function, r requirement.Requirement, calls []*reached) {
+	mayEmbed := needs.Embeds(r) || len(calls) == 0 || slices.ContainsFunc(calls, func(c *reached) bool { return c.Open || needs.Embeds(c.Requirement) })
+	if !mayEmbed && p.reaches(fn, takesClosure) {
+		p.report(vet.BadRequirement, fn.decl.Name, nil, "%s calls Node.Embed or Node.Run, but its nodes are processes: add the word %s to its directive",
+			fn.decl.Name.Name, needs.WordEmbedded)
+	}
+}
+
+// takesClosure reports whether fn is Node.Embed or Node.Run.
+func takesClosure(fn *types.Func) bool {
+	recv := fn.Signature().Recv()
+	return recv != nil && (fn.Name() == "Embed" || fn.Name() == "Run") && fn.Pkg() != nil && isDistPath(fn.Pkg().Path()) && isHeld(recv.Type())
 }
 
 func isSearch(fn *types.Func) bool { return exploreName(fn) == "Run" }

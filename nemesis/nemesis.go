@@ -221,7 +221,9 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 	if o.Seed == 0 { // now: a crash may fail the test after the cleanup above
 		capture.Notef(t, "nemesis: %s=%d", EnvSeed, seed)
 	}
-	if err := s.preflight(context.WithoutCancel(ctx)); err != nil {
+	if err := s.preflight(context.WithoutCancel(ctx)); errors.Is(err, fault.ErrNotSimulated) {
+		return c.Heal() // which skips the test, as any fault does
+	} else if err != nil {
 		return s.fail(fmt.Errorf("nemesis: before the first round: %w", finding.Finding{Kind: finding.Unusable}.Mark(err)))
 	}
 	return s.judge(ctx, s.rounds(ctx))

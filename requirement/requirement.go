@@ -10,6 +10,7 @@ type Requirement struct {
 	Program  string        // name of the [program.NAME] the nodes run; "": the test binary
 	Ports    []string      // named ports, in the order given
 	Late     bool          // of a group: its nodes do not start with the others
+	Embedded bool          // the nodes are objects in the test's process; that implies Simulate
 	Reuse    bool          // used nodes will do, if provably clean
 	Shared   bool          // a program's cluster may be leased by others at the same time
 	Optional bool          // the test may be skipped if no cluster can be had
@@ -24,7 +25,7 @@ type Requirement struct {
 	Env  []string // "NAME=value"
 
 	// Groups are the kinds of node, where the test names any. What is said above about
-	// nodes, which is Nodes, Min, Program, Ports, Late, Args and Env, is then said by group.
+	// nodes, which is Nodes, Min, Program, Ports, Late, Embedded, Args and Env, is then said by group.
 	Groups []Group
 }
 
@@ -40,6 +41,8 @@ type Group struct {
 	Late    bool // its nodes do not start with the others, but when the test starts them
 	Args    []string
 	Env     []string
+
+	Embedded bool // its nodes are objects in the test's process
 }
 
 // A Test is one test function that needs a cluster, and what it needs.

@@ -143,6 +143,13 @@ func TestRelease(t *testing.T) {
 		w.sh(t, "user", "go generate ./readme; go test -v ./readme", "dist.nodes 3", "--- PASS: Test")
 	})
 
+	t.Run("embedded nodes", func(t *testing.T) {
+		if err := os.CopyFS(filepath.Join(w.dir, "user", "embedded"), os.DirFS(checkout+"/testdata/embedded")); err != nil {
+			t.Fatal(err)
+		}
+		w.sh(t, "user", "go tool distgen ./embedded; go mod tidy; DIST_SIMULATE=on go test -v -run=Partition ./embedded", "--- PASS: TestNothingCrossesAPartition")
+	})
+
 	t.Run("simulate", func(t *testing.T) {
 		if err := os.CopyFS(filepath.Join(w.dir, "shop"), os.DirFS(checkout+"/e2e/guide/testdata/shop")); err != nil {
 			t.Fatal(err)

@@ -36,3 +36,10 @@ func TestDetectorBlamesNothingCorrect(t *testing.T) {
 		wantText(t, out, `, simulated|simulated, with fingerprint`, `!(?i)data race|race detector`)
 	}
 }
+
+func TestDetectorWithEmbeddedNodes(t *testing.T) {
+	p := newProjectWithDetector(t)
+	p.binary = embedded
+	p.run(".", "DIST_SIMULATE=on", 0, `--- PASS: TestRestart`, `!(?i)data race`)
+	p.run("TestFlawed", "DIST_SIMULATE=on FLAW=race", 1, `flawed_test.go:\d+: data race`, `!simulator`)
+}

@@ -27,6 +27,7 @@
 //
 // The process of a node:
 //
+//	embedded           a node within the test's process, on real Go
 //	node               the test binary as a node, which answers calls
 //
 // What nodes run on:

@@ -44,7 +44,8 @@ type Node struct {
 	Group   string
 	After   []string // the groups that its program waits for
 
-	HasPorts bool
+	HasPorts   bool
+	IsEmbedded bool // it runs in the test's process
 }
 
 // An Executor carries out the ops of one layer. The network's executor gets one op at a time. The other executors get one op at a
@@ -56,6 +57,12 @@ type Executor interface {
 	// ErrIneffective fails the test; any other is logged.
 	Close() error
 }
+
+// ErrNotSimulated refuses any fault of a test whose embedded nodes run on real Go. That skips the test.
+var ErrNotSimulated = errors.New("the faults of embedded nodes need a simulation, and this test runs on real Go")
+
+// ErrEmbedded refuses a kind of fault that needs a process of its own.
+var ErrEmbedded = errors.New("embedded nodes share the clock and the code of the test: use nodes that are processes for this fault")
 
 // ErrIneffective marks the error of a fault that cannot have done what the test asked for, because nodes bypassed it or because
 // it selects nothing.

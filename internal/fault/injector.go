@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // An Injector applies ops to one cluster. It is safe for concurrent use.
@@ -109,6 +111,7 @@ func (in *Injector) Track(ctx context.Context, op Op, hits func() int64) (Applie
 
 func (in *Injector) apply(ctx context.Context, op Op, tracked func() int64) (Applied, error) {
 	in.log.T.Helper()
+	defer simulated.ActAsTest()()
 	in.settleFor(op.Subject())
 	defer in.settleFor(op.Subject()) // a trigger may fire while a node stops or starts
 	a := attempt{Event: Event{Applied: Applied{Op: op}, Began: time.Now()}, words: words{done: "given " + op.Kind}, tracked: tracked}
@@ -201,6 +204,9 @@ func (in *Injector) checkPlaces(k *Kind, targets []Target) error {
 			continue
 		}
 		n := in.cluster.Nodes[t.From]
+		if n.IsEmbedded && k.Needs&(NeedClock|NeedSites|NeedFailpoints) != 0 {
+			return ErrEmbedded
+		}
 		if k.Places&n.Place != 0 {
 			continue
 		}

@@ -180,7 +180,7 @@ func (c *projectConfig) unknownProgram(t *vet.Test, name string) string {
 
 // cannotSimulate explains why a simulated test cannot use the named program. It returns "" if the test can.
 func (c *projectConfig) cannotSimulate(t *vet.Test, name string) string {
-	if !t.Requirement.Simulate && !t.Requirement.SimulateOnly {
+	if r := t.Requirement; !r.Simulate && !r.SimulateOnly && !needs.Embeds(r) {
 		return ""
 	}
 	if c.config.Attach[name] != nil {

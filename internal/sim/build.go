@@ -35,16 +35,17 @@ import (
 
 // A Test describes an ordinary test, or a call of explore.Run, that is to be simulated.
 type Test struct {
-	ID       scope.ID
-	Ordinary bool
-	Only     bool   // it must not run on real processes
-	Package  string // its import path
-	Config   *config.Config
-	Programs []string // those that its directive names; others are linked in when a trial asks for them
-	Twice    bool     // run every trial twice, and end the search if the runs differ
-	Leaks    bool     // a goroutine that is stuck for good fails its trial
-	Debug    bool     // keep the debug information, for Simulator.Debug
-	Progress func(format string, args ...any)
+	ID         scope.ID
+	Ordinary   bool
+	Only       bool   // it must not run on real processes
+	Package    string // its import path
+	Config     *config.Config
+	Programs   []string // those that its directive names; others are linked in when a trial asks for them
+	Twice      bool     // run every trial twice, and end the search if the runs differ
+	IsEmbedded bool     // it has embedded nodes
+	Leaks      bool     // a goroutine that is stuck for good fails its trial
+	Debug      bool     // keep the debug information, for Simulator.Debug
+	Progress   func(format string, args ...any)
 
 	CoverDir, ProgramCoverDir string // see simulation.Session
 }
@@ -70,6 +71,7 @@ type binary struct {
 	programs     []string          // by their names in the configuration
 	sites        map[string][]byte // see job.Job
 	defaultSites bool              // likewise
+	isEmbedded   bool              // likewise
 
 	// These are only for plain tests.
 	isAlone bool // see job.AloneVariable
@@ -130,7 +132,7 @@ func (s *Simulator) setupSince(began time.Time) time.Duration {
 func (s *Simulator) build(ctx context.Context, programs []string) (*binary, error) {
 	c := s.test.Config
 	what := simbuild.Simulation{Package: s.test.Package, ConfigDir: workdir.Start(), Instrument: c.Instrument, Tool: toolchain.Module(), Debug: s.test.Debug}
-	what.Import = simulation.Package
+	what.Import, what.IsEmbedded = simulation.Package, s.test.IsEmbedded
 	what.MainModule = !s.test.setsInstrument()
 	if c.File != "" {
 		what.ConfigDir = filepath.Dir(c.File)
@@ -161,7 +163,7 @@ func (s *Simulator) build(ctx context.Context, programs []string) (*binary, erro
 	if err != nil {
 		return nil, classify(err)
 	}
-	b := &binary{path: x.Path, programs: programs, sites: make(map[string][]byte), defaultSites: what.MainModule}
+	b := &binary{path: x.Path, programs: programs, sites: make(map[string][]byte), defaultSites: what.MainModule, isEmbedded: what.IsEmbedded}
 	hasSites := func(patterns []string) bool { return len(patterns) > 0 || (patterns == nil && what.MainModule) }
 	if hasSites(c.Instrument) {
 		b.sites[job.TestProgram] = sitesOf(job.TestProgram, sites)

@@ -41,7 +41,9 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	}
 	a.Sinks = new(r.sinks)
 	learnSecrets(r)
-	if isAway(r.Config) {
+	if r.lacksSimulation() {
+		a.Faults, a.Disks = false, false
+	} else if isAway(r.Config) {
 		a.Pods = new(r.Config.Kubernetes)
 		a.Pods.PassEnv = passEnv(r.Config) // the cluster's owner may be another process, which cannot tell what the test has set
 	}
@@ -53,7 +55,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	}
 	groups, sizes := groupsOf(r.Requirement, size)
 	for i, g := range groups {
-		part := lease.Group{Name: g.Name, Nodes: sizes[i], Ports: g.Ports, Late: g.Late, Start: r.startTimeout(g.Program)}
+		part := lease.Group{Name: g.Name, Nodes: sizes[i], Ports: g.Ports, Late: g.Late, Embedded: g.Embedded, Start: r.startTimeout(g.Program)}
 		if p := r.Config.Programs[g.Program]; p != nil {
 			part.Program, part.Ports = adapted(p, g), p.Ports
 			part.Ready, part.Grace = r.Config.ReadyTimeout(p.Ready), r.Config.Grace(p.Stop)

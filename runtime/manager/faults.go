@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,9 +12,11 @@ import (
 	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/cluster/inject"
 	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -59,8 +62,14 @@ func (l *Lease) allowFault(do string) error {
 	if l.held.Attached {
 		return attached.NoFaults(do, l.ID)
 	}
+	if l.Request.lacksSimulation() {
+		return fmt.Errorf("%s: %w", do, fault.ErrNotSimulated)
+	}
 	return l.usable(do)
 }
+
+// lacksSimulation reports whether embedded nodes run on real Go, where no fault can reach them.
+func (r *Request) lacksSimulation() bool { return needs.Embeds(r.Requirement) && !simulated.On }
 
 // unprepared says why a cluster cannot have network faults.
 func (r *Request) unprepared() error {

@@ -36,6 +36,9 @@ func (n *Node) Group() string { return n.info.Group }
 // for the test binary.
 func (n *Node) Program() string { return n.info.Program }
 
+// IsEmbedded reports whether the node runs in the test's process.
+func (n *Node) IsEmbedded() bool { return n.info.Embedded }
+
 // Addr is the address others dial to reach a named port; "" if there is none.
 func (n *Node) Addr(port string) string { return n.info.Addr[port] }
 

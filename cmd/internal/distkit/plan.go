@@ -250,7 +250,7 @@ func planned(t generator.Test, d decision) plannedTest {
 	pt := plannedTest{
 		Package: t.Package, Test: t.Name,
 		Nodes: r.Nodes, Min: r.Min, Program: r.Program, Ports: r.Ports,
-		Reuse: r.Reuse, Shared: r.Shared, Optional: r.Optional, Simulate: r.Simulate || r.SimulateOnly,
+		Reuse: r.Reuse, Shared: r.Shared, Optional: r.Optional, Simulate: r.Simulate || r.SimulateOnly || needs.Embeds(r),
 		Why: t.Why, At: t.Pos.Filename + ":" + strconv.Itoa(t.Pos.Line),
 		Decision: d,
 	}

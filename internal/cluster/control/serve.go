@@ -39,7 +39,7 @@ func (h *Hub) serve(ctx context.Context, e *endpoint, op string, s *service) err
 	e.mu.Lock()
 	i := slices.IndexFunc(e.services, func(o *service) bool { return o.function == s.function })
 	changes := i >= 0 && !p.Running()
-	if changes {
+	if changes || i >= 0 && s.function == nodeproto.FunctionEmbed { // a harness may shut a server down itself, and embed another
 		e.services[i] = s
 	} else if i < 0 {
 		e.services = append(e.services, s)
@@ -153,6 +153,11 @@ func notListening(e *endpoint, p *supervisor.Process, op string, s *service) err
 	}
 	body, _ := p.Node.Conn().Call(ctx, nodeproto.MethodStatus, nil)
 	if status, err := wire.Unmarshal[nodeproto.Status](body); err == nil {
+		if status.Starting {
+			f.Doing = "the closure of Embed, which has to leave its server running in the background"
+			f.Details = strings.Split(strings.TrimSpace(status.Stacks), "\n")
+			return e.node.Diagnose(f)
+		}
 		if status.Unbound == nil {
 			return nil
 		}

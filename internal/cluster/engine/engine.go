@@ -77,6 +77,9 @@ type Spec struct {
 	// closed. Its Exit is valid then.
 	Ended func(Node)
 
+	// Embedded has the node run in the test's process. Only a simulator, and the engine of package embedded, can do that.
+	Embedded bool `cbor:"-"`
+
 	Launch launch.Options `cbor:"-"` // for the process engine; it does not travel to a pod
 }
 

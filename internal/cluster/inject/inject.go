@@ -36,6 +36,9 @@ func Nodes(info lease.Info, programs map[string]*config.Program, inPods bool) []
 	nodes := make([]fault.Node, len(info.Nodes))
 	for i, n := range info.Nodes {
 		nodes[i] = fault.Node{Name: n.Name, Program: n.Program, Group: n.Group, Place: fault.InProcess, HasPorts: len(n.Addr) > 0}
+		if n.Embedded { // it declares no ports
+			nodes[i].IsEmbedded, nodes[i].HasPorts = true, len(nodes) > 1
+		}
 		if p := programs[n.Program]; p != nil {
 			nodes[i].After = p.After
 		}

@@ -32,16 +32,17 @@ type Holder struct {
 
 // NodeInfo describes a node.
 type NodeInfo struct {
-	Name    string            `json:"name"`                   // "node-1"
-	Index   int               `json:"-" cbor:"index"`         // in its group
-	Group   string            `json:"group,omitempty"`        // "" if the cluster has one without a name
-	Program string            `json:"program,omitempty"`      // "" for the test binary
-	Addr    map[string]string `json:"addr"`                   // host:port, by port name
-	URL     string            `json:"-" cbor:"url,omitempty"` // what clients connect to; "" if that is unknown
-	Dir     string            `json:"dir"`                    // for its data, created on demand; "" if that is not on this machine
-	In      string            `json:"in,omitempty"`           // "a container of redis:8", "a pod"; "" for a process of this machine
-	Log     string            `json:"log"`                    // the file with its output
-	Used    bool              `json:"-" cbor:"used"`          // it has served an earlier lease
+	Name     string            `json:"name"`                   // "node-1"
+	Index    int               `json:"-" cbor:"index"`         // in its group
+	Group    string            `json:"group,omitempty"`        // "" if the cluster has one without a name
+	Program  string            `json:"program,omitempty"`      // "" for the test binary
+	Addr     map[string]string `json:"addr"`                   // host:port, by port name
+	URL      string            `json:"-" cbor:"url,omitempty"` // what clients connect to; "" if that is unknown
+	Dir      string            `json:"dir"`                    // for its data, created on demand; "" if that is not on this machine
+	In       string            `json:"in,omitempty"`           // "a container of redis:8", "a pod"; "" for a process of this machine
+	Log      string            `json:"log"`                    // the file with its output
+	Used     bool              `json:"-" cbor:"used"`          // it has served an earlier lease
+	Embedded bool              `json:"-" cbor:"-"`             // it runs in the test's process
 	State
 }
 

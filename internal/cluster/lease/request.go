@@ -69,14 +69,15 @@ type Terms struct {
 
 // A Group is the nodes of one kind in a cluster.
 type Group struct {
-	Name    string          // "" if the cluster has no other
-	Nodes   int             // exactly
-	Program *config.Program // nil: the nodes run the test binary
-	Ports   []string
-	Late    bool          // its nodes start only when the test restarts them
-	Start   time.Duration // the timeout for all of its nodes to become ready, once it is their turn
-	Ready   time.Duration // the timeout for one node of a program to become ready
-	Grace   time.Duration // how long a node of a program may take to stop
+	Name     string          // "" if the cluster has no other
+	Nodes    int             // exactly
+	Program  *config.Program // nil: the nodes run the test binary
+	Ports    []string
+	Late     bool          // its nodes start only when the test restarts them
+	Embedded bool          `cbor:"-"` // its nodes run in the test's process, which owns the cluster
+	Start    time.Duration // the timeout for all of its nodes to become ready, once it is their turn
+	Ready    time.Duration // the timeout for one node of a program to become ready
+	Grace    time.Duration // how long a node of a program may take to stop
 }
 
 // Binary has the options of nodes that run the test binary.
@@ -110,7 +111,7 @@ func (r *Request) Containers() int {
 // Warm returns how many nodes can be processes of the test binary that were started ahead of time. Such processes cannot move
 // to their own network, be traced, get a disk, or be instrumented.
 func (r *Request) Warm() int {
-	n := r.count(func(g Group) bool { return g.Program == nil && !g.Late })
+	n := r.count(func(g Group) bool { return g.Program == nil && !g.Late && !g.Embedded })
 	if n > 0 && (simulated.On || r.Disks || r.Instrumented(nil) != nil || r.Pods != nil || r.Linked() && (backend.Apart(r.Network.Faults) || nettrace.Enabled(r.Network.Trace))) {
 		return 0
 	}
@@ -156,7 +157,9 @@ func (r *Request) KeepsData() bool {
 }
 
 // Linked reports whether the cluster needs a network that supports faults.
-func (r *Request) Linked() bool { return r.Faults && len(r.Ports()) > 0 }
+func (r *Request) Linked() bool {
+	return r.Faults && (len(r.Ports()) > 0 || slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Embedded }))
+}
 
 // Ports returns the names of the ports of all groups.
 func (r *Request) Ports() (all []string) {

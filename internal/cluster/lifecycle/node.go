@@ -62,7 +62,7 @@ func (n *node) state() lease.State {
 func (n *node) describe() lease.NodeInfo {
 	info := lease.NodeInfo{
 		Name: n.Name, Index: n.index, Group: n.Group.Name, Addr: maps.Clone(n.Site.Addr), Log: n.supervisor.LogFile(),
-		URL: n.url, Used: n.runner.Traits().History != nil, State: n.state(),
+		URL: n.url, Used: n.runner.Traits().History != nil, State: n.state(), Embedded: n.Group.Embedded,
 	}
 	if n.Group.Program != nil {
 		info.Program = n.Group.Program.Name

@@ -24,6 +24,8 @@ type Lease struct {
 	watched atomic.Bool // a function has called Done or Err of the context, or asked for the context
 	retired atomic.Bool // the errors of services no longer count
 
+	embedding *Embedding
+
 	serving  sync.Mutex
 	services []*service // only appended to
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -36,14 +35,14 @@ type service struct {
 func (l *Lease) serve(f *functions.Function, argument []byte) error {
 	l.serving.Lock()
 	defer l.serving.Unlock()
-	if i := slices.IndexFunc(l.services, func(o *service) bool { return o.function == f }); i >= 0 {
+	if i := slices.IndexFunc(l.services, func(o *service) bool { return o.function == f }); i >= 0 && f.Name != nodeproto.FunctionEmbed {
 		if !f.SameArgument([]byte(l.services[i].argument), argument) {
 			return Misuse("the node already serves it with another argument: to change that, stop the node, call Serve, and restart it")
 		}
 		return nil
 	}
 	s := &service{function: f, argument: string(argument), returned: make(chan struct{})}
-	s.afterNotify = len(l.services) == 0 && isNotified()
+	s.afterNotify = len(l.services) == 0 && l.embedding == nil && isNotified()
 	id := make(chan string)
 	go func() {
 		id <- stack.ID()
@@ -69,12 +68,12 @@ func (l *Lease) run(s *service, argument []byte) {
 		}
 		s.failed.Store(o.Panic != nil || err != nil && !l.retired.Load())
 		if o.Panic != nil {
-			fmt.Fprintf(os.Stderr, "panic: %v\n\n%s", o.Panic, stack.Trim(string(o.Stack)))
-			os.Exit(2)
+			fmt.Fprintf(l.embedding.stderr(), "panic: %v\n\n%s", o.Panic, stack.Trim(string(o.Stack)))
+			l.embedding.exit(2)
 		}
 		if s.failed.Load() {
-			fmt.Fprintf(os.Stderr, "%s%s: %v\n", crashlog.ServeFailed, stack.ShortName(s.function.Name), l.explainBind(err))
-			os.Exit(1)
+			fmt.Fprintf(l.embedding.stderr(), "%s%s: %v\n", crashlog.ServeFailed, stack.ShortName(s.function.Name), l.explainBind(err))
+			l.embedding.exit(1)
 		}
 	})
 }
@@ -85,6 +84,9 @@ const maxBusy = 250 * time.Millisecond
 // awaitReady returns when all ports are bound, and the services have returned or wait for something. A
 // server usually has a few more lines to run after it listens, and may fail in them.
 func (l *Lease) awaitReady(ctx context.Context) error {
+	if err := l.awaitStart(ctx); err != nil {
+		return err
+	}
 	var busy time.Duration
 	for pause := firstPause; ; pause = nextPause(pause) {
 		if l.unbound() == nil {
@@ -149,8 +151,11 @@ func (l *Lease) status() ([]byte, error) {
 	for _, addr := range netsockets.Bound() {
 		status.Bound = append(status.Bound, addr.String())
 	}
+	if s := l.start(); s != nil {
+		status.Starting = !s.hasReturned()
+	}
 	for _, s := range l.started() {
-		if status.Serves = true; status.Unbound != nil {
+		if status.Serves = true; status.Unbound != nil || status.Starting {
 			status.Stacks += s.trace()
 		}
 	}

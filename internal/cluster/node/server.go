@@ -90,12 +90,13 @@ func parseFlags(f *flag.FlagSet, args []string) {
 
 // nodeSide answers the requests of the test side.
 type nodeSide struct {
-	conn    *wire.Conn // to the test side
-	mu      sync.Mutex
-	local   *Lease    // of the current lease
-	base    *baseline // nil if the node cannot be kept
-	profile *profile.Profiler
-	stopped atomic.Bool
+	embedding *Embedding
+	conn      *wire.Conn // to the test side
+	mu        sync.Mutex
+	local     *Lease    // of the current lease
+	base      *baseline // nil if the node cannot be kept
+	profile   *profile.Profiler
+	stopped   atomic.Bool
 }
 
 func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]byte, error) {
@@ -154,7 +155,7 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 		}
 		return profile.Record(ctx, r)
 	case nodeproto.MethodExit:
-		os.Exit(nodeproto.ExitKilled)
+		n.embedding.exit(nodeproto.ExitKilled)
 	case nodeproto.MethodStacks:
 		return stack.All(), nil
 	case nodeproto.MethodStop:
@@ -178,6 +179,10 @@ func (n *nodeSide) hear(method string, body []byte) {
 func (n *nodeSide) assign(id nodeproto.Identity) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.local = newLease(id, n.conn)
+	if n.local.embedding = n.embedding; n.embedding != nil {
+		return
+	}
 	switch {
 	case !id.Baseline:
 		n.base = nil
@@ -194,7 +199,6 @@ func (n *nodeSide) assign(id nodeproto.Identity) {
 	if id.Debug {
 		allowTracer()
 	}
-	n.local = newLease(id, n.conn)
 	n.profile.Stop() // of a cluster that did not start
 	n.profile = profile.Start(id)
 }

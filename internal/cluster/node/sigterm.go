@@ -24,6 +24,9 @@ func isNotified() bool {
 // to stop them.
 func (l *Lease) wantsSignal() bool {
 	all := l.started()
+	if l.embedding != nil {
+		return false
+	}
 	if len(all) > 0 && all[0].afterNotify {
 		return !l.watched.Load() && slices.ContainsFunc(all, (*service).mayReturn)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/control"
 	"github.com/distkit/dist/internal/cluster/dump"
+	"github.com/distkit/dist/internal/cluster/embedded"
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/engine/antithesis"
 	"github.com/distkit/dist/internal/cluster/engine/launch"
@@ -24,6 +25,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -103,16 +105,21 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 	site := &r.node.Site
 	var extra []string
 	binary := ""
-	if r.instrumented != nil {
+	if r.instrumented != nil && !r.node.Group.Embedded {
 		var err error
 		if extra, err = r.preemption.begin(&r.node, nil, r.instrumented, []string{}); err != nil {
 			return supervisor.Started{}, err
 		}
 		binary = r.instrumented.Path
 	}
+	e, isEmbedded := site.Engine, r.node.Group.Embedded
+	if isEmbedded && !simulated.On {
+		e = embedded.Engine{Engine: e}
+	}
 	spawn := func(log string) *warm.Process {
-		return r.pool.StartDedicated(site.Engine, engine.Spec{
-			Env: append(slices.Clip(site.Env(r.pool.Env())), extra...), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
+		return r.pool.StartDedicated(e, engine.Spec{
+			Embedded: isEmbedded,
+			Env:      append(slices.Clip(site.Env(r.pool.Env())), extra...), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
 			Launch: launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks(), Binary: binary},
 		}, r.node.Group.Start)
 	}
@@ -128,7 +135,7 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 		p = spawn(l.Log)
 		err = p.Assign(ctx, id, r.channel.Handler(), l.Spawned)
 	}
-	if err == nil && site.Pod == nil {
+	if err == nil && site.Pod == nil && !isEmbedded {
 		err = followTests(ctx, p.Node())
 	}
 	if err == nil && l.Life > 0 && r.identity.Debug {

@@ -86,11 +86,16 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 		return n, r.misuse(diagnostics.BootstrapMissing, diagnostics.Failure{OwnTestMain: true})
 	}
 	plan, ok := s.plans.Find(r.Top)
+	isEmbedded := needs.Embeds(plan.Requirement)
 	if !ok {
 		if plan, ok = unplanned(r.Top, r.Options); !ok {
 			return n, r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: r.Top})
 		}
 		n.Advice = adviseDirective(r.Top, r.Options)
+	}
+	if needs.Embeds(r.Options) && !isEmbedded { // it has not been built for them
+		err := errors.New("the test asks for embedded nodes, and its plan has none: add the word embedded to its directive")
+		return n, r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: r.Top, Err: err})
 	}
 	if err := s.plans.Outdated(s.dir, plan, r.At); err != nil {
 		return n, r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: r.Top, Err: err})

@@ -112,6 +112,9 @@ func Validate(r requirement.Requirement) error {
 	if r.Late {
 		return fmt.Errorf("%s is about a group: a cluster without any of its nodes would be none", WordLate)
 	}
+	if r.Embedded && r.Program != "" {
+		return fmt.Errorf("%s and %s=%s exclude each other: a program is a process of its own, so give it a group of its own", WordEmbedded, WordProgram, r.Program)
+	}
 	if r.Program == "" && len(r.Args)+len(r.Env) > 0 {
 		return fmt.Errorf("arguments and variables need a %s: nodes of the test binary have those of the test", WordProgram)
 	}

@@ -11,12 +11,12 @@ import (
 
 // Part returns the group's needs as a Requirement of their own.
 func Part(g requirement.Group) requirement.Requirement {
-	return requirement.Requirement{Nodes: g.Nodes, Min: g.Min, Program: g.Program, Ports: g.Ports, Late: g.Late, Args: g.Args, Env: g.Env}
+	return requirement.Requirement{Nodes: g.Nodes, Min: g.Min, Program: g.Program, Ports: g.Ports, Late: g.Late, Embedded: g.Embedded, Args: g.Args, Env: g.Env}
 }
 
 // GroupOf returns a group with the given name, and with r's requirements for nodes.
 func GroupOf(name string, r requirement.Requirement) requirement.Group {
-	return requirement.Group{Name: name, Nodes: r.Nodes, Min: r.Min, Program: r.Program, Ports: slices.Clone(r.Ports), Late: r.Late, Args: r.Args, Env: r.Env}
+	return requirement.Group{Name: name, Nodes: r.Nodes, Min: r.Min, Program: r.Program, Ports: slices.Clone(r.Ports), Late: r.Late, Embedded: r.Embedded, Args: r.Args, Env: r.Env}
 }
 
 // FindGroup returns the group with the given name, if there is one.
@@ -47,6 +47,11 @@ func RunsPrograms(r requirement.Requirement) bool {
 	return !slices.ContainsFunc(r.Groups, func(g requirement.Group) bool { return g.Program == "" })
 }
 
+// Embeds reports whether any node is embedded.
+func Embeds(r requirement.Requirement) bool {
+	return r.Embedded || slices.ContainsFunc(r.Groups, func(g requirement.Group) bool { return g.Embedded })
+}
+
 // groupNames returns the names of the groups, for messages.
 func groupNames(r requirement.Requirement) string {
 	var names []string
@@ -59,6 +64,7 @@ func groupNames(r requirement.Requirement) string {
 // ofTest returns the part of r that applies to the whole test, not to nodes.
 func ofTest(r requirement.Requirement) requirement.Requirement {
 	r.Groups, r.Nodes, r.Min, r.Program, r.Ports, r.Late, r.Args, r.Env = nil, 0, 0, "", nil, false, nil, nil
+	r.Embedded = false
 	return r
 }
 

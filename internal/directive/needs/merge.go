@@ -107,6 +107,7 @@ func Join(a, b requirement.Requirement) requirement.Requirement {
 		}
 	}
 	j.Ports = slices.Clone(j.Ports)
+	j.Embedded = j.Embedded || a.Embedded && namesNothing(b) || b.Embedded && namesNothing(a)
 	if j.Nodes = max(a.Nodes, b.Nodes); j.Nodes != 0 {
 		// One that names only a minimum may need more than the other's size.
 		j.Nodes = max(j.Nodes, a.Min, b.Min)
@@ -119,3 +120,6 @@ func Join(a, b requirement.Requirement) requirement.Requirement {
 	}
 	return j
 }
+
+// namesNothing reports whether r is that of a bare call, as by which a test gets the cluster of its harness.
+func namesNothing(r requirement.Requirement) bool { return Equal(r, requirement.Requirement{}) }

@@ -18,6 +18,7 @@ const (
 	WordProgram  = "program"
 	WordPorts    = "ports"
 	WordLate     = "late"
+	WordEmbedded = "embedded"
 	WordGroup    = "group"
 	WordReuse    = "reuse"
 	WordShared   = "shared"
@@ -56,6 +57,9 @@ var Words = []Word{
 	{WordLate, "late",
 		"Do not start this group's nodes with the others. They start when the test calls Restart on them. At least one group must not be late.",
 		func(r *requirement.Requirement) any { return &r.Late }, nil},
+	{WordEmbedded, "embedded",
+		"Make the nodes objects in the test's process, which Node.Embed starts. This implies simulate. Where the test cannot be simulated, it runs until its first fault, and is then skipped.",
+		func(r *requirement.Requirement) any { return &r.Embedded }, nil},
 	{WordGroup, "group=NAME",
 		"Declare one of several groups of nodes. Write one directive for each group, with its own nodes=N. A group that runs a program is named after it by default.",
 		func(*requirement.Requirement) any { return new(string) }, func(v any) error { return CheckGroup(v.(string)) }}, // see Group
@@ -81,7 +85,7 @@ var Words = []Word{
 
 // OfNodes reports whether w is about nodes: where there are groups, each says it for itself.
 func (w Word) OfNodes() bool {
-	return slices.Contains([]string{WordNodes, WordMin, WordProgram, WordPorts, WordLate, WordGroup}, w.Name)
+	return slices.Contains([]string{WordNodes, WordMin, WordProgram, WordPorts, WordLate, WordEmbedded, WordGroup}, w.Name)
 }
 
 // Lookup finds the word of a name.

@@ -31,6 +31,11 @@ var (
 		Missed: "A kind of fault that `Only` or `Also` names never hits.",
 		Remedy: "add work that the fault can hit, or do not name it",
 	}
+	Bypass = &Kind{
+		Name:   "bypass",
+		Missed: "An [embedded node](../embedded.md#what-a-fault-cannot-reach) gets past a fault: through a channel, a client that it shares, a server that the test has constructed, or a file outside its directory.",
+		Remedy: "docs/embedded.md says what a fault cannot reach",
+	}
 	Load = &Kind{
 		Name:   "load",
 		Missed: "One of dist's timeouts expires again and again on an [overloaded](tests.md#overload) machine, or most trials are lost to the machine.",
@@ -191,7 +196,7 @@ var (
 
 // Table has all kinds, in the order of docs/reference/gaps.md, whose table is generated from it.
 var Table = []*Kind{
-	Fault, Faultless, Idle, Hit, Load,
+	Fault, Faultless, Idle, Hit, Bypass, Load,
 	Search, Plan, Known, Action, Outage, Disk, Link, Assertion,
 	Request, Size, Dial, Lease,
 	Server, Opaque, Worker, Redelivery, Commit, Rows, Conflict, ID, Order, Late,

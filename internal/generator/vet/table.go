@@ -233,7 +233,7 @@ var Findings = []Finding{
 	{
 		Code:  NotPlain,
 		Title: "function that a node cannot look up",
-		Text:  "A node runs the same binary and looks the function up in it. A function literal or a method value is bound to variables that exist only in the test process. An instance of a generic function for a type parameter, or for a type declared inside a function, has no name that generated code could refer to.",
+		Text:  "A node runs the same binary and looks the function up in it. A function literal or a method value is bound to variables that exist only in the test process. An instance of a generic function for a type parameter, or for a type declared inside a function, has no name that generated code could refer to. An embedded node takes closures, with `Node.Embed` and `Node.Run`.",
 		Bad:   "base := 10\ndist.Call(ctx, n, func(ctx context.Context, in int) (int, error) { return in + base, nil }, 1)",
 		Good:  "func add(ctx context.Context, in [2]int) (int, error) { return in[0] + in[1], nil }\n\nbase := 10\ndist.Call(ctx, n, add, [2]int{1, base})",
 	},

@@ -48,6 +48,12 @@ func (t *Trial) newExecutor(tb testing.TB, c *dist.Cluster, o FaultOptions) (*ex
 	}
 	servers := config.Strict.Servers()
 	for _, n := range c.Nodes() {
+		isSpare := func(f fault.Node) bool {
+			return f.Name == n.Name() && f.IsEmbedded && !slices.Contains(servers, f.Name)
+		}
+		if slices.ContainsFunc(config.Strict.Nodes(), isSpare) { // a harness may have nodes that it does not need
+			continue
+		}
 		if o.Started == nil && !slices.Contains(servers, n.Name()) {
 			return nil, fmt.Errorf("%s runs the test binary, and would do nothing after a restart: start its server with Serve, or pass explore.Started", n.Name())
 		}

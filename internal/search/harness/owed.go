@@ -26,7 +26,7 @@ func (t *Trial) owedKinds(o FaultOptions, refused map[string]error) (items owed.
 			if isNamed && kind != fault.DiskReorder { // that one is an option of power failures
 				items = append(items, owed.Hit.Unmet(kind, owed.Chance, "never hit anything")) // the search adds its hits
 			}
-		case isNamed || !errors.Is(err, execute.ErrNoLinks): // a cluster without links misses nothing by default
+		case isNamed || !errors.Is(err, execute.ErrNoLinks) && !errors.Is(err, fault.ErrEmbedded): // what no such cluster has is no gap
 			items = append(items, owed.Fault.Unmet(kind, t.causeOf(kind, err, o), "left out: "+reasonOf(err)))
 		}
 	}

@@ -17,10 +17,12 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/disk/diskproto"
 	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/engine/process"
 	"github.com/distkit/dist/internal/cluster/engine/program"
+	"github.com/distkit/dist/internal/cluster/node"
 	"github.com/distkit/dist/internal/cluster/placement"
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/config"
@@ -75,6 +77,9 @@ func (s *simulator) Disk(dir string) *volume.Volume {
 	var answer func(volume.Request) volume.Reply
 	machine.InKernel(func() { answer = s.host.NewDisk(dir).Answer })
 	return volume.Served(dir, func(request volume.Request) (reply volume.Reply) {
+		if request.Op == diskproto.OpPowerOff || request.Op == diskproto.OpFaults && len(request.Faults) > 0 {
+			machine.NoteDiskFault(s.host)
+		}
 		machine.InKernel(func() { reply = answer(request) })
 		return reply
 	})
@@ -114,8 +119,7 @@ func (s *simulator) spawn(ctx context.Context, name string, c engine.Command) (_
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	n := &simulatedNode{log: cmp.Or(c.Log, path.Join(root, s.host.Net.Name+".log"))}
-	n.logFrom = engine.LogSize(n.log)
+	n := s.newNode(c.Log)
 	command := kernel.Command{Executable: c.Path, Dir: c.Dir, Stdout: n.log, Stderr: cmp.Or(c.Stderr, n.log)}
 	env := (&exec.Cmd{Env: c.Env}).Environ() // without duplicates
 	if inherited := slices.Index(env, "HOSTNAME="+os.Getenv("HOSTNAME")); inherited >= 0 {
@@ -130,14 +134,35 @@ func (s *simulator) spawn(ctx context.Context, name string, c engine.Command) (_
 	return n, err
 }
 
-func (s *simulator) Start(ctx context.Context, spec engine.Spec) (engine.Node, error) {
+// newNode returns a node without a process. log may be "".
+func (s *simulator) newNode(log string) *simulatedNode {
+	log = cmp.Or(log, path.Join(root, s.host.Net.Name+".log"))
+	return &simulatedNode{log: log, logFrom: engine.LogSize(log)}
+}
+
+// embed starts a node in the test's process.
+func (s *simulator) embed(spec engine.Spec) (_ *simulatedNode, err error) {
+	n := s.newNode(spec.Log)
+	n.process, err = machine.Embed(s.host, kernel.Command{Executable: machine.Job.Args[0], Dir: s.dir, Stdout: n.log, Stderr: n.log})
+	return n, err
+}
+
+func (s *simulator) Start(ctx context.Context, spec engine.Spec) (_ engine.Node, err error) {
 	args, began := machine.Job.Args, time.Now()
-	n, err := s.spawn(ctx, job.TestProgram, engine.Command{Path: args[0], Args: args[1:], Env: spec.Env, Dir: s.dir, Log: spec.Log, Launch: spec.Launch})
+	var n *simulatedNode
+	if spec.Embedded {
+		n, err = s.embed(spec)
+	} else {
+		n, err = s.spawn(ctx, job.TestProgram, engine.Command{Path: args[0], Args: args[1:], Env: spec.Env, Dir: s.dir, Log: spec.Log, Launch: spec.Launch})
+	}
 	if err != nil {
 		return nil, err
 	}
-	var fd int
-	machine.InKernel(func() { fd, _ = kernel.Connect(machine.Test, n.process) })
+	var fd, theirs int
+	machine.InKernel(func() { fd, theirs = kernel.Connect(machine.Test, n.process) })
+	if spec.Embedded {
+		machine.GoAs(n.process, func() { (&node.Embedding{Exit: os.Exit, Log: os.Stderr}).Serve(parent{theirs}) })
+	}
 	if n.conn, err = controlChannel(fd, spec.Handler); err != nil {
 		return nil, errors.Join(err, n.Kill())
 	}
@@ -174,10 +199,10 @@ func controlChannel(fd int, h wire.Handler) (*wire.Conn, error) {
 }
 
 // parent implements node.Parent.
-type parent struct{}
+type parent struct{ channel int } // a descriptor
 
-func (parent) Serve(h wire.Handler, ready func(*wire.Conn)) error {
-	conn, err := controlChannel(syscall.Stderr+1, h)
+func (p parent) Serve(h wire.Handler, ready func(*wire.Conn)) error {
+	conn, err := controlChannel(p.channel, h)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"io/fs"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/engine"
@@ -22,15 +23,18 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/machine"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/text/secret"
 )
 
 func init() {
 	if os.Getpid() != machine.Test.PID() {
-		node.Adopted = parent{}
+		node.Adopted = parent{syscall.Stderr + 1}
 	}
 	simulation.BeforeRelease = machine.BeforeRelease
 	simulation.BeginOperation = machine.BeginOperation
+	simulated.ActAsTest, simulated.Visit, simulated.TakeBypasses = machine.ActAsTest, machine.Visit, machine.TakeBypasses
+	simulated.NoteVictim = machine.NoteVictim
 	events.IsSimulated = true
 	events.LoggedAt = func(path string, offset int64) (at time.Time, ok bool) {
 		machine.InKernel(func() { at, ok = machine.Kernel.LoggedAt(path, offset) })

@@ -25,8 +25,10 @@ type description struct {
 	inode   *memfs.Inode // see inodeOf
 
 	flags      int
-	knowsInput bool // the program has been told what has arrived, so a read must not be short
-	isChannel  bool // see Connect
+	knowsInput bool     // the program has been told what has arrived, so a read must not be short
+	isChannel  bool     // see Connect
+	isStandard bool     // a process has started with it
+	owner      *Process // it has opened the description, or is the life that has taken it over
 	users      int
 	interests  []*interest // of the epolls that watch it
 }
@@ -42,12 +44,18 @@ type descriptor struct {
 	poller      poller
 }
 
+// A descriptorTable has descriptors by their numbers. A test shares its table with its embedded nodes.
+type descriptorTable struct{ descriptors []*descriptor }
+
 // maxDescriptors is RLIMIT_NOFILE.
 const maxDescriptors = 1 << 20
 
 func (p *Process) descriptor(fd int) *descriptor {
 	if fd < 0 || fd >= len(p.descriptors) {
 		return nil
+	}
+	if p.life != nil && fd < len(p.life.standard) {
+		return p.life.standard[fd]
 	}
 	return p.descriptors[fd]
 }
@@ -62,6 +70,7 @@ func (p *Process) Connection(fd Arg) uint32 {
 
 // install gives a new description the lowest free descriptor. flags are those of open(2).
 func (p *Process) install(d *description, flags int) int {
+	d.owner = p
 	d.flags = flags &^ (unix.O_CLOEXEC | unix.O_CREAT | unix.O_EXCL | unix.O_TRUNC | unix.O_NOCTTY)
 	return p.duplicate(d, 0, flags&unix.O_CLOEXEC != 0)
 }
@@ -81,7 +90,7 @@ func (p *Process) duplicate(d *description, fd int, closeOnExec bool) int {
 
 func (p *Process) close(fd int) {
 	d := p.descriptor(fd)
-	if d == nil {
+	if d == nil || d != p.descriptors[fd] { // a life keeps its standard descriptors
 		return
 	}
 	p.descriptors[fd] = nil
@@ -214,7 +223,7 @@ func (t target) write(b []byte) (int, syscall.Errno) {
 	case t.file.Inode.Is(unix.S_IFCHR):
 		return len(b), 0
 	}
-	return t.file.Write(b, t.offset)
+	return t.writeFile(b)
 }
 
 // retries reports whether a call has to be made again, after it has waited for a signal. flags are those of recv(2).

@@ -33,8 +33,13 @@ func lseek(t target, a Args) (int, syscall.Errno) {
 	return int(offset), errno
 }
 
-func fsync(t target, _ Args) (int, syscall.Errno)     { return 0, t.file.Sync(false) }
-func fdatasync(t target, _ Args) (int, syscall.Errno) { return 0, t.file.Sync(true) }
+func (t target) sync(dataOnly bool) (int, syscall.Errno) {
+	t.noteStore(true)
+	return 0, t.file.Sync(dataOnly)
+}
+
+func fsync(t target, _ Args) (int, syscall.Errno)     { return t.sync(false) }
+func fdatasync(t target, _ Args) (int, syscall.Errno) { return t.sync(true) }
 func ftruncate(t target, a Args) (int, syscall.Errno) { return 0, t.file.Truncate(a[1].int64()) }
 
 func fallocate(t target, a Args) (int, syscall.Errno) {

@@ -31,6 +31,8 @@ func mmap(p *Process, a Args) (int, syscall.Errno) {
 		return 0, unix.EBADF
 	case d.file == nil:
 		return 0, unix.ENODEV
+	case p.isFenced():
+		file, flags = d.file, flags&^syscall.MAP_SHARED|syscall.MAP_PRIVATE
 	default:
 		file = d.file
 	}

@@ -22,6 +22,9 @@ func (t target) send(b []byte, h *netstack.Header, flags int) (sent int, errno s
 	if flags&^supported != 0 {
 		return 0, Unsupported
 	}
+	if errno := t.useSocket(); errno != 0 {
+		return 0, errno
+	}
 	if hasLatency := protocol == unix.IPPROTO_TCP && !t.socket.IsLoopback() || t.isChannel; !hasLatency { // or it has to wait in the end
 		defer t.process.spin()
 	}
@@ -85,6 +88,9 @@ func (t target) receive(b []byte, flags int) (int, *netstack.Header, syscall.Err
 	waitsForAll := isStream && flags&unix.MSG_WAITALL != 0
 	if flags&^supported != 0 || (waitsForAll && peek) {
 		return 0, nil, Unsupported
+	}
+	if errno := t.useSocket(); errno != 0 {
+		return 0, nil, errno
 	}
 	t.knowsInput = t.knowsInput || peek
 	n, h, errno := t.receiveSome(b, flags)

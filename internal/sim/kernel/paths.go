@@ -75,6 +75,8 @@ func (p *Process) open(dir *memfs.Inode, name string, flags int, mode uint32) (i
 	case flags&unix.O_TMPFILE == unix.O_TMPFILE:
 		p.deny("O_TMPFILE")
 		return 0, unix.EOPNOTSUPP
+	case p.isFenced() && flags&(unix.O_ACCMODE|unix.O_CREAT|unix.O_TRUNC) != 0:
+		return p.openFenced()
 	}
 	if flags&unix.O_PATH != 0 {
 		flags &= unix.O_PATH | unix.O_CLOEXEC | unix.O_DIRECTORY | unix.O_NOFOLLOW

@@ -130,8 +130,8 @@ func pollWait(t target, a Args) (int, syscall.Errno) {
 	if t.file != nil { // dup2 has replaced it
 		return pollReady, 0
 	}
-	readable, writable := t.signals()
 	for mode := a[1].int(); ; {
+		readable, writable := t.signals() // the exit of a life replaces its sockets
 		signal := readable
 		if mode == 'w' {
 			signal = writable

@@ -35,21 +35,23 @@ type Process struct {
 	Status int
 	Killer syscall.Signal
 
-	kernel      *Kernel
-	files       memfs.Caller
-	view        memfs.View
-	command     Command
-	started     time.Duration // by the host's monotonic clock
-	dir         *memfs.Inode
-	umask       uint32
-	descriptors []*descriptor
-	entropy     *rand.Rand
-	pending     []syscall.Signal // while it is stopped
-	unhandled   []syscall.Signal // see sigaction
-	polled      sched.Signal     // when a descriptor changes that poll or select waits for
-	spins       spins
-	stopped     bool
-	exited      bool
+	*descriptorTable
+
+	kernel    *Kernel
+	files     memfs.Caller
+	view      memfs.View
+	command   Command
+	started   time.Duration // by the host's monotonic clock
+	dir       *memfs.Inode
+	umask     uint32
+	life      *life // nil unless it is an embedded node
+	entropy   *rand.Rand
+	pending   []syscall.Signal // while it is stopped
+	unhandled []syscall.Signal // see sigaction
+	polled    sched.Signal     // when a descriptor changes that poll or select waits for
+	spins     spins
+	stopped   bool
+	exited    bool
 }
 
 // A Command says how a process starts. Its paths are absolute.
@@ -62,12 +64,24 @@ type Command struct {
 
 // Start creates a process. run gets it with a seed for its goroutines, and must not let them run before Start has returned.
 func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Process, error) {
+	p, err := h.newProcess(c)
+	if err != nil {
+		return nil, err
+	}
+	p.Body = run(p, p.entropy.Uint64())
+	h.separateStart()
+	p.Body.SetClock(h.clock)
+	return p, nil
+}
+
+// newProcess returns a process without a Body.
+func (h *Host) newProcess(c Command) (*Process, error) {
 	k := h.kernel
 	k.pids++
 	h.lives++
 	h.Net.PowerOn()
 	p := &Process{
-		Host: h, Done: make(chan struct{}), kernel: k, command: c, started: h.monotonic(), umask: 0o022,
+		Host: h, Done: make(chan struct{}), kernel: k, command: c, started: h.monotonic(), umask: 0o022, descriptorTable: new(descriptorTable),
 		entropy: k.Queue.Stream(fmt.Sprint("process ", h.lives, " of ", h.Net.Name)),
 	}
 	p.files = memfs.Caller{PID: k.pids, Disk: h.disk, Memory: k.FS.NewMemory(), Kill: func() { p.Signal(syscall.SIGKILL) }, Guard: p.permit}
@@ -84,12 +98,12 @@ func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Proces
 			return nil, fmt.Errorf("open %s: %w", name, errno)
 		}
 	}
+	for _, d := range p.descriptors {
+		d.isStandard = true
+	}
 	k.timeLog(c.Stdout, p.descriptor(syscall.Stdout).file.Inode)
 	k.processes = append(slices.Clip(k.processes), p)
 	k.Queue.Record(h.Net.Name, "starts", "a process", nil)
-	p.Body = run(p, p.entropy.Uint64())
-	h.separateStart()
-	p.Body.SetClock(h.clock)
 	return p, nil
 }
 
@@ -98,6 +112,9 @@ func (p *Process) PID() int { return p.files.PID }
 
 // Exited reports whether Done is closed.
 func (p *Process) Exited() bool { return p.exited }
+
+// IsStopped reports whether the process is paused.
+func (p *Process) IsStopped() bool { return p.stopped }
 
 // Connect gives two processes the ends of a netstack.Channel, and returns their descriptors.
 func Connect(a, b *Process) (int, int) {
@@ -152,9 +169,13 @@ func (p *Process) exit(status int, killer syscall.Signal) {
 	p.Status = status
 	p.Killer = killer
 	p.Body.Kill()
-	p.files.Memory.Free()
-	for fd := range p.descriptors {
-		p.close(fd)
+	if p.life != nil {
+		p.fence()
+	} else {
+		p.files.Memory.Free()
+		for fd := range p.descriptors {
+			p.close(fd)
+		}
 	}
 	k := p.kernel
 	k.processes = slices.DeleteFunc(slices.Clone(k.processes), func(other *Process) bool { return other == p })

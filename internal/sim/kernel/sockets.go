@@ -3,6 +3,7 @@
 package kernel
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net/netip"
 	"strings"
@@ -60,6 +61,8 @@ func socket(p *Process, a Args) (int, syscall.Errno) {
 	case family == unix.AF_NETLINK: // libraries probe these two
 		p.deny("netlink")
 		return 0, unix.EAFNOSUPPORT
+	case p.isFenced():
+		return 0, syscall.ENETDOWN
 	case protocol == unix.IPPROTO_MPTCP:
 		return 0, unix.EPROTONOSUPPORT
 	case !hasSockets(family, kind), protocol != 0 && protocol != unix.IPPROTO_TCP && protocol != unix.IPPROTO_UDP:
@@ -222,11 +225,16 @@ func shutdown(t target, a Args) (int, syscall.Errno) { return 0, t.socket.Shutdo
 func accept(t target, a Args) (int, syscall.Errno) { return accept4(t, Args{a[0], a[1], a[2]}) }
 
 func accept4(t target, a Args) (int, syscall.Errno) {
+	if errno := t.useSocket(); errno != 0 {
+		return 0, errno
+	}
 	for {
 		s, from, errno := t.socket.Accept()
 		if errno == 0 {
 			t.encodeAddr(from, at[byte](a[1]), at[uint32](a[2]))
-			return t.process.installSocket(s, a[3]), 0
+			fd := t.process.installSocket(s, a[3])
+			t.process.descriptor(fd).owner = t.owner
+			return fd, 0
 		}
 		if errno == unix.EAGAIN && t.blocks(0) && t.socket.IsReadShut() {
 			return 0, unix.EINVAL
@@ -239,7 +247,7 @@ func accept4(t target, a Args) (int, syscall.Errno) {
 
 func connect(t target, a Args) (int, syscall.Errno) {
 	addr, errno := t.decodeAddr(array[byte](a[1], a[2]), false)
-	if errno == 0 {
+	if errno = cmp.Or(errno, t.useSocket()); errno == 0 {
 		t.noteDial(addr)
 		errno = t.socket.Connect(addr)
 	}

@@ -27,11 +27,16 @@ const (
 	eventSelected                 // the test that the text names is about to run; the answer 1 leaves it out
 	eventTestsBegin               // the first test is about to run; the answer 1 has it wait for eventTestsResume
 	eventTestsResume              // the answer is the value for DIST_SEED
+	eventHandOver                 // a life has sent a value to a goroutine of the life n
+	eventDeadSocket               // a life uses a socket of the dead life n
 )
 
 // watchEvents is called before the test's process starts, and again after a shared set-up.
 func watchEvents() {
 	var wanted uint
+	if Job.IsEmbedded {
+		wanted |= 1<<eventHandOver | 1<<eventDeadSocket
+	}
 	if Job.Plain != nil {
 		Kernel.DeniesServers, Kernel.Net.ScattersPorts = true, true
 		wanted |= 1<<eventFailure | 1<<eventVariable | 1<<eventEnvironment | 1<<eventTestsEnd | 1<<eventTestsBegin | 1<<eventTestsResume
@@ -81,6 +86,10 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 		if slices.Contains(Job.Plain.Omit, text) {
 			return 1
 		}
+	case eventHandOver:
+		noteHandOver(lives[n])
+	case eventDeadSocket:
+		noteDeadSocket(lives[n])
 	case eventOperation:
 		withRecorder(func(r *recorder) { r.noteOperation(b, text, uint64(n), callers) })
 	}

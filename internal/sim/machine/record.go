@@ -77,7 +77,7 @@ func (r *recorder) newEvent(b *body, op record.Op, from origin) (*record.Event, 
 	if !g.hasEvent {
 		g.hasEvent, g.Root = true, frames[len(frames)-1]
 		g.IsMain = from.inMain
-		if !b.isTest() {
+		if b = b.actingBody(); !b.isTest() && !from.inTest {
 			g.Node = b.process.Host.Net.Name
 		} else if from.inTest {
 			g.Test = currentTest()

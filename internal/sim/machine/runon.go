@@ -32,6 +32,9 @@ func (b *body) beforeExit(status int) {
 	}
 	if b.process != Test {
 		b.beforeEnd(status == 0 && b.isTestBinary) // a program's main function leaves its idle goroutines behind
+		if b.process.IsEmbedded() {                // the other goroutines of the test's process go on at once
+			b.process.Exit(status)
+		}
 		return
 	}
 	if status != 0 && !isRunningOn {

@@ -35,6 +35,7 @@ type Simulation struct {
 	ConfigDir  string            // what their packages and all patterns are relative to
 	Tool       map[string][]byte // the module of the -toolexec program with the edits
 	Import     string            // the package that connects the tests to the simulator
+	IsEmbedded bool              // let the tests call into embedded nodes, in all packages outside the standard library
 	Debug      bool              // keep the debug information, which makes the linker much slower
 }
 
@@ -83,7 +84,7 @@ func withDebugInfo(args []string, keep bool) []string {
 }
 
 func (s Simulation) key() []string {
-	key := []string{gobuild.ModuleKey(s.Tool), gobuild.InstrumentKey(), firstTestFile, s.ConfigDir, fmt.Sprintf("%q %t %t", s.Instrument, s.MainModule, s.Debug)}
+	key := []string{gobuild.ModuleKey(s.Tool), gobuild.InstrumentKey(), firstTestFile, s.ConfigDir, fmt.Sprintf("%q %t %t %t", s.Instrument, s.MainModule, s.Debug, s.IsEmbedded)}
 	for _, p := range s.Programs {
 		key = append(key, fmt.Sprintf("%q %#v", p.Package, p.Instrument))
 	}
@@ -128,6 +129,9 @@ func (s Simulation) prepare(ctx context.Context, b *gobuild.Builder, env *gobuil
 	b.Options.Flags.Args = withDebugInfo(b.Options.Flags.Args, s.Debug)
 	if err := editToolchain(ctx, b, env, s.Tool); err != nil {
 		return l.inputs, err
+	}
+	if s.IsEmbedded {
+		l.markForEmbedding(gobuild.ModuleKey(s.Tool))
 	}
 	if _, _, isRebuild := b.Kept(filepath.Dir(dir)); !isRebuild {
 		compileOnce(ctx, b, gobuild.ModuleKey(s.Tool)+env.Version, s.Import)
@@ -179,7 +183,8 @@ type linking struct {
 	mainModule bool            // see Simulation
 	user       gobuild.Options // as for a real build
 	inputs     []string
-	covered    []string // see coverPrograms
+	covered    []string          // see coverPrograms
+	ofTests    []gobuild.Package // what the tests are built from
 }
 
 // optionalCgo matches the packages that either work without cgo or, like zstd, do not build then. Others may build, and then fail
@@ -228,6 +233,9 @@ func (l *linking) survey(ctx context.Context, p config.Program) (own *gobuild.Pa
 	}
 	if own == nil || own.Name != "main" && !b.IsTestBinary() {
 		return nil, false, b.Refuse(p.Package + " is not package main: name the package of a command")
+	}
+	if b.IsTestBinary() {
+		l.ofTests = s.Packages
 	}
 	selected, err := b.SelectPackages(s.Packages)
 	if err != nil && !b.IsTestBinary() { // the patterns of [cluster] may be for the tests of other packages
@@ -349,6 +357,22 @@ func markForEdits(b *gobuild.Builder, pkg, key string, matches func(pattern stri
 	own := goflags.ForPackage(b.Options.Flags.Args, "gcflags", matches)
 	b.Options.Flags.Args = append(b.Options.Flags.Args, "-gcflags="+pkg+"="+own+" -dist-simulate="+key)
 }
+
+// markForEmbedding has toolexec add the calls by which a method runs as the node that owns its receiver. dist itself has no such
+// methods, and is compiled once for all simulations.
+func (l *linking) markForEmbedding(key string) {
+	b, seen := l.Builder, make(map[string]bool)
+	for _, p := range l.ofTests {
+		if path := p.Path(); p.Module != nil && !p.IsDist() && !isOfDist().MatchString(path) && !seen[path] {
+			seen[path] = true
+			own := goflags.ForPackage(b.Options.Flags.Args, "gcflags", func(pattern string) bool { return b.Matches(pattern, &p) })
+			b.Options.Flags.Args = append(b.Options.Flags.Args, "-gcflags="+path+"="+own+" -dist-embed="+key)
+		}
+	}
+}
+
+// isOfDist matches the libraries that package explore imports. None of them has a server.
+var isOfDist = lazy.Regexp(`^(golang\.org/x/sys|github\.com/(fxamacker/cbor|x448/float16|pelletier/go-toml|anishathalye/porcupine|hanwen/go-fuse))(/|$)`)
 
 // editToolchain builds toolexec and the linker, and adds the flags that use them.
 func editToolchain(ctx context.Context, b *gobuild.Builder, env *gobuild.GoEnv, module map[string][]byte) error {

@@ -22,5 +22,5 @@ func Start(ctx context.Context, c *dist.Cluster) {
 }
 
 func Check(ctx context.Context, n *dist.Node) { // want Check:"serves values"
-	n.Do(ctx, func(context.Context) error { return nil }) // want `function literal given to dist.Do`
+	n.Do(ctx, func(context.Context) error { return nil }) // want `function literal given to dist.Do: .* add the word embedded`
 }

@@ -30,6 +30,12 @@ const (
 	MethodStatus  = "dist.status"  // nothing → Status
 )
 
+// The functions of an embedded node. Their argument is the number of a closure.
+const (
+	FunctionEmbed = "Embed" // a service that is ready when it has returned
+	FunctionRun   = "Run"
+)
+
 // Requests from a node to the test.
 const (
 	MethodBarrier      = "dist.barrier"       // BarrierRequest → BarrierAnswer, when the wait is over
@@ -47,6 +53,7 @@ func init() { wire.Carry(ErrMisuse) }
 type Status struct {
 	Serves    bool // it has been given a service
 	Restarted bool
+	Starting  bool              // FunctionEmbed has not returned
 	Listen    map[string]string // as in its Identity
 	Unbound   []string          // the names of the ports that nothing listens on
 	Bound     []string          // the addresses that it does listen on

@@ -30,7 +30,7 @@ func (s *Set) Outdated(dir string, test requirement.Test, at string) error {
 		return nil
 	}
 	word := differs(d.lines, test.Requirement)
-	if mayBeDefault := test.Requirement.SimulateOnly; test.Simulated && !mayBeDefault && !d.saysSimulate() {
+	if mayBeDefault := test.Requirement.SimulateOnly || needs.Embeds(test.Requirement); test.Simulated && !mayBeDefault && !d.saysSimulate() {
 		word = "nothing of simulation"
 	}
 	if word == "" || !s.generatedHere(dir) {

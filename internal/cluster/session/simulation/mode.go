@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/requirement"
 )
 
@@ -51,6 +52,7 @@ const (
 	NoWord Word = iota
 	Simulate
 	Only
+	Embedded // like Simulate, but on real Go no fault can be injected
 )
 
 // WordOf returns the word of a requirement.
@@ -58,6 +60,8 @@ func WordOf(r requirement.Requirement) Word {
 	switch {
 	case r.SimulateOnly:
 		return Only
+	case needs.Embeds(r):
+		return Embedded
 	case r.Simulate:
 		return Simulate
 	}

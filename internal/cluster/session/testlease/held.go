@@ -12,6 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/session"
+	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/recording"
 	"github.com/distkit/dist/internal/cluster/session/scope"
@@ -98,6 +99,11 @@ func (h *Held) Fail(err error) {
 	text := "dist: " + strings.TrimPrefix(err.Error(), "dist: ")
 	if h.Scope.MayMiss && errors.Is(err, fault.ErrMissed) {
 		h.Logf("%s", text)
+		return
+	}
+	if errors.Is(err, fault.ErrNotSimulated) {
+		scope.Skipped(h.t.Name(), err.Error())
+		account.SkipAtEnd(h.t)
 		return
 	}
 	h.fail(finding.Classify(finding.Unusable, err), text)

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/result"
 )
@@ -22,6 +23,8 @@ import (
 func (h *Held) release() {
 	t := h.t
 	t.Helper()
+	defer simulated.ActAsTest()() // and not as a cleanup of the user's, which may wait for a dead node
+	defer call.Forget(h.Nodes)
 	defer h.Scope.Pause()()
 	defer inputs.Collect() // after the cleanups on the nodes
 	if !h.parallel && scope.IsParallel(t) {
@@ -56,6 +59,12 @@ func (h *Held) release() {
 	var items owed.List
 	if !failed && !t.Skipped() {
 		items = session.OwedHits(ctx, h.Tenant)
+	}
+	for _, bypass := range simulated.TakeBypasses() {
+		if failed { // which it may explain
+			t.Logf("dist: %s", bypass)
+		}
+		items = append(items, owed.Bypass.Unmet("", owed.Always, bypass))
 	}
 	for _, m := range session.Current.Release(ctx, h.Tenant, failed, t.Failed) {
 		fmt.Fprintln(&evidence, m.Body)

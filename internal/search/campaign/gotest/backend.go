@@ -94,14 +94,30 @@ func (r *run) limitIn(t trial.Result) error {
 // isSwitchedOff reports whether the user wants real processes. It skips a test that must not run on them.
 func (s subject) isSwitchedOff() bool {
 	isOff := s.settings.simulate == simulation.Off
-	if isOff && s.word == simulation.Only {
+	if isOff && s.needsSimulation() {
 		s.skipUnsimulated(simulation.Env + " is off")
 	}
 	return isOff
 }
 
+// needsSimulation reports whether the test is skipped without one. An ordinary test with embedded nodes runs until its first fault.
+func (s subject) needsSimulation() bool {
+	return s.word == simulation.Only || s.word == simulation.Embedded && !s.ordinary
+}
+
+// whyNotReal says why the test's faults cannot be injected on real processes, or returns "".
+func (s subject) whyNotReal() string {
+	switch s.word {
+	case simulation.Only:
+		return "the test has simulate=only"
+	case simulation.Embedded:
+		return "the test has embedded nodes"
+	}
+	return ""
+}
+
 func (s subject) skipUnsimulated(reason string) {
-	reason = "the test has simulate=only, but " + reason
+	reason = s.whyNotReal() + ", but " + reason
 	scope.Skipped(s.t.Name(), reason)
 	s.t.Skip("dist: " + inert.Text(reason))
 }
@@ -112,10 +128,10 @@ func (s subject) fallBack(err error) (listing string, _ error) {
 	if !errors.As(err, new(sim.Unavailable)) {
 		return "", err
 	}
-	switch mode := s.settings.simulate; mode.Fallback(s.word) {
-	case simulation.Fail:
+	switch mode := s.settings.simulate; {
+	case mode.Fallback(s.word) == simulation.Fail:
 		return "", fmt.Errorf("%s=%s, but %w", simulation.Env, mode, err)
-	case simulation.Skip:
+	case s.needsSimulation():
 		s.skipUnsimulated(err.Error())
 	}
 	return simulation.Listing(s.t.Name(), inert.Line(err.Error())), nil
@@ -138,8 +154,8 @@ func (s subject) buildSimulator() (*sim.Simulator, error) {
 	ctx, cancel := beforeTimeout(s.t)
 	defer cancel()
 	simulator, err := sim.New(ctx, sim.Test{
-		ID: s.id, Ordinary: s.ordinary, Only: s.word == simulation.Only, Package: packagePath(), Config: c, Programs: needs.Programs(planned),
-		Twice: s.settings.simulate.IsTwice(), Debug: s.settings.debug, Leaks: c.Simulation.Leaks,
+		ID: s.id, Ordinary: s.ordinary, Only: s.whyNotReal() != "", Package: packagePath(), Config: c, Programs: needs.Programs(planned),
+		Twice: s.settings.simulate.IsTwice(), Debug: s.settings.debug, Leaks: c.Simulation.Leaks, IsEmbedded: needs.Embeds(planned),
 		Progress: s.buildProgress(),
 		CoverDir: theSession.CoverDir, ProgramCoverDir: theSession.ProgramCoverDir,
 	})
@@ -170,8 +186,8 @@ func (s subject) simulatedBackend(simulator *sim.Simulator, real campaign.Backen
 	} else if s.settings.adaptive {
 		b.Parallel = runtime.GOMAXPROCS(0)
 	}
-	if s.word == simulation.Only {
-		b.Real, b.NoComparison = nil, "the test has simulate=only"
+	if why := s.whyNotReal(); why != "" {
+		b.Real, b.NoComparison = nil, why
 	} else if s.settings.debug {
 		b.NoComparison = "each try would wait for a debugger"
 	}

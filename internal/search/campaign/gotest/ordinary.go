@@ -138,7 +138,7 @@ func (r *run) runSeeds(t *testing.T) {
 			return
 		}
 	}
-	if err := fakedIn(result); err != nil && r.word != simulation.Only { // the seeds have passed, and real processes have the last word
+	if err := fakedIn(result); err != nil && r.whyNotReal() == "" { // the seeds have passed, and real processes have the last word
 		r.list(simulation.Listing(t.Name(), inert.Line(err.Error())))
 		r.playReal(ctx, t)
 		return

@@ -92,6 +92,9 @@ func (d *Disk) hit(r request) (errno syscall.Errno) {
 func (d *Disk) admit(c *Caller, r request) syscall.Errno {
 	errno := d.hit(r)
 	d.delay(r)
+	if c.IsFenced && r.op != diskproto.Read {
+		return errKilled
+	}
 	if r.op != diskproto.Read {
 		d.fs.queue.Record(d.name, r.verb, strings.Join(r.names, " to "), nil)
 	}

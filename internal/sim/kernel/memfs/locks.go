@@ -77,7 +77,7 @@ func (f *File) Lock(l Lock, wait bool) syscall.Errno {
 		}
 		f.Inode.fs.queue.Await(&all.changed, sched.Never)
 	}
-	if f.closed { // during the wait, so nothing would release the lock
+	if f.closed || f.caller.IsFenced { // during the wait, so nothing would release the lock
 		return syscall.EBADF
 	}
 	all.unlock(l)
@@ -110,3 +110,9 @@ func (all *locks) release(owner any) {
 
 // CloseDescriptor releases the process's locks on the file, as closing any of its descriptors does.
 func (f *File) CloseDescriptor() { f.Inode.locks.release(f.caller) }
+
+// Unlock releases all locks that were taken through the file, and leaves it open.
+func (f *File) Unlock() {
+	f.CloseDescriptor()
+	f.Inode.locks.release(f)
+}

@@ -175,6 +175,18 @@ func (mem *Memory) Unmap(r Range) {
 	}
 }
 
+// Detach makes the shared mappings of the files that a caller has opened private, so that no later store reaches those files.
+func (mem *Memory) Detach(c *Caller) {
+	for _, m := range mem.mappings {
+		if m.stores && m.file.caller == c {
+			const prot, flags = syscall.PROT_READ | syscall.PROT_WRITE, syscall.MAP_PRIVATE | syscall.MAP_FIXED
+			mem.linux(syscall.SYS_MMAP, m.Addr, m.Len(), prot, flags, uintptr(m.file.Inode.mirror.fd), uintptr(m.offset))
+			m.detach()
+			*m = mapping{Range: m.Range}
+		}
+	}
+}
+
 // Free removes all mappings.
 func (mem *Memory) Free() { mem.Unmap(Range{End: math.MaxUint64}) }
 

@@ -32,12 +32,17 @@ type Caller struct {
 	Kill   func() // ends the process, for a trigger
 	Memory *Memory
 	Guard  Guard
+	// IsFenced says that it has exited, but may still run. What it was waiting for its disk to do does not happen.
+	IsFenced bool
 
 	points point.Namer
 }
 
 // owns reports whether the caller's changes to an inode can fail, and be lost.
 func (c *Caller) owns(n *Inode) bool { return n.disk != nil && n.disk == c.Disk }
+
+// IsOnDisk reports whether an inode is on the caller's own disk.
+func (c *Caller) IsOnDisk(n *Inode) bool { return c.owns(n) }
 
 // prepare runs the check of a change of names, applies the faults, and checks again, since time may have passed.
 // On a real disk, faults see only what Linux passes on to the file system, and that includes a directory that is not empty.

@@ -102,7 +102,7 @@ func (s *Socket) noteSharing(a Addr) {
 
 func (h *Host) canBind(ip netip.Addr) bool {
 	if h.net.named[ip] != nil {
-		return h.isNamed(ip)
+		return h.isNamed(ip) || h.isOfTest(ip)
 	}
 	return ip.IsLoopback() || ip.IsUnspecified()
 }
@@ -143,8 +143,12 @@ func (s *Socket) freeName() Addr {
 func (s *Socket) recordBind() {
 	n := s.host.net
 	e := s.endpointOf(s.Local.IP)
+	s.noteTakeover(n.owners[e])
 	n.owners[e] = s.host
 	s.isLeased = n.lessee(s.Local.IP) != nil
+	if s.Type == syscall.SOCK_DGRAM && s.host.test != nil && !s.isClient {
+		n.carriesDatagrams = true
+	}
 	// To find a port for another host, a program binds port 0, or a test tries a number. It must then reach that host.
 	if !s.isFixed || s.host.isClient {
 		return

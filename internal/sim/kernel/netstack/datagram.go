@@ -118,10 +118,11 @@ func (s *Socket) recordDatagram(to *Host, b []byte) *sched.Effect {
 func (s *Socket) transmitDatagram(d *datagram, p *path) {
 	n := s.host.net
 	l := p.there
+	s.noteSend(p.host)
 	d.effect = s.recordDatagram(p.host, d.data)
 	if p.meetsFaults() {
 		n.carriesDatagrams = true
-		if p.isRouted() || p.host.declared[p.dialed.Port()].IsValid() || s.isToFixedPort(p) {
+		if p.isRouted() || p.host.test != nil || p.host.declared[p.dialed.Port()].IsValid() || s.isToFixedPort(p) {
 			l.dialed()
 		}
 	}

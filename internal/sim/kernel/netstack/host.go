@@ -18,6 +18,7 @@ type Host struct {
 	Cluster  int // its hosts prefer each other where an address could mean several
 
 	net       *Net
+	test      *Host // in which it is embedded, or nil
 	isClient  bool
 	hasRoutes bool
 	isOff     bool

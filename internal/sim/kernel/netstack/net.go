@@ -23,6 +23,8 @@ import (
 type Net struct {
 	// Denied is told, during the call, what a host has asked for and the model lacks.
 	Denied func(h *Host, what string)
+	// Sends, unless it is nil, is told of each dial, write and datagram, during the call.
+	Sends func(from, to *Host)
 	// WholeWrites is the size of a write, in bytes, that Socket.EndOfWholeWrite keeps in one piece within a host; 0 for none.
 	WholeWrites int
 	// ScattersPorts keeps ephemeral ports far apart, as Linux does, so that a test can take the neighbours of a port to be unused.
@@ -47,6 +49,7 @@ type Net struct {
 	owners map[endpoint]*Host   // the last to bind each
 	fixed  map[endpoint][]*Host // the nodes that have ever bound each by its port's number
 
+	takeovers        []takeover
 	carriesDatagrams bool
 }
 

@@ -56,6 +56,8 @@ func (s *Socket) pathTo(a Addr) (path, syscall.Errno) {
 // bypass faults as they bypass the proxies of real nodes.
 func (s *Socket) isPublic(p *path) bool {
 	switch {
+	case p.host.test != nil:
+		return true
 	case !p.host.hasRoutes: // the test has no network faults
 		return false
 	case p.isRouted(), p.isByName():
@@ -102,6 +104,9 @@ func (s *Socket) resolve(a netip.AddrPort) (*Host, netip.AddrPort) {
 		return h, a
 	}
 	if namesakes := n.named[a.Addr()]; namesakes != nil {
+		if h := s.embeddedReceiver(a); h != nil {
+			return h, a
+		}
 		return s.resolveName(s.namedHost(namesakes, a), a)
 	}
 	return s.loopbackHost(a), a

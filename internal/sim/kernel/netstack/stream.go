@@ -151,6 +151,7 @@ func (s *Socket) dial(p path) syscall.Errno {
 	}
 	s.dialing = n.queue.Record(s.host.Name, sched.Dials, p.host.Name, nil)
 	s.dialing.SetInFlight(true)
+	s.noteSend(p.host)
 	s.link.dialed()
 	s.transmit(segment{kind: syn})
 	return syscall.EINPROGRESS
@@ -244,6 +245,7 @@ func (s *Socket) write(b []byte) (int, syscall.Errno) {
 		return 0, syscall.EAGAIN
 	}
 	b = b[:min(len(b), s.window())]
+	s.noteSend(s.peer.host)
 	s.peer.noteWrite(len(b))
 	effect := s.record(b)
 	gate := s.conn.ends[0].link.Gate

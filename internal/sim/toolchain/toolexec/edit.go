@@ -138,8 +138,9 @@ func apply(list []edit, pkg string, files []*file) error {
 }
 
 // restoreMain undoes the renaming of a program's package, so that its types print as they do in a real process.
-func restoreMain(files []*file) {
+func restoreMain(_ string, _ target, files []*file) ([]*file, error) {
 	for _, f := range files {
 		f.text, f.changed = strings.Replace(f.text, "distsim_main", "main", 1), true
 	}
+	return files, nil
 }

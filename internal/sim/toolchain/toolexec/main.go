@@ -8,6 +8,7 @@
 // The first form prints each package that has edits, and its KEY. In the second, the flag selects such a package, and puts KEY
 // into its key in the build cache. It is compiled from edited copies in the go command's work directory, so nothing in GOROOT
 // is written. With the KEY "main", the package is a program that an overlay has made importable, and gets its name back.
+// The flag -dist-embed=KEY selects a package whose functions the test may call in an embedded node.
 //
 // LINKER is a linker that was built in this way, or "-" for the stock one. The N words are the user's own -toolexec.
 // For tests that do not import the simulator, the variable DISTKIT_SIMULATOR names an importcfg with its archives.
@@ -28,7 +29,10 @@ import (
 	"syscall"
 )
 
-const marker = "-dist-simulate="
+const (
+	marker      = "-dist-simulate="
+	embedMarker = "-dist-embed="
+)
 
 func main() {
 	log.SetFlags(0)
@@ -65,7 +69,13 @@ func prepare(args []string) ([]string, error) {
 	command := args[2+n:]
 	if i := slices.IndexFunc(command, func(arg string) bool { return strings.HasPrefix(arg, marker) }); i >= 0 {
 		isProgram := command[i] == marker+"main"
-		command, err = compile(slices.Delete(command, i, i+1), isProgram)
+		change := editPackage
+		if isProgram {
+			change = restoreMain
+		}
+		command, err = compile(slices.Delete(command, i, i+1), change)
+	} else if i := slices.IndexFunc(command, func(arg string) bool { return strings.HasPrefix(arg, embedMarker) }); i >= 0 {
+		command, err = compile(slices.Delete(command, i, i+1), editForEmbedding)
 	} else if filepath.Base(command[0]) == "link" && linker != "-" && slices.Contains(command, "-importcfg") {
 		command[0] = linker
 		err = addSimulator(command[slices.Index(command, "-importcfg")+1])
@@ -109,7 +119,7 @@ func coverOriginals(command []string) error {
 }
 
 // compile returns a compiler command that reads edited copies of its files.
-func compile(command []string, isProgram bool) ([]string, error) {
+func compile(command []string, change func(pkg string, t target, files []*file) ([]*file, error)) ([]string, error) {
 	value := func(flag string) string { return command[slices.Index(command, flag)+1] }
 	var files []*file
 	for len(command) > 0 && strings.HasSuffix(command[len(command)-1], ".go") {
@@ -120,11 +130,9 @@ func compile(command []string, isProgram bool) ([]string, error) {
 		files, command = append(files, f), command[:len(command)-1]
 	}
 	slices.Reverse(files)
-	var err error
 	t := target{goarch: os.Getenv("GOARCH"), isRace: slices.Contains(command, "-race")} // the go command always sets the variable
-	if isProgram {
-		restoreMain(files)
-	} else if files, err = editPackage(value("-p"), t, files); err != nil {
+	files, err := change(value("-p"), t, files)
+	if err != nil {
 		return nil, err
 	}
 	for _, f := range files {

@@ -1,0 +1,54 @@
+//go:build linux && (amd64 || arm64)
+
+package simulation
+
+import (
+	"testing"
+
+	"github.com/distkit/dist/internal/testenv/e2e"
+)
+
+var embedded = e2e.Tests("testdata/embedded")
+
+// The fixture checks each fault from the side of its victim.
+func TestEmbeddedNodes(t *testing.T) {
+	newProject(t, embedded).run(".", "DIST_SIMULATE=twice DIST_STRICT=all", 0,
+		`--- PASS: TestNothingCrossesAPartition/method `, `--- PASS: TestDeadInstanceAcknowledgesNothing`, `--- PASS: TestSearch`, `!not covered`)
+}
+
+func TestEmbeddedNodesOnRealGo(t *testing.T) {
+	newProject(t, embedded).run(".", "DIST_SIMULATE=off", 0, `--- PASS: TestWithoutFaults`, `--- SKIP: TestRestart`, `--- SKIP: TestNemesis`,
+		`kill_test.go:\d+: dist: kill node-1: the faults of embedded nodes need a simulation`, `the test has embedded nodes, but DIST_SIMULATE is off`)
+}
+
+func TestFlawedTestsOfEmbeddedNodes(t *testing.T) {
+	p := newProject(t, embedded)
+	for flaw, want := range map[string][]string{
+		"fatal":             {`no configuration`, `cannot start node-1`, `!the test goes on`},
+		"error":             {`cause: +Embed: no configuration`, `!the test goes on`},
+		"blocks":            {`node-1 is stuck: the closure of Embed`, `flawed_test.go:\d+ \+`},
+		"panic":             {`the test goes on`, `node-2 had exited`, `it panicked: a bug`},
+		"panic-in-run":      {`node-2 had exited`, `it panicked: a bug`},
+		"overflow":          {`the test goes on`, `node-2 had exited`, `stack overflow`},
+		"clock":             {`embedded nodes share the clock`},
+		"outside":           {`not checked: .* the server of node-1 sends to node-2 as the test at ways.go:\d+: construct the server inside`},
+		"restarted-outside": {`not checked: .* a server of the test has the address of node-1`},
+		"outside-killed":    {`not checked: .* the server of node-1 sends to node-2 as the test`},
+		"never-embedded":    {`not checked: .* a fault hits node-3, which has no socket or file open`},
+		"replaced-outside":  {`not checked: .* a fault hits node-1, which has no socket or file open`},
+		"relay-of-test":     {`not checked: .* node-1 sends to node-2 through a connection or a goroutine of the test`},
+		"relay-of-node":     {`not checked: .* node-1 sends to node-2 through a connection or a goroutine of node-3`},
+		"channel":           {`not checked: .* node-1 reaches a goroutine of node-2 through a channel at ways.go`},
+		"old-listener":      {`not checked: .* node-1 uses a socket that was closed`},
+		"tempdir":           {`not checked: .* node-1 syncs \S+/log at server.go:\d+, .* Node.Dir`},
+	} {
+		p.run("TestFlawed", "FLAW="+flaw, 1, want...)
+	}
+}
+
+func TestSearchOfEmbeddedNodes(t *testing.T) {
+	p := newProject(t, embedded)
+	p.run("TestSearch", "BUG=1 DIST_EXPLORE_SHRINK=1m", 1, `an acknowledged value is lost`, `1 step`, `power off`)
+	p.run("TestSearch/^[0-9a-f]{8}$", "BUG=1", 1, `an acknowledged value is lost`)
+	p.run("TestSearch/^[0-9a-f]{8}$", "", 0, `--- PASS: TestSearch/[0-9a-f]{8}`)
+}

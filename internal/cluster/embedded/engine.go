@@ -1,0 +1,102 @@
+// Package embedded runs embedded nodes on real Go. They answer calls as in a simulation, but nothing sets their goroutines apart from
+// those of the test, so no fault can reach them.
+package embedded
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"runtime"
+	"sync"
+
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/node"
+	"github.com/distkit/dist/internal/cluster/wire"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// An Engine starts nodes in this process, and leaves their files to another engine.
+type Engine struct{ engine.Engine }
+
+// Start implements [engine.Engine].
+func (e Engine) Start(_ context.Context, spec engine.Spec) (engine.Node, error) {
+	log, err := e.openLog(spec.Log)
+	if err != nil {
+		return nil, fmt.Errorf("open the log of an embedded node: %w", err)
+	}
+	ours, theirs := net.Pipe()
+	n := &life{conn: wire.New(ours, spec.Handler), theirs: theirs, log: log, logFrom: engine.LogSize(log.Name()), done: make(chan struct{})}
+	embedding := &node.Embedding{Log: log, Exit: func(status int) {
+		n.end(diagnostics.Exit{Code: status})
+		runtime.Goexit()
+	}}
+	go embedding.Serve(n)
+	n.conn.Start()
+	if spec.Spawned != nil {
+		spec.Spawned(n)
+	}
+	return n, nil
+}
+
+// openLog opens a file for appending, or creates one if the name is "".
+func (e Engine) openLog(name string) (*os.File, error) {
+	if name != "" {
+		return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	}
+	root, err := e.Root()
+	if err != nil {
+		return nil, err
+	}
+	return os.CreateTemp(root, "embedded-*.log")
+}
+
+// A life is one run of a node. It implements [engine.Node] for the test's side, and [node.Parent] for its own.
+type life struct {
+	conn    *wire.Conn
+	theirs  net.Conn
+	log     *os.File
+	logFrom int64
+
+	ending sync.Once
+	exit   diagnostics.Exit
+	done   chan struct{}
+}
+
+func (n *life) PID() int               { return 0 }
+func (n *life) Conn() *wire.Conn       { return n.conn }
+func (n *life) LogFile() string        { return n.log.Name() }
+func (n *life) LogFrom() int64         { return n.logFrom }
+func (n *life) Done() <-chan struct{}  { return n.done }
+func (n *life) Exit() diagnostics.Exit { return n.exit }
+func (n *life) Pause() error           { return errors.ErrUnsupported }
+func (n *life) Resume() error          { return nil }
+func (n *life) Interrupt(string) error { return errors.ErrUnsupported }
+func (n *life) Abandoned()             {}
+
+// Kill only ends the node's calls. The goroutines of its server run on.
+func (n *life) Kill() error {
+	n.end(diagnostics.Exit{Code: -1, Signal: "killed"})
+	return nil
+}
+
+func (n *life) end(exit diagnostics.Exit) {
+	n.ending.Do(func() {
+		n.exit = exit
+		n.log.Close()
+		n.theirs.Close()
+		close(n.done)
+	})
+}
+
+func (n *life) Serve(h wire.Handler, ready func(*wire.Conn)) error {
+	conn := wire.New(lingering{n.theirs}, h)
+	ready(conn)
+	return conn.Serve()
+}
+
+// lingering leaves it to the test's side to close a pipe. That has no buffer, so the last answer could be lost.
+type lingering struct{ net.Conn }
+
+func (lingering) Close() error { return nil }

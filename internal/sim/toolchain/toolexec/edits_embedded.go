@@ -1,0 +1,72 @@
+//go:build linux
+
+package main
+
+import "slices"
+
+// This file has the edits for embedded nodes: see sim_life.go. A comment gives the reason for the edits up to the next comment.
+
+var embeddedEdits = map[string][]edit{
+	"runtime": {
+		// Goroutines and timers inherit their node.
+		before("\tgcAssistBytes int64", "simGuise simGuise"),
+		after("\tperiod int64\n\tf      func(arg any, seq uintptr, delay int64)", "; simLife uint16"),
+		after("t.timer.init(nil, nil)", "; t.simLife = getg().simGuise.life"),
+		after("\tf := t.f", "; getg().simGuise.life = t.simLife"),
+		// An object belongs to the node that has allocated it.
+		onEntry("postMallocgcDebug(x unsafe.Pointer, elemsize uintptr, typ *_type)", "if simTracksOwners { simNoteAllocation(x) }"),
+		after("\tzeroedBase uintptr", "; simOwners uintptr"),
+		// Channels may lead from one node to another.
+		onEntry("send(c *hchan, sg *sudog, ep unsafe.Pointer, unlockf func(), skip int)", "if simTracksOwners { simNoteSend(c, sg.g) }"),
+		onEntry("closechan(c *hchan)", "simNoteClose(c)"),
+	},
+	"sync": {
+		// Whoever got a node's item would call its methods as that node.
+		after("\tNew func() any", "; simOfLives *[]*Pool"),
+		onEntry("(p *Pool) Put(x any)", "p = p.simOfCaller()"),
+		onEntry("(p *Pool) Get() any", "p = p.simOfCaller()"),
+		// What a package sets up lazily belongs to no node.
+		onEntry("(o *Once) doSlow(f func())", "defer simRestoreActor(simEnterOnce(simAddress(o)))"),
+	},
+	// The function would run as whoever cancels the context.
+	"context": {onEntry("AfterFunc(ctx Context, f func()) (stop func() bool)", "f = simBind(f)")},
+	// Hooks and checks before the exit concern the whole process.
+	"os": {onEntry("Exit(code int)", "simExitLife(code)")},
+	"internal/poll": {
+		// The others would wait for the lock of a file that they share with a frozen node.
+		replace("func (fd *FD) writeLock() error {", "func (fd *FD) writeLock() (err error) { defer fd.simEndLock(&err); fd.simBeginLock();"),
+		onEntry("(fd *FD) writeUnlock()", "simHolds(fd.simAddress(), -1)"),
+		onEntry("(fd *FD) readLock() error", "fd.simUse()"),
+	},
+	"testing": {
+		// What a test logs belongs in its own output, and not in that of a node.
+		onEntry("(p *chattyPrinter) Updatef(testName, format string, args ...any)", "defer simRestoreActor(simActAsTest())"),
+		onEntry("(p *chattyPrinter) Printf(testName, format string, args ...any)", "defer simRestoreActor(simActAsTest())"),
+		// What a dead node still does must not fail the test.
+		onEntry("(c *common) Fail()", "if simIsGhost() { return }"),
+		// A cleanup may shut down a dead node.
+		onEntry("(c *common) runCleanup(ph panicHandling) (panicVal any)", "defer simRestoreActor(simEnterCleanup())"),
+	},
+	// Nodes that share a Transport must not share its connections.
+	"net/http": slices.Concat([]edit{
+		after("type connectMethodKey struct {", " simLife uint16;"),
+		after("\treturn connectMethodKey{", " simLife: simLifeOfCaller(),"),
+	}, until("go1.27", http2PoolEdits...)),
+}
+
+// http2PoolEdits give each node its own connections in the pool of HTTP/2, of which net/http and x/net each have a copy.
+var http2PoolEdits = []edit{
+	replaceAll("p.conns[addr]", "p.conns[simPoolKey(addr)]"),
+	replaceAll("p.dialing[addr]", "p.dialing[simPoolKey(addr)]"),
+	replace("delete(c.p.dialing, addr)", "addr = simPoolKey(addr); delete(c.p.dialing, addr)"),
+	replace("\tp.mu.Lock()\n\tfor _, cc := range p.conns[key] {", "\tkey = simPoolKey(key); p.mu.Lock()\n\tfor _, cc := range p.conns[key] {"),
+}
+
+func init() {
+	if moved := since("go1.27", http2PoolEdits...); moved != nil {
+		embeddedEdits["net/http/internal/http2"] = moved
+	}
+	for pkg, list := range embeddedEdits {
+		edits[pkg] = append(edits[pkg], list...)
+	}
+}

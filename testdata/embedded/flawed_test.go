@@ -1,0 +1,191 @@
+package embedded
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/nemesis"
+)
+
+// flaws are tests that must not pass.
+var flaws = map[string]func(t *testing.T, c *dist.Cluster){
+	"fatal": func(t *testing.T, c *dist.Cluster) {
+		c.Node(0).Embed(t.Context(), func(context.Context) error { t.Fatal("no configuration"); return nil })
+		t.Log("the test goes on")
+	},
+	"error": func(t *testing.T, c *dist.Cluster) {
+		c.Node(0).Embed(t.Context(), func(context.Context) error { return errors.New("no configuration") })
+		t.Log("the test goes on")
+	},
+	"blocks": func(t *testing.T, c *dist.Cluster) {
+		c.Node(0).Embed(t.Context(), func(ctx context.Context) error { <-ctx.Done(); return nil })
+	},
+	"restarted-outside": func(t *testing.T, c *dist.Cluster) {
+		a, b := start(t, c.Node(0)), start(t, c.Node(1))
+		must(t, a.Close())
+		s, err := Open(t.TempDir(), a.addr())
+		must(t, err)
+		c.Isolate(a.Node)
+		s.Send(b.addr(), "isolated")
+	},
+	"panic": func(t *testing.T, c *dist.Cluster) {
+		start(t, c.Node(1)).Every(time.Second, func() { panic("a bug") })
+		time.Sleep(2 * time.Second)
+		t.Log("the test goes on")
+	},
+	"panic-in-run": func(t *testing.T, c *dist.Cluster) {
+		if c.Node(1).Run(t.Context(), func(context.Context) error { panic("a bug") }) == nil {
+			t.Error("no error")
+		}
+	},
+	"overflow": func(t *testing.T, c *dist.Cluster) {
+		var recur func() int
+		recur = func() int { return recur() + 1 }
+		start(t, c.Node(1)).Every(time.Second, func() { recur() })
+		time.Sleep(2 * time.Second)
+		t.Log("the test goes on")
+	},
+	"clock": func(t *testing.T, c *dist.Cluster) { start(t, c.Node(0)).Clock().Step(time.Hour) },
+	"outside": func(t *testing.T, c *dist.Cluster) {
+		s, b := New(), start(t, c.Node(1))
+		c.Node(0).Embed(t.Context(), func(context.Context) error {
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			return errors.Join(err, s.Start(c.Node(0).Dir(), l))
+		})
+		c.Isolate(c.Node(0))
+		b.Send(s.Addr, "so that the fault hits")
+		s.Send(b.addr(), "isolated")
+	},
+	"outside-killed": func(t *testing.T, c *dist.Cluster) {
+		s, b := New(), start(t, c.Node(1))
+		c.Node(0).Embed(t.Context(), func(context.Context) error { return s.ListenAndStart(c.Node(0).Dir()) })
+		c.Node(0).Kill()
+		s.Send(b.addr(), "from the dead")
+	},
+	"never-embedded": func(t *testing.T, c *dist.Cluster) { c.Node(2).Kill() },
+	"replaced-outside": func(t *testing.T, c *dist.Cluster) {
+		a := start(t, c.Node(0))
+		must(t, a.Close())
+		_, err := Open(t.TempDir(), "127.0.0.1:0")
+		must(t, err)
+		a.Pause()
+	},
+	"relay-of-test": func(t *testing.T, c *dist.Cluster) {
+		a, b := start(t, c.Node(0)), start(t, c.Node(1))
+		useRelay(c, a, b, NewRelay(b.addr()))
+	},
+	"relay-of-node": func(t *testing.T, c *dist.Cluster) {
+		a, b := start(t, c.Node(0)), start(t, c.Node(1))
+		var r *Relay
+		c.Node(2).Embed(t.Context(), func(context.Context) error { r = NewRelay(b.addr()); return nil })
+		useRelay(c, a, b, r)
+	},
+	"channel": func(t *testing.T, c *dist.Cluster) {
+		a, b := start(t, c.Node(0)), start(t, c.Node(1))
+		var r *Relay
+		must(t, b.Run(t.Context(), func(context.Context) error { r = NewRelay(b.addr()); return nil }))
+		useRelay(c, a, b, r)
+	},
+	"old-listener": func(t *testing.T, c *dist.Cluster) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, err)
+		n := c.Node(0)
+		n.Embed(t.Context(), func(context.Context) error { return New().Start(n.Dir(), l) })
+		n.Kill()
+		n.Restart(t.Context())
+	},
+	"tempdir": func(t *testing.T, c *dist.Cluster) {
+		n, dir := c.Node(0), t.TempDir()
+		n.Embed(t.Context(), func(context.Context) error { _, err := Open(dir, "127.0.0.1:0"); return err })
+		n.PowerOff(t.Context())
+	},
+	"race": func(t *testing.T, c *dist.Cluster) {
+		shared := 0
+		for _, n := range c.Nodes() {
+			start(t, n).Every(time.Second, func() { shared++ })
+		}
+		time.Sleep(2 * time.Second)
+	},
+}
+
+func useRelay(c *dist.Cluster, from, to *member, r *Relay) {
+	c.Isolate(from.Node)
+	from.Send(to.addr(), "so that the fault hits")
+	from.SendByRelay(r, "isolated")
+	time.Sleep(time.Second)
+}
+
+// The variable FLAW selects one.
+func TestFlawed(t *testing.T) {
+	flaw := flaws[os.Getenv("FLAW")]
+	if flaw == nil {
+		t.Skip("FLAW is not set")
+	}
+	_, _ = (*dist.Cluster).Isolate, (*dist.Node).PowerOff
+	flaw(t, dist.Require(t))
+}
+
+func TestWithoutFaults(t *testing.T) {
+	_, a, b, _ := startAll(t)
+	sentinel := errors.New("the very error")
+	must(t, a.Send(b.addr(), "hello"))
+	if err := a.Run(t.Context(), func(context.Context) error { return sentinel }); err != sentinel {
+		t.Errorf("Run returns %v", err)
+	}
+	must(t, b.Close())
+	b = start(t, b.Node)
+	must(t, a.Send(b.addr(), "again"))
+	t.Cleanup(func() { must(t, a.Close()) })
+}
+
+func TestNemesis(t *testing.T) {
+	c, a, b, _ := startAll(t)
+	addr := b.addr()
+	a.Every(10*time.Millisecond, func() { Say(addr, "hello") })
+	nemesis.Run(t, c, nemesis.Options{Rounds: 12}, nemesis.Isolate(nemesis.Any), nemesis.Kill(nemesis.Any))
+	must(t, Say(addr, "hello"))
+}
+
+// The variable BUG makes the server acknowledge what it has not synced.
+func TestSearch(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		n := c.Node(0)
+		var newest atomic.Pointer[Server]
+		n.Embed(t.Context(), func(context.Context) error {
+			s, err := Open(n.Dir(), "127.0.0.1:0")
+			newest.Store(s)
+			return err
+		})
+		ctx, stop := context.WithCancel(t.Context())
+		var acknowledged []string
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				value := fmt.Sprintf("<%d>", i)
+				if n.Run(ctx, func(context.Context) error { return newest.Load().Append(value, os.Getenv("BUG") == "") }) == nil {
+					acknowledged = append(acknowledged, value)
+				}
+				time.Sleep(50 * time.Millisecond)
+			}
+		})
+		t.Faults(c, explore.Only("power-off"))
+		stop()
+		wg.Wait()
+		log := strings.Join(Lines(n.Dir()), "")
+		if slices.ContainsFunc(acknowledged, func(value string) bool { return !strings.Contains(log, value) }) {
+			t.Error("an acknowledged value is lost")
+		}
+	})
+}
