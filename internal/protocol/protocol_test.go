@@ -64,6 +64,7 @@ func conversations(big string) []conversation {
 	command := func(name string, value any) string {
 		return string(mongo.Message(0, mongo.Document{{Name: name, Value: value}, {Name: "pad", Value: big[:9]}}))
 	}
+	confirm := func(verb, channel string) string { return ">3" + resp(verb, channel)[2:] + ":1\r\n" }
 	const ok, grpc = "HTTP/1.1 200 OK\r\n\r\n", "application/grpc"
 	ping, sync, ready := h2Frame(6, 0, 0, "12345678"), pg('S', ""), pg('Z', "I")
 	content := amq(amqpContent, be(4, 60<<16)+be(8, 2*len(big))+be(2, 0)) + amq(amqpBody, big) + amq(amqpBody, big)
@@ -101,6 +102,11 @@ func conversations(big string) []conversation {
 			resp("set", "a", big, "NX") + resp("multi") + resp("incr", "b") + resp("exec") + resp("keys", "c"), "$-1\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n" + resp("c", "d"),
 			resp("subscribe", "e"), ":1\r\n" + resp("message", "e", "f"),
 		}, "PING 7/0 ping, set a 5/0 refusable, multi incr b exec 8/0 refusable, keys c 18/18 refusable, subscribe e 4/0, message on e 31/0"},
+		{"Redis with pushes", []string{
+			resp("subscribe", "a", "b") + resp("subscribe", "c") + resp("get", "d") + resp("unsubscribe") + resp("ping"),
+			confirm("subscribe", "a") + confirm("subscribe", "b") + confirm("subscribe", "c") + ">2\r\n+MOVING\r\n:1\r\n$-1\r\n" +
+				confirm("unsubscribe", "c") + confirm("unsubscribe", "b") + confirm("unsubscribe", "a") + "+PONG\r\n",
+		}, "subscribe a 60/60, subscribe c 30/30, get d 5/0 refusable, unsubscribe 99/99, ping 7/0 ping"},
 		{"MongoDB", []string{command("hello", 1), "ok", command("insert", "orders"), "done", command("commitTransaction", 1), "ok"},
 			"hello 2/0 ping, insert orders 4/0 refusable, commitTransaction 2/0"},
 		{"Kafka", []string{kaf(12, 1, ""), "", kaf(0, 2, big) + kaf(8, 3, ""), be(4, 4) + be(4, 1) + be(4, 5) + be(4, 3) + "x"},

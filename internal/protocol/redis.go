@@ -14,6 +14,7 @@ type redis struct {
 	last              *Request
 	transaction       *Request // since MULTI; nil outside of one
 	subscribed        bool
+	confirmed         *Request // the last change of subscriptions that the server has begun to confirm
 }
 
 // A respReader reads the values of one direction.
@@ -190,11 +191,34 @@ func (p *redis) reply(b []byte) frame {
 		f = opening(f.size, named("message on", texts[1], nil))
 	case pushes && texts != nil && texts[0] == "invalidate":
 		f = opening(f.size, named("invalidate", "", nil))
+	case pushes && isConfirmation(b, texts):
+		if len(p.waiting) > 0 && confirmsFirst(texts, p.waiting[0]) {
+			p.confirmed, p.waiting = p.waiting[0], p.waiting[1:]
+		}
+		f.of = p.confirmed
+	case b[0] == '>': // any other push answers no command
+		f.of = nil
 	case len(p.waiting) > 0:
 		f.of, p.waiting = p.waiting[0], p.waiting[1:]
-	default: // a subscription is confirmed once for each channel
+	default:
 		f.of = p.last
 	}
-	p.replies.of, f.payload = f.of, !f.opens && (continues || len(texts) > 1)
+	p.replies.of, f.payload = f.of, f.of != nil && !f.opens && (continues || len(texts) > 1)
 	return f
+}
+
+// isConfirmation reports whether a value, which has the strings texts, confirms a change of subscriptions. That has the command's
+// name, one channel and a count. A command gets one for each of its channels, and no other reply.
+func isConfirmation(b []byte, texts []string) bool {
+	return string(b[1:3]) == "3\r" && 0 < len(texts) && len(texts) < 3 && strings.HasSuffix(texts[0], "subscribe")
+}
+
+// confirmsFirst reports whether a confirmation is the first of a request, which may be nil. Counting them would not do, because an
+// UNSUBSCRIBE without channels does not say how many it gets.
+func confirmsFirst(texts []string, r *Request) bool {
+	if r == nil || !strings.EqualFold(r.Commands[0].Verb, texts[0]) {
+		return false
+	}
+	channel := r.Commands[0].Object
+	return channel == "" || len(texts) < 2 || channel == texts[1]
 }
