@@ -18,6 +18,8 @@ type postgres struct {
 
 	unfinished  bool // last has more messages
 	flushed     bool // last gets no ReadyForQuery of its own
+	extended    bool // last is not a simple query
+	copying     bool // the server has asked for the rows of a COPY, which has not ended
 	idle        bool // the server is known to be outside a transaction
 	negotiating bool // the reply is one byte, which says whether encryption follows
 }
@@ -104,11 +106,19 @@ func (p *postgres) request(b []byte) frame {
 	switch {
 	case batch.end == 'X', (batch.end == 'c' || batch.end == 'f') && len(p.waiting) == 0: // the COPY has failed already
 		return frame{size: batch.size}
+	case p.copying && batch.size == pgHeaderSize && (batch.end == 'S' || batch.end == 'H'):
+		// The server ignores these during a COPY. If that has failed, a Sync brings the ReadyForQuery that it still waits for.
+		return frame{size: batch.size, of: p.last}
 	case continues, batch.end == 'd':
 		return frame{size: batch.size, of: p.last, payload: batch.end == 'd'}
 	case replaces && len(p.waiting) > 0:
 		p.waiting = p.waiting[:len(p.waiting)-1]
 	}
+	if batch.end == 'c' || batch.end == 'f' {
+		// In the extended protocol, the server has ignored the first Sync of the COPY, so another follows.
+		p.unfinished, p.copying = p.extended, false
+	}
+	p.extended = batch.end != 'Q'
 	p.last = batch.request(p.idle && len(p.waiting) == 0)
 	p.last.Text, p.waiting = string(b[:min(batch.size, window)]), append(p.waiting, p.last)
 	return opening(batch.size, p.last)
@@ -206,7 +216,7 @@ func (b *pgBatch) request(idle bool) *Request {
 		return handshake("authenticate")
 	case 'c', 'f':
 		r := named("end of COPY", "", nil)
-		r.Refuse = func([]byte) Refusal { return Refusal{Forward: pgEncode('f', refusedBy+"\x00")} } // CopyFail
+		r.Refuse = func([]byte) Refusal { return Refusal{Forward: pgEncode('f', refusedBy+"\x00"), KeepRest: true} } // CopyFail
 		return r
 	case 'F':
 		return named("call a function", "", nil)
@@ -332,8 +342,10 @@ func (p *postgres) reply(b []byte) frame {
 		p.result.add(tag)
 	case b[0] == 'E':
 		p.result.fail()
+	case b[0] == 'G':
+		p.copying = true
 	case b[0] == 'Z' && f.size > pgHeaderSize:
-		p.idle = b[pgHeaderSize] == 'I'
+		p.idle, p.copying = b[pgHeaderSize] == 'I', false
 		effect, p.result = p.result.effect(!p.idle), pgResult{}
 	}
 	f.of, f.payload = p.last, b[0] == 'D' || b[0] == 'd'

@@ -67,6 +67,7 @@ func conversations(big string) []conversation {
 	confirm := func(verb, channel string) string { return ">3" + resp(verb, channel)[2:] + ":1\r\n" }
 	const ok, grpc = "HTTP/1.1 200 OK\r\n\r\n", "application/grpc"
 	ping, sync, ready := h2Frame(6, 0, 0, "12345678"), pg('S', ""), pg('Z', "I")
+	copyIn := pg('P', "\x00COPY a\x00") + pg('B', "\x00\x00") + pg('E', "") + sync
 	content := amq(amqpContent, be(4, 60<<16)+be(8, 2*len(big))+be(2, 0)) + amq(amqpBody, big) + amq(amqpBody, big)
 	return []conversation{
 		{"HTTP/1", []string{
@@ -92,6 +93,10 @@ func conversations(big string) []conversation {
 		{"PostgreSQL's COPY fails", []string{
 			pg('Q', "begin\x00"), ready, pg('Q', "COPY a\x00") + pg('d', big), pg('E', "") + ready, pg('c', "") + pg('Q', "rollback\x00"), ready,
 		}, "begin 6/0, COPY a 11/0, rollback 6/0"},
+		{"PostgreSQL's COPY by the extended protocol", []string{
+			copyIn, pg('G', ""), pg('d', big) + sync + pg('c', "") + sync + pg('Q', "begin\x00"), pg('C', "COPY 1\x00") + ready + ready,
+			copyIn, pg('G', "") + pg('E', ""), pg('d', "row") + sync, ready, pg('Q', "rollback\x00"), ready,
+		}, "COPY a 5/0, end of COPY 18/0 refusable, begin 6/0, COPY a 16/0, rollback 6/0"},
 		{"MySQL", []string{
 			my(0, "\x16SELECT a FROM b"), my(1, "\x00\x07\x00\x00\x00"), my(0, "\x0e"), my(1, "\x00\x00\x00"),
 			my(0, "\x17\x07\x00\x00\x00"+big), my(1, "\x01") + my(2, "column") + my(3, "row") + my(4, "\xfe\x00\x00\x02\x00"),

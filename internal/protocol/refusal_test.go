@@ -152,3 +152,11 @@ func TestDeadlockOfPreparedStatement(t *testing.T) {
 		}
 	}
 }
+
+// After an error, the server waits for a Sync.
+func TestRefusedCopyKeepsItsSync(t *testing.T) {
+	end := converse(pg('P', "\x00COPY a\x00")+pg('B', "\x00\x00")+pg('E', "")+pg('S', ""), pg('G', ""), pg('c', "")+pg('S', ""))
+	if end.Of.Refuse == nil || !end.Of.Refuse(end.Bytes).KeepRest {
+		t.Errorf("%q cannot be refused, or its refusal drops the Sync", end.Bytes)
+	}
+}
