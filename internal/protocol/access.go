@@ -72,6 +72,16 @@ func (s sql) hasWrite() bool {
 	return false
 }
 
+// hasInnerWrite reports whether a part of a WITH changes data. PostgreSQL counts only the rows of the main statement.
+func (s sql) hasInnerWrite() bool {
+	for i, t := range s {
+		if t.is("insert", "update", "delete", "merge") && s.at(i-1).is("(") {
+			return true
+		}
+	}
+	return false
+}
+
 // httpAccess returns the Access of a method.
 func httpAccess(method string) Access {
 	return Access{ReadOnly: method == "GET" || method == "HEAD" || method == "OPTIONS"}

@@ -88,6 +88,7 @@ type pgBatch struct {
 	parses, executes []Command // of those that begin in the window, or else of the first
 	access           Access
 	statements       []statement // that are executed, with offsets in the frame
+	uncounted        bool        // see query
 	isSimple         bool        // its only message is a query
 }
 
@@ -110,6 +111,9 @@ func (p *postgres) request(b []byte) frame {
 		// The server ignores these during a COPY. If that has failed, a Sync brings the ReadyForQuery that it still waits for.
 		return frame{size: batch.size, of: p.last}
 	case continues, batch.end == 'd':
+		if batch.uncounted && p.last != nil {
+			p.last.uncounted = true
+		}
 		return frame{size: batch.size, of: p.last, payload: batch.end == 'd'}
 	case replaces && len(p.waiting) > 0:
 		p.waiting = p.waiting[:len(p.waiting)-1]
@@ -177,6 +181,7 @@ func (p *postgres) read(b []byte, size int) *pgBatch {
 		execute := func(q query) {
 			note(&batch.executes, q)
 			batch.access = batch.access.And(q.access)
+			batch.uncounted = batch.uncounted || q.uncounted
 		}
 		switch batch.end {
 		case 'Q':
@@ -221,7 +226,7 @@ func (b *pgBatch) request(idle bool) *Request {
 	case 'F':
 		return named("call a function", "", nil)
 	}
-	r, verb, commands := &Request{Access: b.access}, "", b.executes
+	r, verb, commands := &Request{Access: b.access, uncounted: b.uncounted}, "", b.executes
 	if commands == nil {
 		verb, commands = "prepare", b.parses
 	}
@@ -351,6 +356,7 @@ func (p *postgres) reply(b []byte) frame {
 	f.of, f.payload = p.last, b[0] == 'D' || b[0] == 'd'
 	if len(p.waiting) > 0 {
 		if f.of = p.waiting[0]; b[0] == 'Z' {
+			effect.NoRows = effect.NoRows && !f.of.uncounted
 			f.of.Effect, p.waiting = effect, p.waiting[1:]
 		}
 	}

@@ -33,6 +33,8 @@ type Request struct {
 	Deadlock func(opening []byte) Refusal
 	// Oversized says that Refuse is nil only because the request is too large.
 	Oversized bool
+
+	uncounted bool // see query
 }
 
 // A Command is what a request asks for. Replay commands depend on Verb and Object; the other fields are only for labels.

@@ -12,6 +12,7 @@ type query struct {
 	command    Command // the zero Command if the text is empty or unknown
 	statements []statement
 	access     Access
+	uncounted  bool // it may change rows that the server leaves out of its count
 }
 
 // A statement is a part of a query.
@@ -50,6 +51,7 @@ func (r sqlReader) read(text string) (q query) {
 	for _, s := range tokens.split() {
 		q.statements = append(q.statements, statement{r.roleOf(s), s[0].at})
 		q.access = q.access.And(s.access())
+		q.uncounted = q.uncounted || s.hasInnerWrite()
 	}
 	if object := withoutLeadingComments(text); object != "" {
 		q.command = Command{Object: strings.Clone(object[:min(len(object), window)]), Outline: tokens.outline(text)}
