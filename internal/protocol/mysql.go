@@ -320,8 +320,10 @@ func (p *mysql) reply(b []byte) frame {
 			p.conclude(Effect{transactionAfter(status&myInTransaction != 0, p.running.end()), countsRows && body[1] == 0})
 		}
 		return frame{size: size, of: p.last}
-	case len(body) == 2 && body[1] == 0: // MariaDB leaves out the columns that the client knows
+	case len(body) == 2 && body[1] == 0, len(body) == 4 && body[0] == 0xfc && body[3] == 0: // MariaDB leaves out the columns that the client knows
 		p.rowsAt = 1
+	case body[0] == 0xfc && (len(body) == 3 || len(body) == 4): // a number of columns above 250 follows in two bytes
+		p.rowsAt = 1 + int(binary.LittleEndian.Uint16(body[1:]))
 	case len(body) <= 2: // the number of columns
 		p.rowsAt = 1 + int(body[0])
 	}

@@ -102,6 +102,10 @@ func conversations(big string) []conversation {
 			my(0, "\x17\x07\x00\x00\x00"+big), my(1, "\x01") + my(2, "column") + my(3, "row") + my(4, "\xfe\x00\x00\x02\x00"),
 			my(0, "\x19\x07\x00\x00\x00") + my(0, "\x03COMMIT"), my(1, "\x00\x00\x00"),
 		}, "prepare SELECT a FROM b 9/0, ping 7/0 ping, SELECT a FROM b 31/7 refusable, COMMIT 7/0"},
+		{"MySQL with 300 columns", []string{
+			my(0, "\x03SELECT 1"), my(1, "\xfc\x2c\x01") + strings.Repeat(my(2, "column"), 300) + my(3, "row") + my(4, "\xfe\x00\x00\x02\x00"),
+			my(0, "\x03SELECT 2"), my(1, "\xfc\x2c\x01\x00") + my(2, "row") + my(3, "\xfe\x00\x00\x02\x00"),
+		}, "SELECT 1 3023/7, SELECT 2 24/7"},
 		{"Redis", []string{
 			resp("PING"), "+PONG\r\n",
 			resp("set", "a", big, "NX") + resp("multi") + resp("incr", "b") + resp("exec") + resp("keys", "c"), "$-1\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n" + resp("c", "d"),
