@@ -81,6 +81,11 @@ func conversations(big string) []conversation {
 			h2Frame(h2.Data, h2.EndStream, 3, "three") + ping + h2Frame(h2.Data, h2.EndStream, 1, "1"),
 			headers(5, "/plain", "text/plain") + h2Frame(h2.Data, h2.EndStream, 5, big), h2Frame(h2.Headers, h2.EndHeaders|h2.EndStream, 5, "\x88"),
 		}, "/kv.KV/Put 10/10 refusable, /kv.KV/Put 14/14 refusable, POST /plain 10/0 refusable"},
+		{"HTTP/2 with an extension", []string{
+			h2.Preface, h2Frame(0xf0, 0, 0, "x"),
+			h2Frame(0xf0, 0, 0, "x") + h2Frame(h2.Headers, h2.EndHeaders|h2.EndStream, 1, string(headerBlock(":method", "GET", ":path", "/a"))),
+			h2Frame(0xf0, h2.EndStream, 1, "x") + h2Frame(h2.Data, h2.EndStream, 1, "1"),
+		}, "GET /a 10/10 refusable"},
 		{"HTTP/2 without its beginning", []string{
 			headers(7, "/kv.KV/Put", grpc), "", h2Frame(h2.Data, h2.EndStream, 7, "\x00a") + headers(9, "/new", "text/html"), h2Frame(h2.Data, h2.EndStream, 7, "7"),
 		}, "10/10, POST /new 0/0 refusable"},

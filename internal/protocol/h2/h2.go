@@ -27,8 +27,6 @@ const (
 	Ping         = 6
 	GoAway       = 7
 	Continuation = 9
-
-	lastType = 0x10
 )
 
 // The flags of frames.
@@ -56,7 +54,8 @@ var (
 // PayloadSize returns the number of bytes that follow a frame's header.
 func PayloadSize(header []byte) int { return int(binary.BigEndian.Uint32(header) >> 8) }
 
-// Read returns the frame at the beginning of b, and the number of bytes that it takes up.
+// Read returns the frame at the beginning of b, and the number of bytes that it takes up. The frame may have any type,
+// because a receiver has to ignore those that it does not know (RFC 9113, section 4.1).
 func Read(b []byte) (first Frame, size int, err error) {
 	for at := 0; ; {
 		if len(b) < at+HeaderSize {
@@ -65,7 +64,7 @@ func Read(b []byte) (first Frame, size int, err error) {
 		f := Frame{Kind: b[at+3], Flags: b[at+4], Stream: binary.BigEndian.Uint32(b[at+5:])}
 		end := at + HeaderSize + PayloadSize(b[at:])
 		switch {
-		case end > MaxFrame, f.Kind > lastType, at > 0 && f.Kind != Continuation:
+		case end > MaxFrame, at > 0 && f.Kind != Continuation:
 			return first, 0, ErrInvalid
 		case end > len(b):
 			return first, 0, ErrShort
