@@ -69,7 +69,7 @@ func Parse(top, output string, cutFraming func(line string) (text, framing strin
 		}
 		if tests[name] != nil {
 			current = tests[name]
-			current.note(verb, words[3:])
+			current.note(verb, framing)
 			if verb == "FAILING" && !hasFailed { // only the edited package testing prints that
 				root.Cause, hasFailed = current.lastMessage(), true
 			}
@@ -89,7 +89,7 @@ func parentOf(tests map[string]*Test, root *Test, name string) *Test {
 	return root
 }
 
-func (t *Test) note(verb string, rest []string) {
+func (t *Test) note(verb, framing string) {
 	switch verb {
 	case "RUN":
 		t.HasBegun = true
@@ -98,8 +98,10 @@ func (t *Test) note(verb string, rest []string) {
 	case "CONT":
 		t.IsPaused = false
 	case "ATTR":
-		if len(rest) > 0 {
-			t.Acts = append(t.Acts, Act{Key: rest[0], Value: strings.Join(rest[1:], " ")})
+		// One space follows the name and one the key. All others belong to the value.
+		_, rest, _ := strings.Cut(framing, verb)
+		if parts := strings.SplitN(strings.TrimLeft(rest, " "), " ", 3); len(parts) > 1 {
+			t.Acts = append(t.Acts, Act{Key: parts[1], Value: strings.Join(parts[2:], "")})
 		}
 	case "PASS:", "FAIL:", "SKIP:":
 		t.Verdict = Verdict(strings.TrimSuffix(verb, ":"))

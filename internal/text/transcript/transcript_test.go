@@ -58,3 +58,11 @@ func TestParseJSON(t *testing.T) {
 		t.Errorf("got %+v", p)
 	}
 }
+
+func TestAttrKeepsItsSpaces(t *testing.T) {
+	for _, want := range []string{"", "v", " a  b\tc "} {
+		if got := parse("^=== RUN   TestX\n^=== ATTR  TestX T " + want + "\n").Attr("T"); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
