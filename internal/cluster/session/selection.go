@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/testflag"
@@ -64,7 +65,7 @@ func topLevel(pattern string, whole bool) *regexp.Regexp {
 		if whole && len(levels) > 1 {
 			continue
 		}
-		alternatives = append(alternatives, "(?:"+levels[0]+")")
+		alternatives = append(alternatives, "(?:"+underscored(levels[0])+")")
 	}
 	if len(alternatives) == 0 {
 		return nil
@@ -84,12 +85,22 @@ func Narrow(pattern, top string) string {
 	var alternatives []string
 	for _, alt := range splitOutside(pattern, '|') {
 		levels := splitOutside(alt, '/')
-		if matches, _ := regexp.MatchString(levels[0], top); matches {
+		if matches, _ := regexp.MatchString(underscored(levels[0]), top); matches {
 			levels[0] = rerun.Pattern(top)
 			alternatives = append(alternatives, strings.Join(levels, "/"))
 		}
 	}
 	return strings.Join(alternatives, "|")
+}
+
+// underscored replaces each space in an expression with an underscore, as package testing does before it matches a name.
+func underscored(expression string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsSpace(r) {
+			return '_'
+		}
+		return r
+	}, expression)
 }
 
 // splitOutside splits at a separator that stands outside brackets and

@@ -20,6 +20,7 @@ func TestTopLevel(t *testing.T) {
 		{"TestA/x|TestB/y", false, "TestA TestB", "TestC"},
 		{"Test(A|B)/x", false, "TestA TestB", "TestC"},
 		{"Test[A|/]x", false, "TestAx Test/x", "TestBx"},
+		{"TestA B", false, "TestA_B", "TestA"},
 		{"TestA", true, "TestA", "TestB"},
 		{"TestA/sub", true, "", "TestA"}, // -skip of a subtest leaves the test
 		{"TestA/sub|TestB", true, "TestB", "TestA"},
@@ -35,6 +36,12 @@ func TestTopLevel(t *testing.T) {
 				t.Errorf("topLevel(%q, %v) matches %s", test.pattern, test.whole, name)
 			}
 		}
+	}
+}
+
+func TestNarrowReadsSpacesAsUnderscores(t *testing.T) {
+	if got, want := Narrow("TestA B/c", "TestA_B"), "^TestA_B$/c"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
