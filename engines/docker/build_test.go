@@ -27,7 +27,7 @@ func TestReferences(t *testing.T) {
 		{"FROM\n", nil, false},
 		{"", nil, false},
 	} {
-		if got, downloads := references([]byte(test.recipe), map[string]string{"BASE": "debian"}); !slices.Equal(got, test.want) || downloads != test.downloads {
+		if got, downloads := references([]byte(test.recipe), map[string]string{"BASE": "debian"}, nil); !slices.Equal(got, test.want) || downloads != test.downloads {
 			t.Errorf("%q refers to %q, and downloads: %t; want %q, %t", test.recipe, got, downloads, test.want, test.downloads)
 		}
 	}

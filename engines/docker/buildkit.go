@@ -54,6 +54,9 @@ func (r *run) buildWithBuildKit(ctx context.Context, src source, args map[string
 	for name, value := range args {
 		request.FrontendAttrs["build-arg:"+name] = *value
 	}
+	if r.platform != nil {
+		request.FrontendAttrs["platform"] = formatPlatform(r.platform)
+	}
 	followed := make(chan struct{})
 	go func() {
 		defer close(followed)

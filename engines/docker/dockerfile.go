@@ -16,6 +16,7 @@ import (
 	"github.com/moby/buildkit/frontend/dockerfile/shell"
 	"github.com/moby/patternmatcher"
 	"github.com/moby/patternmatcher/ignorefile"
+	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
 // A source is a Dockerfile with its build context.
@@ -104,9 +105,9 @@ type stage struct {
 }
 
 // references returns the images that the last stage of a Dockerfile depends on, and whether the build also downloads something.
-// It leaves reporting errors to the build.
-func references(recipe []byte, args map[string]string) (images []string, downloads bool) {
-	stages := parseStages(recipe, args)
+// It leaves reporting errors to the build. target is nil for the platform of this machine.
+func references(recipe []byte, args map[string]string, target *ocispec.Platform) (images []string, downloads bool) {
+	stages := parseStages(recipe, args, target)
 	needed := map[string]bool{strconv.Itoa(len(stages) - 1): true}
 	for i, s := range slices.Backward(stages) {
 		if !needed[strconv.Itoa(i)] {
@@ -125,7 +126,7 @@ func references(recipe []byte, args map[string]string) (images []string, downloa
 	return slices.Compact(slices.Sorted(slices.Values(images))), downloads
 }
 
-func parseStages(recipe []byte, args map[string]string) (stages []stage) {
+func parseStages(recipe []byte, args map[string]string, target *ocispec.Platform) (stages []stage) {
 	parsed, err := parser.Parse(bytes.NewReader(recipe))
 	if err != nil {
 		return nil
@@ -133,6 +134,9 @@ func parseStages(recipe []byte, args map[string]string) (stages []stage) {
 	var globals []string // NAME=VALUE, of which the last counts
 	for _, prefix := range []string{"BUILD", "TARGET"} {
 		globals = append(globals, prefix+"OS=linux", prefix+"ARCH="+runtime.GOARCH, prefix+"PLATFORM=linux/"+runtime.GOARCH)
+	}
+	if target != nil {
+		globals = append(globals, "TARGETARCH="+target.Architecture, "TARGETVARIANT="+target.Variant, "TARGETPLATFORM="+formatPlatform(target))
 	}
 	expand := func(word string) string {
 		word, _, _ = shell.NewLex(parsed.EscapeToken).ProcessWord(word, shell.EnvsFromSlice(globals))
