@@ -77,7 +77,7 @@ func flagsOf(settings []debug.BuildSetting, coverMode string) Flags {
 func (b *Builder) ResolveFlags(ctx context.Context) (err error) {
 	variable := value(append(b.Options.Environ(), b.Options.Flags.Env...), "GOFLAGS")
 	if variable == "" { // go env -w may have set it
-		cmd := b.Command(ctx, "env", "GOFLAGS")
+		cmd := b.Command(ctx, "env", "-json=false", "GOFLAGS") // a -json among the flags would apply to go env too
 		cmd.Env = append(cmd.Env, "GOTOOLCHAIN=local")
 		out, err := cmd.Output()
 		if err != nil {

@@ -164,3 +164,15 @@ func TestHasTakesLastFlag(t *testing.T) {
 		t.Errorf("%v: -race is %v, and -cover %v", f.Args, f.Has("-race"), f.Has("-cover"))
 	}
 }
+
+func TestJSONInTheSettingsOfGo(t *testing.T) {
+	root := buildtest.Module(t, map[string]string{"go.mod": goMod, "go.env": "GOFLAGS=-json -tags=a\n"})
+	env := append(os.Environ(), "GOFLAGS=", "GOENV="+filepath.Join(root, "go.env"))
+	b := &Builder{Go: "go", Program: &config.Program{Name: "kv", Package: "."}, Options: &Options{Dir: root, Env: env}}
+	if err := b.ResolveFlags(t.Context()); err != nil {
+		t.Fatal(buildtest.Explain(err))
+	}
+	if got := b.Options.Flags.Args; !slices.Equal(got, []string{"-tags=a"}) {
+		t.Errorf("got the flags %q", got)
+	}
+}

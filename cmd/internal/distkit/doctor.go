@@ -184,7 +184,7 @@ func checkGo(ctx context.Context, c *check) (*check, string) {
 	path, err := exec.LookPath("go")
 	if err == nil {
 		var out []byte
-		if out, err = exec.CommandContext(ctx, path, "env", "GOVERSION").Output(); err == nil {
+		if out, err = exec.CommandContext(ctx, path, "env", "-json=false", "GOVERSION").Output(); err == nil { // GOFLAGS may have -json
 			version := strings.TrimSpace(string(out))
 			return c.ok("%s, %s", version, path), version
 		}

@@ -37,7 +37,7 @@ func (r *run) buildReal(ctx context.Context, p *Package) (*realBinary, error) {
 	if _, err := r.goOutput(ctx, "", slices.Concat([]string{"test", "-c", "-vet=off", "-o", b.path}, r.BuildFlags, []string{p.Path})...); err != nil {
 		return nil, err
 	}
-	root, err := r.goOutput(ctx, "", "env", "GOROOT")
+	root, err := r.goOutput(ctx, "", "env", "-json=false", "GOROOT") // GOFLAGS may have -json
 	b.goRoot = strings.TrimSpace(root)
 	return b, err
 }
