@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/cluster/session"
 	"github.com/distkit/dist/internal/generator"
 )
 
@@ -93,7 +94,7 @@ func selector(line *testLine, flag string) (func(name string) bool, error) {
 	if strings.Contains(p, "/") {
 		return nil, fmt.Errorf("-only with -%s=%s: a pattern for subtests already says which tests to run: leave out -only", flag, p)
 	}
-	re, err := regexp.Compile(p)
+	re, err := regexp.Compile(session.Underscored(p))
 	if err != nil {
 		return nil, fmt.Errorf("-%s: %w", flag, err)
 	}

@@ -73,3 +73,11 @@ func TestOnlyDistributed(t *testing.T) {
 		}
 	}
 }
+
+func TestSelectorReadsSpacesAsUnderscores(t *testing.T) {
+	var line testLine
+	line.set("run", "TestA B")
+	if selects, err := selector(&line, "run"); err != nil || !selects("TestA_B") {
+		t.Errorf("TestA_B is not selected: %v", err)
+	}
+}

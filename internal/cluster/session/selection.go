@@ -65,7 +65,7 @@ func topLevel(pattern string, whole bool) *regexp.Regexp {
 		if whole && len(levels) > 1 {
 			continue
 		}
-		alternatives = append(alternatives, "(?:"+underscored(levels[0])+")")
+		alternatives = append(alternatives, "(?:"+Underscored(levels[0])+")")
 	}
 	if len(alternatives) == 0 {
 		return nil
@@ -85,7 +85,7 @@ func Narrow(pattern, top string) string {
 	var alternatives []string
 	for _, alt := range splitOutside(pattern, '|') {
 		levels := splitOutside(alt, '/')
-		if matches, _ := regexp.MatchString(underscored(levels[0]), top); matches {
+		if matches, _ := regexp.MatchString(Underscored(levels[0]), top); matches {
 			levels[0] = rerun.Pattern(top)
 			alternatives = append(alternatives, strings.Join(levels, "/"))
 		}
@@ -93,8 +93,8 @@ func Narrow(pattern, top string) string {
 	return strings.Join(alternatives, "|")
 }
 
-// underscored replaces each space in an expression with an underscore, as package testing does before it matches a name.
-func underscored(expression string) string {
+// Underscored replaces each space in an expression with an underscore, as package testing does before it matches a name.
+func Underscored(expression string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) {
 			return '_'
