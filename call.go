@@ -26,10 +26,10 @@ func RegisterFunc(fn func(context.Context) error) { functions.RegisterPlain(fn) 
 // RegisterFuncArg is [Register] for a function of [Serve] or [Do].
 func RegisterFuncArg[In any](fn func(context.Context, In) error) { functions.RegisterArg(fn) }
 
-// RegisterErrors makes errors.Is find errs in the errors of Call, CallAll and
-// CallNodes, if the function has returned one of errs, or has wrapped one. Of
-// an error that is not registered, the test gets only the text. [Call] lists the
-// errors of the standard library that need no registration.
+// RegisterErrors makes the errors of Call, CallAll and Do wrap those of errs
+// that errors.Is finds in the function's error on the node. Most errors need no
+// registration: see [Call]. Register an error if errors.As has to find it, if it
+// matches only through an Is method, or if another has the same type and text.
 //
 // Call RegisterErrors in an init, unconditionally, in the package that declares
 // the errors or in the tests:
@@ -47,8 +47,8 @@ func RegisterErrors(errs ...error) { wire.Carry(errs...) }
 // These are the outcomes of a Call besides a result. errors.As finds them in the
 // error of the call.
 type (
-	// A RemoteError is an error returned by the function on the node. errors.Is matches the errors
-	// that [Call] lists. Its field is:
+	// A RemoteError is an error returned by the function on the node. [Call] says how errors.Is
+	// matches it. Its field is:
 	//
 	//	Text string // the original error's text
 	RemoteError = wire.RemoteError
@@ -121,16 +121,23 @@ type (
 // that of ctx. If fn answers within 300 ms after a deadline, the error also
 // contains that answer, for example who was missing at a barrier.
 //
-// The type of an error that fn returns does not cross, so errors.As does not
-// find it. errors.Is finds these errors if fn has returned or wrapped them:
+// errors.Is finds an error that fn has returned, wrapped or joined, such as a
+// package's ErrNotFound. It compares types, texts and values. Two pointers with
+// the same type and text are told apart if the compiler has allocated one of
+// them, as it usually does for a package's errors.New, and the node is not
+// instrumented.
+//
+// The error's type and methods do not cross. So errors.As does not find it, and
+// its Is method counts only for these targets:
 //
 //   - context.Canceled, context.DeadlineExceeded
 //   - io.EOF, io.ErrUnexpectedEOF
 //   - os.ErrNotExist, os.ErrExist, os.ErrPermission, os.ErrClosed,
 //     os.ErrInvalid, os.ErrDeadlineExceeded
 //   - net.ErrClosed, errors.ErrUnsupported
-//   - a syscall.Errno, such as syscall.ECONNREFUSED
 //   - errors that were given to [RegisterErrors]
+//
+// errors.As does find a syscall.Errno, and a registered error.
 //
 // # State
 //

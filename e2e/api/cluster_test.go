@@ -350,8 +350,11 @@ func TestOutcomes(t *testing.T) {
 	if err := call("registered"); !errors.Is(err, errNotLeader) || errors.Is(err, errUnregistered) || !errors.As(err, &remote) || remote.Text != "ask node-2: not the leader" {
 		t.Errorf("registered error: %v", err)
 	}
-	if err := call("unregistered"); err == nil || errors.Is(err, errNotLeader) || errors.Is(err, errUnregistered) {
+	if err := call("unregistered"); errors.Is(err, errNotLeader) || !errors.Is(err, errUnregistered) {
 		t.Errorf("error that is not registered: %v", err)
+	}
+	if _, err := dist.CallAll(t.Context(), c, fail, "unregistered"); errors.Is(err, errNotLeader) || !errors.Is(err, errUnregistered) {
+		t.Errorf("error of all nodes that is not registered: %v", err)
 	}
 	list := []*dist.Node{c.Node(1), c.Node(0)}
 	if got, err := dist.CallNodes(t.Context(), list, nameOf, struct{}{}); err != nil || strings.Join(got, " ") != "node-2 node-1" {

@@ -479,7 +479,7 @@ func TestErrorsCross(t *testing.T) {
 			t.Errorf("%v arrives as %v", err, got)
 		}
 		for _, target := range all {
-			if want := errors.Is(err, target) && target.Error() != "of nobody"; errors.Is(got, target) != want {
+			if want := errors.Is(err, target); errors.Is(got, target) != want {
 				t.Errorf("%#v arrives: errors.Is of %v is not %t", err, target, want)
 			}
 		}

@@ -28,14 +28,23 @@ import (
 //     which are those of package os;
 //   - a syscall.Errno, such as syscall.ECONNREFUSED;
 //   - what has been given to Carry.
+//
+// Any other error in its chain is found by [RemoteError.Is].
 type RemoteError struct {
-	Text string
-	is   []error
+	Text  string
+	is    []error
+	chain []identity
 }
 
 func (e *RemoteError) Error() string { return e.Text }
 
 func (e *RemoteError) Unwrap() []error { return e.is }
+
+// Is reports whether the handler's error was target, or wrapped it.
+func (e *RemoteError) Is(target error) bool {
+	id, ok := identityOf(target)
+	return ok && slices.ContainsFunc(e.chain, id.matches)
+}
 
 // A PanicError is a panic of the far side's handler.
 type PanicError = catch.PanicError
@@ -84,6 +93,7 @@ type failure struct {
 	Errnos  []uint64   `cbor:"5,keyasint,omitempty"`
 	Carried []string   `cbor:"6,keyasint,omitempty"` // names
 	Cause   errkey.Key `cbor:"7,keyasint,omitempty"`
+	Chain   []identity `cbor:"8,keyasint,omitempty"`
 }
 
 func encodeFailure(err error) []byte {
@@ -104,6 +114,7 @@ func encodeFailure(err error) []byte {
 // identify notes what err is. Its methods are not ours, and may panic.
 func (f *failure) identify(err error) {
 	defer func() { recover() }()
+	defer func() { f.Chain = appendIdentities(nil, err) }() // even if an Is method panics, and without the lock
 	for i, target := range portable {
 		if errors.Is(err, target) {
 			f.Is |= 1 << i
@@ -148,7 +159,7 @@ func decodeFailure(b []byte) error {
 	if f.Panic {
 		return &PanicError{Value: f.Text, Stack: f.Stack}
 	}
-	e := &RemoteError{Text: f.Text}
+	e := &RemoteError{Text: f.Text, chain: f.Chain}
 	for i, target := range portable {
 		if f.Is&(1<<i) != 0 {
 			e.is = append(e.is, target)
