@@ -6,6 +6,7 @@ import (
 	"go/build"
 	"go/parser"
 	"go/token"
+	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -132,7 +133,7 @@ func (g *generation) assemble(u *unit, results map[*packages.Package]*vet.Result
 			config = g.configOf(p)
 		}
 		config.check(p.Fset, r.Tests, &g.errors)
-		plan := g.bootstrapPlan(p, r)
+		plan := g.bootstrapPlan(u.dir.path, p, r)
 		plan.plan.Config = config.planPath(u.dir.path)
 		plans = append(plans, plan)
 		planned = append(planned, plan.tests...)
@@ -152,6 +153,9 @@ func (g *generation) assemble(u *unit, results map[*packages.Package]*vet.Result
 	for i, p := range plans {
 		p.plan.OwnMain = ownMain
 		p.testMain = !ownMain && i == 0
+		if p.testMain && p.notMain.IsValid() {
+			g.errors.add(p.notMain, "TestMain is taken here, but distgen needs that name for the func TestMain(m *testing.M) that it adds to the tests: rename it")
+		}
 		rendered, err := p.render()
 		if err != nil {
 			g.errors.add(token.Position{Filename: u.dir.path}, err.Error())
@@ -177,8 +181,8 @@ func (g *generation) assemble(u *unit, results map[*packages.Package]*vet.Result
 }
 
 // bootstrapPlan collects what the bootstraps of one package say.
-func (g *generation) bootstrapPlan(p *packages.Package, r *vet.Result) *bootstrapPlan {
-	names, otherMain := declared(p)
+func (g *generation) bootstrapPlan(dir string, p *packages.Package, r *vet.Result) *bootstrapPlan {
+	names, otherMain, notMain := declared(dir, p)
 	b := &bootstrapPlan{
 		plan:     r.Plan,
 		external: p.PkgPath != p.ForTest,
@@ -187,6 +191,7 @@ func (g *generation) bootstrapPlan(p *packages.Package, r *vet.Result) *bootstra
 		importer: p.ForTest,
 		declared: names,
 		elseMain: otherMain,
+		notMain:  notMain,
 		imports:  make(map[string]string),
 	}
 	if b.plan.Package == "" {
@@ -299,13 +304,14 @@ func namedEverywhere(p *packages.Package, pos token.Pos) bool {
 
 // declared returns the package-level identifiers of p in any build: what files
 // outside this one declare must not be hidden either. It also returns where such
-// a file declares TestMain.
-func declared(p *packages.Package) (names map[string]bool, otherMain token.Position) {
+// a file declares TestMain, and where any other declaration has that name.
+func declared(dir string, p *packages.Package) (names map[string]bool, otherMain, notMain token.Position) {
 	names = make(map[string]bool)
 	for _, n := range p.Types.Scope().Names() {
 		names[n] = true
 	}
-	for _, path := range p.IgnoredFiles {
+	notMain = declarationOf(p, "TestMain")
+	for _, path := range ignoredFiles(dir, p) {
 		if isBootstrapName(filepath.Base(path)) || !strings.HasSuffix(path, ".go") {
 			continue
 		}
@@ -314,30 +320,72 @@ func declared(p *packages.Package) (names map[string]bool, otherMain token.Posit
 		if err != nil || f.Name.Name != p.Name {
 			continue // not of this build, so not ours to complain about
 		}
+		declare := func(name *ast.Ident) {
+			names[name.Name] = true
+			if name.Name == "TestMain" && !notMain.IsValid() {
+				notMain = fset.Position(name.Pos())
+			}
+		}
 		for _, d := range f.Decls {
 			switch d := d.(type) {
 			case *ast.FuncDecl:
 				if d.Recv == nil {
-					names[d.Name.Name] = true
 					if d.Name.Name == "TestMain" && strings.HasSuffix(path, "_test.go") {
 						otherMain = fset.Position(d.Name.Pos())
+					} else {
+						declare(d.Name)
 					}
 				}
 			case *ast.GenDecl:
 				for _, s := range d.Specs {
 					switch s := s.(type) {
 					case *ast.TypeSpec:
-						names[s.Name.Name] = true
+						declare(s.Name)
 					case *ast.ValueSpec:
 						for _, n := range s.Names {
-							names[n.Name] = true
+							declare(n)
 						}
 					}
 				}
 			}
 		}
 	}
-	return names, otherMain
+	return names, otherMain, notMain
+}
+
+// declarationOf returns where the files of this build declare a name. Imports count, because
+// a file cannot import a name that its package declares.
+func declarationOf(p *packages.Package, name string) token.Position {
+	if obj := p.Types.Scope().Lookup(name); obj != nil {
+		return p.Fset.Position(obj.Pos())
+	}
+	for _, f := range p.Syntax {
+		for _, spec := range f.Imports {
+			imported := p.TypesInfo.PkgNameOf(spec)
+			if imported != nil && (imported.Name() == name || imported.Name() == "." && imported.Imported().Scope().Lookup(name) != nil) {
+				return p.Fset.Position(spec.Pos())
+			}
+		}
+	}
+	return token.Position{}
+}
+
+// ignoredFiles returns the files in dir that may be part of p in other builds. The go command
+// lists none for an external test package.
+func ignoredFiles(dir string, p *packages.Package) []string {
+	if p.PkgPath == p.ForTest {
+		return p.IgnoredFiles
+	}
+	var paths []string
+	entries, _ := os.ReadDir(dir) // the scan has reported a directory that cannot be read
+	for _, e := range entries {
+		name := e.Name()
+		isLoaded := slices.ContainsFunc(p.GoFiles, func(path string) bool { return filepath.Base(path) == name })
+		if strings.HasSuffix(name, "_test.go") && name[0] != '_' && name[0] != '.' && !isLoaded {
+			paths = append(paths, filepath.Join(dir, name))
+		}
+	}
+	return paths
 }
 
 // dropRepeated removes from the external package's functions those that the

@@ -41,6 +41,7 @@ type bootstrapPlan struct {
 	path      string            // import path, with _test for p_test
 	importer  string            // the path of p, by which internal packages decide who may import them
 	elseMain  token.Position    // of a TestMain in files of other builds
+	notMain   token.Position    // of a declaration of the name TestMain, which a generated one would collide with
 	declared  map[string]bool   // package-level identifiers, which an import must not hide
 	imports   map[string]string // names of the packages that functions come from, by path
 }
