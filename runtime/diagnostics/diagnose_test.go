@@ -231,6 +231,7 @@ func TestDiagnose(t *testing.T) {
 		{UseValue, Failure{Code: UseValue, Name: "p.Config", Err: errors.New("field Done is a channel")}, "field Done is a channel"},
 		{LeftGoroutine, Failure{Code: LeftGoroutine, Phase: PhaseStop, Name: "TestX", Details: []string{"p.loop at p.go:7"}}, "were still running when it ended: p.loop at p.go:7"},
 		{LeftListener, Failure{Code: LeftListener, Phase: PhaseStop, Details: []string{"127.0.0.1:8080"}}, "still open: 127.0.0.1:8080"},
+		{LeftConnection, Failure{Code: LeftConnection, Phase: PhaseStop, Details: []string{"127.0.0.1:8080"}}, "accepted or dialed is still open: 127.0.0.1:8080"},
 		{LeftChild, Failure{Code: LeftChild, Phase: PhaseStop, Details: []string{"pid 7 (sleep 60)"}}, "pid 7 (sleep 60)"},
 		{Unknown, Failure{Phase: PhaseExec, Err: errors.New("something odd")}, "something odd"},
 	}

@@ -46,7 +46,7 @@ func (r *row) entry(escape func(string) string) string {
 // response is what fits the row, in words.
 func (r *row) response() string {
 	switch r.code {
-	case ProgramStop, LeftGoroutine, LeftListener, LeftChild:
+	case ProgramStop, LeftGoroutine, LeftListener, LeftConnection, LeftChild:
 		return "reports it in the test's log (shown with `-v`, or if the test fails) and continues"
 	}
 	if r.skip {

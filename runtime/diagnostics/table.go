@@ -123,9 +123,10 @@ const (
 	UseUnregistered Code = "DIST-USE-UNREGISTERED"
 	UseValue        Code = "DIST-USE-VALUE"
 
-	LeftGoroutine Code = "DIST-LEFT-GOROUTINE"
-	LeftListener  Code = "DIST-LEFT-LISTENER"
-	LeftChild     Code = "DIST-LEFT-CHILD"
+	LeftGoroutine  Code = "DIST-LEFT-GOROUTINE"
+	LeftListener   Code = "DIST-LEFT-LISTENER"
+	LeftConnection Code = "DIST-LEFT-CONNECTION"
+	LeftChild      Code = "DIST-LEFT-CHILD"
 
 	FaultIneffective Code = "DIST-FAULT-INEFFECTIVE"
 
@@ -1337,6 +1338,14 @@ var table = sync.OnceValue(func() []*row {
 			explain:  "A node can be reused only if it is not listening anywhere. Otherwise the next test could not bind the address, or would talk to the previous test's server.",
 			evidence: "the address of the listener that the test left open",
 			remedies: always("close the listener when the test ends: Local.Cleanup(func() { l.Close() }), or use Local.Listen, which does so itself", "if the test does not need to reuse nodes, remove reuse from its directive: its nodes then exit with the test"),
+		}, {
+			code:     LeftConnection,
+			title:    "a connection leaked on a node",
+			problem:  "{name} left a connection on {node}",
+			causes:   []string{"a connection that it accepted or dialed is still open: {leak}", "a connection that it accepted or dialed is still open"},
+			explain:  "A node can be reused only if the test has left no connection open on it, not even an idle one. Closing a listener does not close the connections that it has accepted.",
+			evidence: "the addresses of the connection",
+			remedies: always("close it in Local.Cleanup: http.Server.Close closes a server's connections, and http.Client.CloseIdleConnections a client's", "if the test does not need to reuse nodes, remove reuse from its directive: its nodes then exit with the test"),
 		}, {
 			code:     LeftChild,
 			title:    "a child process leaked on a node",

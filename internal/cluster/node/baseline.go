@@ -87,8 +87,14 @@ func (b *baseline) Compare(ctx context.Context, r *nodeproto.EndReport) {
 	}
 	// Only what is new is worth describing: the kernel's list of sockets takes
 	// milliseconds to read.
-	for i, inode := range r.Listeners {
-		r.Listeners[i] = describeSocket(inode)
+	inodes := r.Listeners
+	r.Listeners = nil
+	for _, inode := range inodes {
+		if text, listens := describeSocket(inode); listens {
+			r.Listeners = append(r.Listeners, text)
+		} else {
+			r.Connections = append(r.Connections, text)
+		}
 	}
 	for i, pid := range r.Children {
 		r.Children[i] = describeChild(pid)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -19,21 +20,40 @@ func sockets() []string {
 	return texts(inodes)
 }
 
-// describeSocket finds a socket's local address and state.
-func describeSocket(inode string) string {
+// describeSocket finds a socket's addresses, and whether it listens. A UDP socket without a peer does.
+func describeSocket(inode string) (text string, listens bool) {
 	for _, kind := range []string{"tcp", "tcp6", "udp", "udp6"} {
 		for s, err := range host.Sockets(os.Getpid(), kind) {
 			if err != nil || strconv.FormatUint(s.Inode, 10) != inode {
 				continue
 			}
-			state := ""
-			if s.State == "LISTEN" {
-				state = ", listening"
+			text = "socket " + kind + " " + s.Local.String()
+			if s.Remote.Port() == 0 {
+				return text + ", listening", true
 			}
-			return "socket " + kind + " " + s.Local.String() + state
+			return text + ", connected to " + s.Remote.String(), false
 		}
 	}
-	return "socket " + inode
+	return describeUnixSocket(inode)
+}
+
+// describeUnixSocket is describeSocket for a socket that is not in the tables of TCP and UDP. A connection that
+// was reset is in no table at all.
+func describeUnixSocket(inode string) (text string, listens bool) {
+	const accepts, unconnected, datagrams = "00010000", "01", "0002"
+	table, _ := os.ReadFile("/proc/self/net/unix")
+	for line := range strings.Lines(string(table)) {
+		f := strings.Fields(line) // Num RefCount Protocol Flags Type St Inode Path
+		if len(f) < 7 || f[6] != inode {
+			continue
+		}
+		text = strings.Join(append([]string{"socket unix"}, f[7:]...), " ")
+		if f[3] == accepts || f[4] == datagrams && f[5] == unconnected {
+			return text + ", listening", true
+		}
+		return text, false
+	}
+	return "socket " + inode, false
 }
 
 // forked grows when a child of this process has ended, and been waited for: it may

@@ -333,6 +333,7 @@ func (r *Binary) reset(ctx context.Context, p *supervisor.Process) bool {
 	}
 	leaked(diagnostics.LeftGoroutine, end.Goroutines)
 	leaked(diagnostics.LeftListener, end.Listeners)
+	leaked(diagnostics.LeftConnection, end.Connections)
 	leaked(diagnostics.LeftChild, end.Children)
 	// After a race it would exit with the detector's status, and blame a later test.
 	return end.Clean() && !r.process().Assertions.Broken() && !(r.node.Request.Flags.Has("-race") && engine.RaceReport(p.Node.LogFile(), 0) != nil)

@@ -136,16 +136,17 @@ type ProfileRequest struct {
 
 // An EndReport lists what a node has leaked during a lease, and what failed when the lease ended.
 type EndReport struct {
-	Errors     []string // cleanups that panicked
-	Goroutines []string // each with the place that created it
-	Listeners  []string
-	Children   []string
-	Calls      int // that have not returned
+	Errors      []string // cleanups that panicked
+	Goroutines  []string // each with the place that created it
+	Listeners   []string
+	Connections []string // all other sockets
+	Children    []string
+	Calls       int // that have not returned
 }
 
 // Clean reports whether the node is as it was before the lease.
 func (r *EndReport) Clean() bool {
-	return len(r.Errors)+len(r.Goroutines)+len(r.Listeners)+len(r.Children)+r.Calls == 0
+	return len(r.Errors)+len(r.Goroutines)+len(r.Listeners)+len(r.Connections)+len(r.Children)+r.Calls == 0
 }
 
 // AskForPort is what to do about a port of the test binary's nodes.
