@@ -71,7 +71,7 @@ func Build(ctx context.Context, p *config.Program, o Options) (*Executable, erro
 	if p.Package == "" {
 		return find(p, &o)
 	}
-	b := &Builder{Program: p, Options: &o}
+	b := &Builder{Program: p, Options: &o, shared: true}
 	return b.OrPrebuilt(ctx, b.FromSource)
 }
 
@@ -192,6 +192,8 @@ type Builder struct {
 	// Toolchain stands for all that decides the archives of a carried module, apart from the flags. With "", only the go command can
 	// tell that they are up to date.
 	Toolchain string
+
+	shared bool // programs that differ only in their names use one build
 }
 
 // A Variant changes a build just before the go command runs. The result is cached like any other.

@@ -679,3 +679,26 @@ func BenchmarkBuild(b *testing.B) {
 		mustBuild(b, p, o)
 	}
 }
+
+// A program that is like another has the same package, and only another name.
+func TestProgramsShareABuild(t *testing.T) {
+	testenv.NeedExtended(t)
+	buildtest.OwnCache(t)
+	dir := buildtest.Module(t, files())
+	old(t, dir)
+	var built []os.FileInfo
+	for _, name := range []string{"primary", "replica"} {
+		x := mustBuild(t, &config.Program{Name: name, Package: "./cmd/kv"}, Options{Dir: dir})
+		info, err := os.Stat(x.Path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.HasPrefix(info.Name(), name) || says(t, x) != "hello store" {
+			t.Errorf("%s runs %s, which says %q", name, x.Path, says(t, x))
+		}
+		built = append(built, info)
+	}
+	if !os.SameFile(built[0], built[1]) {
+		t.Error("each program has a file of its own")
+	}
+}

@@ -45,7 +45,12 @@ func (b *Builder) dir() (string, error) {
 	) {
 		fmt.Fprintf(h, "%q\n", part)
 	}
-	name := fmt.Sprintf("%s-%s", b.Program.Name, hex.EncodeToString(h.Sum(nil)[:10]))
+	label := b.Program.Name
+	if b.shared && !b.IsTestBinary() {
+		pkg, _ := b.Program.Source()
+		label = filepath.Base(filepath.Join(b.Options.Dir, pkg))
+	}
+	name := fmt.Sprintf("%s-%s", label, hex.EncodeToString(h.Sum(nil)[:10]))
 	cache, err := os.UserCacheDir()
 	if err == nil {
 		dir := filepath.Join(cache, "dist", "build", name)
@@ -119,12 +124,30 @@ func (b *Builder) Kept(dir string) (path, key string, ok bool) {
 	}
 	key, ok = strings.CutPrefix(string(text), outputStamp(info)+" ")
 	path = b.copyOf(dir, key)
+	if ok && b.shared {
+		linkToSibling(path)
+	}
 	if copied, err := os.Stat(path); !ok || err != nil || copied.Size() != info.Size() {
 		return "", "", false
 	}
 	pin(path)
 	MarkUsed(path)
 	return path, key, true
+}
+
+// linkToSibling creates a copy that is missing as a hard link to that of another program. Each program
+// needs a file with its own name, since its processes are known by it.
+func linkToSibling(path string) {
+	if _, err := os.Stat(path); err == nil {
+		return
+	}
+	dir := filepath.Dir(path)
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.Name() != pinFile && os.Link(filepath.Join(dir, e.Name()), path) == nil {
+			return
+		}
+	}
 }
 
 func outputStamp(info fs.FileInfo) string {

@@ -211,7 +211,7 @@ func TestVersionTogether(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &Builder{Program: p, Options: new(o), Go: gob}
+	b := &Builder{Program: p, Options: new(o), Go: gob, shared: true}
 	if err := b.ResolveFlags(t.Context()); err != nil {
 		t.Fatal(err)
 	}
