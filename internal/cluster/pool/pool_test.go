@@ -186,6 +186,19 @@ func TestPoolWithoutReuse(t *testing.T) {
 	}
 }
 
+// A cluster asks for capacity when its programs are built, and neither counts as part of its start.
+func TestStartedAfterBuildAndCapacity(t *testing.T) {
+	p, _ := newPool(t)
+	var granted time.Time
+	p.Quota = func(context.Context, *lease.Request) (*quota.Grant, error) {
+		granted = time.Now()
+		return nil, nil
+	}
+	if started := acquire(t, p, request(t, 1)).Info.Started; granted.IsZero() || started.Before(granted) {
+		t.Errorf("started at %v, but had capacity only at %v", started, granted)
+	}
+}
+
 func TestEviction(t *testing.T) {
 	dir := t.TempDir()
 	p := pooled(t, dir, 3)

@@ -80,6 +80,7 @@ func (p *preparation) start(ctx context.Context) error {
 		return err
 	}
 	defer done()
+	pool.table.markStart(s)
 	s.recorder.SetTest(p.claim.Test)
 	c, err := lifecycle.New(ctx, lifecycle.Spec{
 		ID: s.id, Dir: s.dir, Request: &s.request, Built: built, Recorder: s.recorder, Retired: s.retired,

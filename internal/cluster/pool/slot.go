@@ -18,7 +18,7 @@ type slot struct {
 	dir      string        // kept short, because it contains Unix sockets
 	request  lease.Request // the request that the slot was created for
 	recorder *lease.Recorder
-	created  time.Time
+	created  time.Time       // when its cluster began to start, or else when it was asked for; guarded by table.mu
 	retired  context.Context // done when the slot takes no more requests
 	retire   context.CancelFunc
 	grant    atomic.Pointer[quota.Grant]

@@ -270,6 +270,13 @@ func (t *table) ahead(c *claim) string {
 	return "cluster " + c.slot.id + " is leased: " + c.slot.queue.ahead(c.ticket)
 }
 
+// markStart notes that the cluster of a slot begins to start now, after its build and its wait for capacity.
+func (t *table) markStart(s *slot) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s.created = time.Now()
+}
+
 // describe adds what the table knows of a slot to the description of its cluster.
 func (t *table) describe(s *slot, info *lease.Info) {
 	t.mu.Lock()

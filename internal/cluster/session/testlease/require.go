@@ -144,7 +144,7 @@ func (h *Held) logLease(advice string) {
 	if isQuiet(t) {
 		return
 	}
-	text := fmt.Sprintf("dist: cluster %s: %s in %v (%s)", l.ID, describeNodes(l), l.Wait.Round(10*time.Microsecond), l.Decision.Reason)
+	text := fmt.Sprintf("dist: cluster %s: %s in %v (%s)", l.ID, describeNodes(l), l.Startup.Round(10*time.Microsecond), l.Decision.Reason)
 	t.Log(text)
 	h.recording().Print(l.Test(), text)
 	if advice != "" {
