@@ -72,7 +72,7 @@ func (n *Node) checkEmbedded(method string) error {
 	if n.node.IsEmbedded() {
 		return nil
 	}
-	err := call.Mistake(fmt.Errorf("Node.%s: %s is a process of its own, and cannot run a closure: add the word embedded to the test's directive, and run go generate", method, n.Name()))
+	err := call.Mistake(fmt.Errorf("call Node.%s: %s is a process of its own, and cannot run a closure: add the word embedded to the test's directive, and run go generate", method, n.Name()))
 	n.held.Fail(finding.Refusal(err).Text(err.Error()))
 	n.tester.stop()
 	return err

@@ -88,6 +88,8 @@ func (r *tester) injected(err error) error {
 		if me := current(); me != nil && me.t.Context().Err() == nil {
 			me.t.Helper()
 			me.t.Skip("dist: " + err.Error())
+		} else if r != nil {
+			r.held.Logf("dist: %v; the test goes on without it: call dist.Require in each subtest that injects a fault, so that it is skipped", err)
 		}
 		return err
 	}

@@ -13,11 +13,12 @@ import (
 // is one exception: a size that the test computes may be smaller than the size in
 // the directive.
 type Option struct {
-	set func(*requirement.Requirement)
-	err error
+	set    func(*requirement.Requirement)
+	err    error
+	noWait bool // it is for a start only
 }
 
-func option(err error, set func(*requirement.Requirement)) Option { return Option{set, err} }
+func option(err error, set func(*requirement.Requirement)) Option { return Option{set: set, err: err} }
 
 // Nodes asks for n nodes, 1 to 4096: nodes=N in a directive. The test gets
 // exactly n, unless it has a [Min]. Without Nodes the size is default_nodes of
@@ -50,8 +51,7 @@ func Ports(names ...string) Option {
 }
 
 // Late keeps the nodes of a [Group] from starting with the others: late in a directive. The nodes have
-// names and addresses, which the others know, and start when the test calls [Node.Restart] or
-// [Restart].
+// names and addresses, which the others know, and start when the test calls [Node.Start].
 func Late() Option { return option(nil, func(r *requirement.Requirement) { r.Late = true }) }
 
 // Embedded makes the nodes objects in the test's process, which [Node.Embed] starts: embedded in a directive. The test is then simulated.
@@ -59,7 +59,8 @@ func Embedded() Option { return option(nil, func(r *requirement.Requirement) { r
 
 // Args adds arguments to those of the nodes' [program.NAME], for this test. They are templates as the
 // args in distributed.toml. The test gets a cluster that was started with the same ones. Where the test
-// has groups, all programs get them, or those of one [Group] alone.
+// has groups, all programs get them, or those of one [Group] alone. Flags go before the program's operands, as
+// in "server [flags] DIR". [Node.Start] takes Args too.
 func Args(args ...string) Option {
 	return option(nil, func(r *requirement.Requirement) { r.Args = append(r.Args, args...) })
 }
@@ -99,9 +100,9 @@ func Group(name string, opts ...Option) Option {
 // directive. Package variables are as the earlier test has left them.
 func Reuse() Option { return option(nil, func(r *requirement.Requirement) { r.Reuse = true }) }
 
-// Shared lets other tests use a program's cluster at the same time: shared in a
-// directive. The test finds the data that other tests have left in the cluster.
-// It cannot make faults.
+// Shared lets other tests use the cluster: shared in a directive. The test finds the data that other tests have left, and cannot
+// inject faults. A program's cluster serves several tests at once. Nodes of the test binary serve the tests of a package in turn: the
+// first [Cluster.Serve] of a function starts it, and later ones find it running.
 func Shared() Option { return option(nil, func(r *requirement.Requirement) { r.Shared = true }) }
 
 // Optional skips the test, instead of failing it, if the test cannot have a
@@ -119,6 +120,9 @@ func Timeout(d time.Duration) Option {
 func required(opts []Option) (requirement.Requirement, error) {
 	var r requirement.Requirement
 	for _, o := range opts {
+		if o.noWait {
+			return r, fmt.Errorf("dist.NoWait is an option of Node.Start: use late=N for nodes that must not start with the others")
+		}
 		if o.set == nil {
 			return r, fmt.Errorf("an empty dist.Option: use the functions Nodes, Min, Ports, …")
 		}

@@ -160,7 +160,7 @@ func TestFindings(t *testing.T) {
 		}
 	}
 	note(runWithFixes(t, "directives", "places", "defaults", "agreement", "misuse", "nodecalls", "crossing", "outside", "nodeside", "handmade", "groups", "certain", "certaindefault", "badignore", "trials", "simulate", "awaits", "crashes",
-		"quiet", "served", "specs", "mains/none", "mains/fix", "mains/late", "mains/first", "mains/indirect", "mains/foreign", "mains/testutil", "mains/foreignlate", "mains/unused", "mains/setup", "mains/deferred", "mains/byhand"))
+		"quiet", "served", "starts", "specs", "mains/none", "mains/fix", "mains/late", "mains/first", "mains/indirect", "mains/foreign", "mains/testutil", "mains/foreignlate", "mains/unused", "mains/setup", "mains/deferred", "mains/byhand"))
 	Analyzer.Flags.Set("bootstrap", "true")
 	note(analysistest.Run(t, testdata, withFacts, "bootstrap/missing", "bootstrap/stale", "bootstrap/nodigest", "bootstrap/unneeded", "bootstrap/othertag", "bootstrap/fresh"))
 

@@ -113,6 +113,12 @@ func (p *planPass) readIdent(f *file, fn *function, id *ast.Ident, call *ast.Cal
 	if fn != nil && isNetworkFault(obj) {
 		fn.network = true
 	}
+	switch name := heldMethod(obj); {
+	case fn != nil && (name == "Node.Embed" || name == "Node.Run"):
+		fn.embeds = true
+	case call != nil && (name == "Node.Start" || name == "Cluster.Start"):
+		p.checkStart(call)
+	}
 	if fn != nil && isDiskFault(obj) {
 		fn.disk = true
 	}

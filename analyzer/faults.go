@@ -57,11 +57,19 @@ func needsOf(fn *types.Func) fault.Need {
 	if exploreName(fn) == "Faults" { // a search or a saved plan may use any kind of fault
 		return fault.NeedNetwork | fault.NeedDisk
 	}
-	if recv == nil || !isDistPath(fn.Pkg().Path()) || !isHeld(recv.Type()) {
-		return 0
+	if name := heldMethod(fn); name != "" {
+		return fault.NeedsOf(name)
 	}
-	receiver := types.TypeString(recv.Type(), types.RelativeTo(fn.Pkg()))
-	return fault.NeedsOf(strings.TrimPrefix(receiver, "*") + "." + fn.Name())
+	return 0
+}
+
+// heldMethod returns a name such as "Node.Kill" for a method of a cluster or a node, and otherwise "". fn may be nil.
+func heldMethod(fn *types.Func) string {
+	if fn == nil || fn.Signature().Recv() == nil || !isHeld(fn.Signature().Recv().Type()) {
+		return ""
+	}
+	receiver := types.TypeString(fn.Signature().Recv().Type(), types.RelativeTo(fn.Pkg()))
+	return strings.TrimPrefix(receiver, "*") + "." + fn.Name()
 }
 
 // isCrashes reports whether fn is explore.Crashes or explore.DiskErrors, which record a node's disk.

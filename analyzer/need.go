@@ -151,6 +151,8 @@ func (p *planPass) readOption(fn *function, arg ast.Expr) option {
 	case "Group":
 		return p.readGroup(fn, call)
 	case "Args", "Env": // of a program, which no plan has
+	case "NoWait":
+		p.reportOnce(vet.BadOption, arg, "dist.NoWait is an option of Start: use late=N for nodes that must not start with the others")
 	case "Late":
 		o.Late = true
 	case "Embedded":

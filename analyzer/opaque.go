@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/types"
 	"slices"
+	"sync"
 
 	"golang.org/x/tools/go/types/typeutil"
 )
@@ -13,10 +14,12 @@ import (
 // method, keeps it in a variable or a struct, gives it, as testing suites want,
 // to a foreign function together with something of this package, or has t.Run
 // call a function that comes from elsewhere.
-func (s *source) opaque(fn *function) bool { return s.opaqueBeyond(fn, s.follows) }
+func (s *source) opaque(fn *function) bool {
+	return s.opaqueBeyond(fn, func(fn *function) bool { return s.handlingOf(fn).losesTB })
+}
 
-// opaqueBeyond is like opaque, but follows decides which calls have a known effect on a testing.TB.
-func (s *source) opaqueBeyond(fn *function, follows func(*ast.CallExpr) bool) bool {
+// opaqueBeyond is like opaque, but losesTB decides which functions do something unknown with a testing.TB.
+func (s *source) opaqueBeyond(fn *function, losesTB func(*function) bool) bool {
 	seen := make(map[*function]bool)
 	values, elsewhere := false, false
 	var visit func(fn *function) bool
@@ -26,12 +29,12 @@ func (s *source) opaqueBeyond(fn *function, follows func(*ast.CallExpr) bool) bo
 		}
 		seen[fn] = true
 		if fn.decl.Body != nil {
-			runs := s.runs(fn.decl.Body)
-			if runs == runsMethod || s.losesTB(fn.decl.Body, follows) {
+			h := s.handlingOf(fn)
+			if h.runs == runsMethod || losesTB(fn) {
 				return true
 			}
-			values = values || runs == runsValue
-			elsewhere = elsewhere || s.takesTests(fn.decl.Body)
+			values = values || h.runs == runsValue
+			elsewhere = elsewhere || h.takesTests
 		}
 		for _, e := range fn.edges {
 			if next := s.byObj[e.callee]; next != nil && visit(next) {
@@ -42,6 +45,21 @@ func (s *source) opaqueBeyond(fn *function, follows func(*ast.CallExpr) bool) bo
 	}
 	// What a table in a function of those says is in their edges.
 	return visit(fn) || values && elsewhere
+}
+
+// A handling is what the body of a function does with tests. Its fields are the results of the methods of the same names.
+type handling struct {
+	once       sync.Once
+	runs       int
+	takesTests bool
+	losesTB    bool
+}
+
+// handlingOf reads the body of a function only once, because each of a thousand tests may reach most of its package.
+func (s *source) handlingOf(fn *function) *handling {
+	h, body := &fn.handling, fn.decl.Body
+	h.once.Do(func() { h.runs, h.takesTests, h.losesTB = s.runs(body), s.takesTests(body), s.losesTB(body, s.follows) })
+	return h
 }
 
 // What t.Run is given in a function besides function literals and functions'

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/tools/go/analysis"
 
@@ -40,6 +41,9 @@ type planPass struct {
 	assignedVars map[*types.Var]bool // see assigned
 	parting      map[*function]bool  // see parts
 	spoiling     map[*function]bool  // see spoils
+
+	// These return the functions that lead to a search, to a sweep, and to Embed or Run.
+	searching, sweeping, embedding func() map[*function]bool
 }
 
 func runPlan(pass *analysis.Pass) (any, error) {
@@ -53,6 +57,9 @@ func runPlan(pass *analysis.Pass) (any, error) {
 		},
 		result: new(vet.Result),
 	}
+	p.searching = sync.OnceValue(func() map[*function]bool { return p.callersOf(isSearch) })
+	p.sweeping = sync.OnceValue(func() map[*function]bool { return p.callersOf(isSweep) })
+	p.embedding = sync.OnceValue(func() map[*function]bool { return p.leadingTo(func(fn *function) bool { return fn.embeds }) })
 	if len(pass.Files) == 0 || pass.Pkg.Name() == "main" && strings.HasSuffix(pass.Pkg.Path(), ".test") {
 		return p, nil // loaded without source, or the main package that the go command writes
 	}
@@ -158,6 +165,9 @@ func (p *planPass) planTest(fn *function, calls []*reached) vet.Test {
 	}
 	p.planSimulation(fn, stated, &t.Test)
 	p.checkEmbedding(fn, t.Requirement, calls)
+	if t.Requirement.Shared && !p.maySearch(fn) { // a search ignores that word
+		p.checkSharedFaults(fn)
+	}
 	if fn.stated != nil {
 		t.Pos, t.Why = fn.stated.at().pos, needs.Comments(stated)
 	} else {

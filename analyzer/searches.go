@@ -34,7 +34,8 @@ func (s *source) maySearch(test *function) bool {
 			return e.callee != nil && !known(e.callee) && holdsTests(e.callee.Type(), s.pass.Pkg)
 		})
 	})
-	return searching[test] || s.opaqueBeyond(test, func(call *ast.CallExpr) bool {
+	follows := func(call *ast.CallExpr) bool {
 		return known(typeutil.StaticCallee(s.pass.TypesInfo, call))
-	})
+	}
+	return searching[test] || s.opaqueBeyond(test, func(fn *function) bool { return s.losesTB(fn.decl.Body, follows) })
 }

@@ -32,7 +32,7 @@ func (p *planPass) planSimulation(fn *function, stated requirement.Requirement, 
 		r.Simulate = p.maySearch(fn)
 		return
 	}
-	if p.reaches(fn, isSearch) {
+	if p.reaches(fn, p.searching()) {
 		return
 	}
 	t.Simulated = fn.kind == 'T'
@@ -51,7 +51,7 @@ func (p *planPass) planWithoutCluster(fn *function) (_ vet.Test, ok bool) {
 	if p.def == nil || !p.def.SimulateOnly {
 		return vet.Test{}, false
 	}
-	if p.reaches(fn, isSearch) || p.obstacleToSimulation(fn, requirement.Requirement{}) != "" {
+	if p.reaches(fn, p.searching()) || p.obstacleToSimulation(fn, requirement.Requirement{}) != "" {
 		return vet.Test{}, false
 	}
 	p.defIsUsed = true
@@ -68,7 +68,7 @@ func onlyAsksForSimulation(r requirement.Requirement) bool {
 // obstacleToSimulation says why an ordinary test cannot be simulated, with a remedy; "" if nothing is in the way.
 func (p *planPass) obstacleToSimulation(fn *function, r requirement.Requirement) string {
 	switch {
-	case p.reaches(fn, isSweep):
+	case p.reaches(fn, p.sweeping()):
 		return "a sweep needs real processes: give the sweep a test of its own"
 	case fn.kind == 'B':
 		return "a benchmark measures real time: make it a test"
@@ -83,16 +83,10 @@ func (p *planPass) obstacleToSimulation(fn *function, r requirement.Requirement)
 // checkEmbedding reports a test that passes a closure to a node which is a process.
 func (p *planPass) checkEmbedding(fn *function, r requirement.Requirement, calls []*reached) {
 	mayEmbed := needs.Embeds(r) || len(calls) == 0 || slices.ContainsFunc(calls, func(c *reached) bool { return c.Open || needs.Embeds(c.Requirement) })
-	if !mayEmbed && p.reaches(fn, takesClosure) {
+	if !mayEmbed && p.embedding()[fn] {
 		p.report(vet.BadRequirement, fn.decl.Name, nil, "%s calls Node.Embed or Node.Run, but its nodes are processes: add the word %s to its directive",
 			fn.decl.Name.Name, needs.WordEmbedded)
 	}
-}
-
-// takesClosure reports whether fn is Node.Embed or Node.Run.
-func takesClosure(fn *types.Func) bool {
-	recv := fn.Signature().Recv()
-	return recv != nil && (fn.Name() == "Embed" || fn.Name() == "Run") && fn.Pkg() != nil && isDistPath(fn.Pkg().Path()) && isHeld(recv.Type())
 }
 
 func isSearch(fn *types.Func) bool { return exploreName(fn) == "Run" }
@@ -107,11 +101,15 @@ func isServiceSweep(fn *types.Func) bool {
 	return (name == "Exchanges" || name == "Interleavings") && fn.Signature().Recv() == nil
 }
 
-// reaches reports whether a test leads to a function that satisfies is, within this package. It may do so through the methods of a suite.
-func (s *source) reaches(test *function, is func(callee *types.Func) bool) bool {
-	leading := s.leadingTo(func(fn *function) bool {
+// callersOf returns the functions that lead to a callee that satisfies is, within this package.
+func (s *source) callersOf(is func(callee *types.Func) bool) map[*function]bool {
+	return s.leadingTo(func(fn *function) bool {
 		return slices.ContainsFunc(fn.edges, func(e edge) bool { return e.callee != nil && is(e.callee) })
 	})
+}
+
+// reaches reports whether a test is among the leading functions. It may be so through the methods of a suite.
+func (s *source) reaches(test *function, leading map[*function]bool) bool {
 	return leading[test] || slices.ContainsFunc(s.suiteMethods(test), func(method *function) bool { return leading[method] })
 }
 

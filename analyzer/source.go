@@ -50,9 +50,12 @@ type function struct {
 	edges  []edge
 
 	network bool            // names a method that injects network faults
+	embeds  bool            // names Node.Embed or Node.Run
 	disk    bool            // names a method that takes a node's power, or has its disk fail
 	groups  []*ast.CallExpr // that get a group by its name
 	reached []*reached      // see planPass.findReached
+
+	handling handling // see source.handlingOf
 }
 
 // readFiles sorts out the package's files and functions.

@@ -6,6 +6,7 @@ import (
 	"go/token"
 	"go/types"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -23,13 +24,14 @@ import (
 // followed.
 type trace struct {
 	*callsPass
-	test    *function
-	plan    requirement.Requirement
-	sends   map[*ast.CallExpr][]ast.Expr // the node functions that a call of dist runs
-	skips   map[*function]bool           // the functions that may skip the test
-	adapts  bool                         // the test's branches may depend on the size of its cluster
-	entered map[string]bool              // the functions already visited, with their arguments
-	found   []mistake
+	test     *function
+	plan     requirement.Requirement
+	sends    map[*ast.CallExpr][]ast.Expr // the node functions that a call of dist runs
+	skips    map[*function]bool           // the functions that may skip the test
+	usesDist map[*function]bool           // the functions that may lead to a mistake; a server that a test embeds has thousands of others
+	adapts   bool                         // the test's branches may depend on the size of its cluster
+	entered  map[string]bool              // the functions already visited, with their arguments
+	found    []mistake
 }
 
 // A frame is the state of a trace at one point in the code.
@@ -58,12 +60,13 @@ func (c *callsPass) traceTests(planned []vet.Test) {
 		}
 	}
 	skips := c.leadingTo(func(fn *function) bool { return mentions(fn.decl, isSkip) })
+	usesDist := c.leadingTo(c.namesDist)
 	var found []mistake
 	for _, fn := range c.funcs {
-		if fn.kind == 0 || fn.decl.Body == nil {
+		if fn.kind == 0 || fn.decl.Body == nil || !usesDist[fn] {
 			continue
 		}
-		t := &trace{callsPass: c, test: fn, sends: sends, skips: skips, entered: make(map[string]bool)}
+		t := &trace{callsPass: c, test: fn, sends: sends, skips: skips, usesDist: usesDist, entered: make(map[string]bool)}
 		if i := slices.IndexFunc(planned, func(t vet.Test) bool { return t.Name == fn.decl.Name.Name }); i >= 0 {
 			t.plan = planned[i].Requirement
 		}
@@ -72,6 +75,22 @@ func (c *callsPass) traceTests(planned []vet.Test) {
 		found = append(found, t.found...)
 	}
 	c.reportMistakes(found, planned)
+}
+
+// namesDist reports whether fn refers to anything that a package of dist declares.
+func (c *callsPass) namesDist(fn *function) bool {
+	for n := range ast.Preorder(fn.decl) {
+		id, _ := n.(*ast.Ident)
+		if obj := c.pass.TypesInfo.Uses[id]; obj != nil && obj.Pkg() != nil && isOfDist(obj.Pkg().Path()) {
+			return true
+		}
+	}
+	return false
+}
+
+// isOfDist reports whether an import path is that of package dist, or of a package directly below it.
+func isOfDist(importPath string) bool {
+	return isDistPath(importPath) || isDistPath(path.Dir(importPath))
 }
 
 func isSkip(name string) bool { return strings.HasPrefix(name, "Skip") }
@@ -355,6 +374,9 @@ func (f frame) resolve(x ast.Expr) (_ *types.Signature, body *ast.BlockStmt, lit
 func (f frame) enter(x ast.Expr, args []certainty) {
 	sig, body, literal := f.resolve(x)
 	if body == nil {
+		return
+	}
+	if obj, ok := f.pass.TypesInfo.Uses[calledIdent(x)].(*types.Func); ok && !f.usesDist[f.byObj[obj.Origin()]] {
 		return
 	}
 	outer := f.args

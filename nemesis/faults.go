@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/role"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
@@ -66,10 +67,10 @@ func All(s *Scene) ([]*dist.Node, error) { return s.some(len(s.Free())) }
 
 // Who chooses the node that f returns, such as the leader, or no node if another fault in the round
 // already targets it. When a schedule is repeated, f is called in the same rounds, but may return a
-// different node.
+// different node. If f is [dist.Role.Find], Who waits up to 30 seconds for an election.
 func Who(f func(ctx context.Context) (*dist.Node, error)) Victims {
 	return func(s *Scene) ([]*dist.Node, error) {
-		n, err := f(s.Context)
+		n, err := role.Patiently(s.Context, f)
 		if err != nil {
 			return nil, err
 		}

@@ -12,7 +12,7 @@ type Requirement struct {
 	Late     bool          // of a group: its nodes do not start with the others
 	Embedded bool          // the nodes are objects in the test's process; that implies Simulate
 	Reuse    bool          // used nodes will do, if provably clean
-	Shared   bool          // a program's cluster may be leased by others at the same time
+	Shared   bool          // other tests may use the cluster, with its data
 	Optional bool          // the test may be skipped if no cluster can be had
 	Timeout  time.Duration // how long to wait for the cluster; 0: as configured
 	Simulate bool          // the test, or the trials of its explore.Run, are simulated
@@ -24,8 +24,10 @@ type Requirement struct {
 	Args []string
 	Env  []string // "NAME=value"
 
+	LateNodes int // how many of the last nodes do not start with the others
+
 	// Groups are the kinds of node, where the test names any. What is said above about
-	// nodes, which is Nodes, Min, Program, Ports, Late, Embedded, Args and Env, is then said by group.
+	// nodes, which is Nodes, Min, Program, Ports, Late, LateNodes, Embedded, Args and Env, is then said by group.
 	Groups []Group
 }
 
@@ -42,7 +44,8 @@ type Group struct {
 	Args    []string
 	Env     []string
 
-	Embedded bool // its nodes are objects in the test's process
+	LateNodes int  // how many of its last nodes do not start with the others
+	Embedded  bool // its nodes are objects in the test's process
 }
 
 // A Test is one test function that needs a cluster, and what it needs.

@@ -90,18 +90,18 @@ func TestReadme(t *testing.T) {
 		t.Fatal(err)
 	}
 	blocks := blocksOf(string(page))
-	if len(blocks) < 4 || blocks[0].language != "sh" || blocks[1].language != "text" || blocks[2].language != "go" {
-		t.Fatal("the README does not begin with commands, their output and a test")
+	if len(blocks) < 4 || blocks[0].language != "go" || blocks[1].language != "sh" || blocks[2].language != "text" {
+		t.Fatal("the README does not begin with a test, commands and their output")
 	}
 	s := &session{t: t, dir: root, env: append(os.Environ(), "GOWORK="), replace: strings.NewReplacer("/path/to/dist", root, "go mod tidy", script.Tidy(t, root))}
-	demo, suite, _ := strings.Cut(blocks[0].text, "\n")
+	demo, suite, _ := strings.Cut(blocks[1].text, "\n")
 	if !strings.HasPrefix(suite, "go test ./... ") { // which is running now
 		t.Errorf("the second command is %q", suite)
 	}
-	s.console(block{text: "$ " + demo + "\n" + blocks[1].text, line: blocks[1].line})
+	s.console(block{text: "$ " + demo + "\n" + blocks[2].text, line: blocks[2].line})
 
 	s.dir = t.TempDir()
-	s.write("quorum/quorum_test.go", blocks[2].text)
+	s.write("quorum/quorum_test.go", blocks[0].text)
 	commands := "go mod init example.com/try\n"
 	for _, b := range blocks[3:] {
 		if b.language == "sh" {

@@ -29,7 +29,7 @@ func TestLengthOfTheManual(t *testing.T) {
 		pages []string
 		limit int
 	}{
-		"the README": {[]string{"README.md"}, 1300},
+		"the README": {[]string{"README.md"}, 1250},
 		"the manual": {manualFiles(t), 40_000},
 	} {
 		words := 0

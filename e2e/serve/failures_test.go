@@ -139,6 +139,14 @@ func TestSubject(t *testing.T) {
 	case "twice":
 		dist.Serve(ctx, n, misbehaves, how)
 		dist.Serve(ctx, n.Try(), misbehaves, "another")
+	case "role":
+		n.Kill()
+		ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		defer cancel()
+		c.Role("leader", func(context.Context, *dist.Node) (bool, error) { return true, errors.New("no quorum") }).Wait(ctx)
+	case "Start":
+		unseen := dist.Nodes(2) // by distvet
+		n.Try().Start(ctx, unseen)
 	case "error":
 		c.Serve(ctx, fails)
 	case "literal":
@@ -185,6 +193,8 @@ func TestFailures(t *testing.T) {
 		"error: ":                      `failures_test.go:\d+: dist: cannot run serve.fails on node-\d.*DIST-NODE-SERVE.*cause: +serve.fails: open the log of node-\d: permission denied`,
 		"twice: is deaf":               `already serves it with another argument[^\n]*\nFAIL`,
 		"Serve: binds any port":        `DIST-NODE-NOT-LISTENING.*the node listens on 127.0.0.1:`,
+		"role: ":                       `for the leader: no single node holds the role:\s+node-1: it is down\s+node-2: no quorum`,
+		"Start: ":                      `Start: nodes=2 describes a cluster`,
 		"literal: ":                    `DIST-USE-CLOSURE`,
 		"Serve: panics":                `assignment to entry in nil map.*serve.misbehaves.*failures_test.go:\d+`,
 		"Serve: asserts":               `node-\d: failures_test.go:\d+: no leader`,
@@ -217,6 +227,9 @@ func TestFailures(t *testing.T) {
 				// These cases wait for the whole start timeout. It also limits the handshake, which is slow on a busy machine.
 				testenv.NeedExtended(t)
 				cmd.Env = append(cmd.Env, "DIST_CLUSTER_START_TIMEOUT=10s", "DIST_CI_TIMEOUT_FACTOR=1")
+			}
+			if what == "role: " { // an overloaded machine would turn its timeout into a skip
+				cmd.Env = append(cmd.Env, "DIST_STRICT=all")
 			}
 			out, err := cmd.CombinedOutput()
 			if err == nil || !regexp.MustCompile("(?s)"+want).Match(out) || strings.Contains(string(out), "dist/internal/") {

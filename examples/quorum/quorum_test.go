@@ -11,6 +11,20 @@ import (
 
 //go:generate go tool distgen
 
+//dist:nodes=3 ports=http
+func TestQuorum(t *testing.T) {
+	c, ctx := dist.Require(t), t.Context()
+	c.Serve(ctx, serve)
+	c.Isolate(c.Node(0))
+	c.Node(1).Do(ctx, quorum) // an error fails the test
+
+	brief, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
+	if c.Node(0).Try().Do(brief, quorum) == nil {
+		t.Error("an isolated node has a quorum")
+	}
+}
+
 // serve runs on each node, like the main function of a server.
 func serve(ctx context.Context) error {
 	ln, err := dist.Self(ctx).Listen("http")
@@ -38,18 +52,4 @@ func quorum(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-//dist:nodes=3 ports=http
-func TestQuorum(t *testing.T) {
-	c, ctx := dist.Require(t), t.Context()
-	c.Serve(ctx, serve)
-	c.Isolate(c.Node(0))
-	c.Node(1).Do(ctx, quorum) // an error fails the test
-
-	brief, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
-	defer cancel()
-	if c.Node(0).Try().Do(brief, quorum) == nil {
-		t.Error("an isolated node has a quorum")
-	}
 }

@@ -22,7 +22,7 @@ type Config struct {
 	Dir       string        // for all that must survive it
 	Listen    string        // host:port to bind
 	Advertise string        // host:port under which the others reach it
-	Peers     []raft.Server // all servers, this one included
+	Peers     []raft.Server // all servers, this one included; nil if a leader is going to admit it
 	Heartbeat time.Duration // how long to go without a leader before an election
 	Log       io.Writer
 
@@ -86,7 +86,9 @@ func Open(c Config) (_ *Store, err error) {
 	rc.Logger = log
 	// Every server is given the same first configuration; one that has been
 	// here before knows better.
-	err = raft.BootstrapCluster(rc, db, db, snapshots, transport, raft.Configuration{Servers: c.Peers})
+	if c.Peers != nil {
+		err = raft.BootstrapCluster(rc, db, db, snapshots, transport, raft.Configuration{Servers: c.Peers})
+	}
 	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 		return nil, fmt.Errorf("bootstrap: %w", err)
 	}
@@ -133,6 +135,19 @@ func (s *Store) Get(key string) (string, error) {
 		return "", fmt.Errorf("get %q: %w", key, err)
 	}
 	return s.fsm.value(key), nil
+}
+
+// Admit makes a server a member, or changes the address of a member. Only the leader can do that.
+func (s *Store) Admit(id, addr string) error {
+	return s.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(addr), 0, 0).Error()
+}
+
+// Leader returns the ID of the server that this one takes for the leader.
+func (s *Store) Leader() (string, error) {
+	if _, id := s.raft.LeaderWithID(); id != "" {
+		return string(id), nil
+	}
+	return "", errors.New("there is no leader")
 }
 
 // Values returns a copy of what this server itself has applied.

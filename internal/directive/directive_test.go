@@ -158,7 +158,7 @@ func TestParse(t *testing.T) {
 func TestMessages(t *testing.T) {
 	for text, want := range map[string]string{
 		"//dist:node=3":         `"node=3" is not a word of a dist directive; did you mean nodes=3?`,
-		"//dist:size=3":         `"size=3" is not a word of a dist directive; the words are nodes=N, min=N, program=NAME, ports=NAME,NAME, late, group=NAME, reuse, shared, optional, timeout=DURATION, simulate, simulate=only`,
+		"//dist:size=3":         `"size=3" is not a word of a dist directive; the words are nodes=N, min=N, program=NAME, ports=NAME,NAME, late, late=N, embedded, group=NAME, reuse, shared, optional, timeout=DURATION, simulate, simulate=only`,
 		"//dist:nodes=100000":   `nodes=100000: a cluster has at most 4096 nodes`,
 		"//dist:nodes=0":        `nodes=0: a cluster has at least 1 node`,
 		"//dist:nodes=+3":       `nodes=+3: a size has no sign; did you mean nodes=3?`,

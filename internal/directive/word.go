@@ -120,7 +120,9 @@ func repairWord(s string) (string, bool) {
 func nearest(name string) (needs.Word, bool) {
 	var names []string
 	for _, w := range needs.Words {
-		names = append(names, w.Name)
+		if w.Name != needs.WordLateNodes { // a guess is about the part before the =
+			names = append(names, w.Name)
+		}
 	}
 	return needs.Lookup(Nearest(name, names))
 }

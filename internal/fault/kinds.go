@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -20,6 +21,8 @@ const (
 	Stop      = "stop"
 	Restart   = "restart"
 	RestartAs = "restart-as"
+	Move      = "move"
+	Signal    = "signal"
 	Pause     = "pause"
 	Resume    = "resume"
 	Failpoint = "failpoint"
@@ -69,6 +72,9 @@ type Args struct {
 	Program string `json:"program,omitempty"` // a [program.NAME]
 	Name    string `json:"name,omitempty"`    // of a failpoint
 	Terms   string `json:"terms,omitempty"`   // in gofail's syntax
+
+	Start  *Settings `json:"-"`                // makes a restart the start of a node that is down; variables may be secrets
+	Signal string    `json:"signal,omitempty"` // "SIGHUP"
 
 	Files  string        `json:"files,omitempty"` // a pattern; "": all files
 	Reads  bool          `json:"reads,omitempty"`
@@ -125,11 +131,28 @@ var Kinds = []Kind{
 		ends: all, say: verb("stop", "stopped"),
 	},
 	{
-		Name: Restart, Methods: []string{"Node.Restart"}, Nemesis: []string{"Restart"},
+		Name: Restart, Methods: []string{"Node.Restart", "Node.Start", "Cluster.Start"}, Nemesis: []string{"Restart"},
 		Doc:   "A new process, with the same addresses and directory.",
 		Layer: Process, Places: Anywhere, Hits: "nodes started",
 		Life: Life{Fate: Restarted},
-		ends: all, say: verb("restart", "restarted"),
+		ends: all, say: sayRestart,
+	},
+	{
+		Name: Move, Methods: []string{"Node.Move"},
+		Doc:   "A kill, after which the node has new addresses and its old directory.",
+		Layer: Process, Places: InProcess, Hits: "nodes moved",
+		Drawn: OnRequest, Life: Life{Fate: Down},
+		ends: all, say: verb("move", "moved"),
+	},
+	{
+		Name: Signal, Methods: []string{"Node.Signal"},
+		Doc:   "A signal such as SIGHUP.",
+		Layer: Process, Needs: NeedRunning, Places: Anywhere, Hits: "processes signalled",
+		check: checkSignal,
+		say: func(op Op) words {
+			name := cmp.Or(op.Args.Signal, "a signal")
+			return words{do: "send " + name + " to " + op.Subject(), done: "sent " + name}
+		},
 	},
 	{
 		Name: RestartAs, Methods: []string{"Node.RestartAs"}, Nemesis: []string{"RestartAs"},

@@ -296,11 +296,7 @@ func requirementFields(r *requirement.Requirement) []jen.Code {
 		default:
 			value = jen.Lit(v)
 		}
-		field := ""
-		for part := range strings.SplitSeq(w.Name, "=") {
-			field += strings.ToUpper(part[:1]) + part[1:]
-		}
-		fields = append(fields, jen.Id(field).Op(":").Add(value))
+		fields = append(fields, jen.Id(w.Field()).Op(":").Add(value))
 	}
 	var groups []jen.Code
 	for _, g := range r.Groups {

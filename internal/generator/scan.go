@@ -123,7 +123,7 @@ func fetch(ctx context.Context, dir string, env, dirs []string) ([]string, error
 	if _, err := goCommand(ctx, dir, env, what, append([]string{"list", "-e", "-deps", "-test", "-f={{/**/}}", "-tags=" + generateTag, "--"}, dirs...)...); err != nil {
 		return nil, err
 	}
-	cache, err := goCommand(ctx, dir, env, what, "env", "GOMODCACHE")
+	cache, err := goCommand(ctx, dir, env, what, "env", "-json=false", "GOMODCACHE")
 	if err != nil {
 		return nil, err
 	}

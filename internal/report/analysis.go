@@ -711,7 +711,7 @@ func Describe(e *Event) string {
 		return "anomaly: " + e.What + suffix(firstLine(e.Text))
 	case "exchange":
 		return firstLine(e.Text) + suffix(e.What)
-	case "stuck":
+	case "stuck", "role":
 		return firstLine(e.Text)
 	case "history":
 		return "the " + e.What + " history begins"

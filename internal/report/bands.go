@@ -18,6 +18,9 @@ type band struct {
 	To    time.Duration `json:"to,omitempty"` // 0: until the lease or the recording ends
 }
 
+// roleBand is the style of the time for which a node held a role.
+const roleBand fault.Band = "role"
+
 // A pageFault is what the page shows of a fault besides the fields of its event.
 type pageFault struct {
 	Text   string `json:"text"`
@@ -26,7 +29,7 @@ type pageFault struct {
 	Band   *band  `json:"band,omitempty"`
 }
 
-// faultsOf describes the faults of a run, by the indexes of their events.
+// faultsOf describes the faults and the roles of a run, by the indexes of their events.
 func faultsOf(all []Event, lanes map[Lane]int) map[int]*pageFault {
 	type lasting struct {
 		*pageFault
@@ -34,6 +37,7 @@ func faultsOf(all []Event, lanes map[Lane]int) map[int]*pageFault {
 	}
 	faults := make(map[int]*pageFault)
 	active := make(map[string][]lasting) // by cluster
+	roles := make(map[[2]string]*band)   // of the holders, by cluster and role
 	for i := range all {
 		e := &all[i]
 		end := func(ends func(fault.Op) bool) {
@@ -44,7 +48,18 @@ func faultsOf(all []Event, lanes map[Lane]int) map[int]*pageFault {
 			}
 		}
 		switch e.Kind {
+		case events.Role:
+			if before := roles[[2]string{e.Cluster, e.What}]; before != nil && before.To == 0 {
+				before.To = e.At
+			}
+			held := &band{Kind: roleBand, Lanes: []int{lanes[Lane{e.Cluster, e.Node}]}}
+			faults[i], roles[[2]string{e.Cluster, e.What}] = &pageFault{Text: e.What, Band: held}, held
 		case events.Exit:
+			for _, held := range roles {
+				if held.To == 0 && held.Lanes[0] == lanes[Lane{e.Cluster, e.Node}] {
+					held.To = e.At
+				}
+			}
 			end(func(op fault.Op) bool {
 				return fault.Lookup(op.Kind).Layer == fault.Process && slices.Contains(op.Nodes, e.Node)
 			})

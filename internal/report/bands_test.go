@@ -51,6 +51,17 @@ func TestBands(t *testing.T) {
 `, "disk [3] until disk-fail: file operations failed: 0", "disk [3]", "slow [1 2 3] until delay: hits not counted")
 }
 
+func TestBandsOfRoles(t *testing.T) {
+	wantBands(t, `{"schema":"dist.events/1"}
+{"t":1,"kind":"lease","dur":99,"nodes":["a","b"]}
+{"t":2,"kind":"role","what":"leader","node":"a"}
+{"t":3,"kind":"role","what":"leader","node":"b"}
+{"t":4,"kind":"exit","node":"a"}
+{"t":5,"kind":"exit","node":"b"}
+{"t":6,"kind":"role","what":"leader","node":"a"}
+`, "role [1] until leader", "role [2] until exit", "role [1]")
+}
+
 // A trigger has a band while it is armed, and a mark where it fires.
 func TestBandsOfTriggers(t *testing.T) {
 	const recording = `{"schema":"dist.events/1"}

@@ -2,7 +2,6 @@ package manager
 
 import (
 	"context"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,9 +54,9 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	}
 	groups, sizes := groupsOf(r.Requirement, size)
 	for i, g := range groups {
-		part := lease.Group{Name: g.Name, Nodes: sizes[i], Ports: g.Ports, Late: g.Late, Embedded: g.Embedded, Start: r.startTimeout(g.Program)}
+		part := lease.Group{Name: g.Name, Nodes: sizes[i], Ports: g.Ports, Late: needs.Waiting(g, sizes[i]), Embedded: g.Embedded, Start: r.startTimeout(g.Program)}
 		if p := r.Config.Programs[g.Program]; p != nil {
-			part.Program, part.Ports = adapted(p, g), p.Ports
+			part.Program, part.Ports = p.With(g.Args, g.Env), p.Ports
 			part.Ready, part.Grace = r.Config.ReadyTimeout(p.Ready), r.Config.Grace(p.Stop)
 		}
 		a.Groups = append(a.Groups, part)
@@ -88,30 +87,12 @@ func learnSecrets(r Request) {
 // isAway reports whether nodes are not on this machine.
 func isAway(c *config.Config) bool { return c.Cluster.Engine == "kubernetes" }
 
-// adapted returns a program with the arguments and variables that a test adds for a group.
-func adapted(p *config.Program, g requirement.Group) *config.Program {
-	if len(g.Args)+len(g.Env) == 0 {
-		return p
-	}
-	own := *p
-	own.Args = slices.Concat(p.Args, g.Args)
-	own.Env = maps.Clone(p.Env)
-	if own.Env == nil {
-		own.Env = make(map[string]string)
-	}
-	for _, v := range g.Env {
-		name, value, _ := strings.Cut(v, "=")
-		own.Env[name] = value
-	}
-	return &own
-}
-
-// adapt calls adapted for a program that a node is restarted as.
+// adapt adds the arguments and variables of a node's group to a program that the node is restarted as.
 func (l *Lease) adapt(node int, p *config.Program) *config.Program {
 	groups, _ := groupsOf(l.Request.Requirement, l.Size())
 	for _, g := range groups {
 		if g.Name == l.Nodes[node].Group() {
-			return adapted(p, g)
+			return p.With(g.Args, g.Env)
 		}
 	}
 	return p
@@ -129,8 +110,9 @@ func (r *Request) who() string {
 // fresh clusters, the test has changed the environment of its nodes, or the test may inject network or disk faults, which only an
 // owner can do.
 func (m *Manager) find(ctx context.Context, s Situation, r Request) (finding, error) {
-	late := slices.ContainsFunc(r.Requirement.Groups, func(g requirement.Group) bool { return g.Late }) // a cluster with late groups belongs to one test
-	if simulated.On {                                                                                   // it can reach no other process
+	// A cluster with late nodes belongs to one test.
+	late := r.Requirement.LateNodes > 0 || slices.ContainsFunc(r.Requirement.Groups, func(g requirement.Group) bool { return g.Late || g.LateNodes > 0 })
+	if simulated.On { // it can reach no other process
 		return finding{}, nil
 	}
 	if late || r.Config.Cluster.Reuse == "never" || m.spares.EnvChanged() || r.Faults || r.Disks {

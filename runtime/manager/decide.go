@@ -190,7 +190,7 @@ func unknownPort(r requirement.Group, c *config.Config) (port, known string) {
 // reusable reports whether a test's nodes may be used ones, and may be used
 // again after it.
 func reusable(r requirement.Requirement, c *config.Config) bool {
-	return (c.Cluster.Reuse == "always" || c.Cluster.Reuse == "auto" && r.Reuse) && !needs.Embeds(r)
+	return (c.Cluster.Reuse == "always" || c.Cluster.Reuse == "auto" && r.Reuse) && !needs.Embeds(r) && !r.Shared
 }
 
 // limit is the tighter of what the configuration and the machine allow.

@@ -54,7 +54,10 @@ func (l *Lease) explainExit(ctx context.Context, node int) error {
 }
 
 func (l *Lease) target() inject.Lease {
-	return inject.Lease{Lease: l.held, Config: l.Request.Config, Shared: l.Request.Requirement.Shared, Unprepared: l.Request.unprepared(), Adapt: l.adapt}
+	return inject.Lease{
+		Lease: l.held, Config: l.Request.Config, Shared: l.Request.Requirement.Shared, Unprepared: l.Request.unprepared(), Adapt: l.adapt,
+		Moved: func(node int, now lease.NodeInfo) { l.Nodes[node].moved.Store(&now) },
+	}
 }
 
 // allowFault returns why the test cannot inject any fault now.

@@ -1,12 +1,14 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/dump"
@@ -14,14 +16,18 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// A Node is one node of a lease, as its test sees it. It keeps its name,
-// addresses and directory while processes come and go. It is safe for
+// A Node is one node of a lease, as its test sees it. It keeps its name
+// and directory while processes come and go. It is safe for
 // concurrent use. After the end of its lease its methods fail.
 type Node struct {
 	lease *Lease
 	place int // among all nodes of the lease
 	info  lease.NodeInfo
+	moved atomic.Pointer[lease.NodeInfo] // has its addresses; nil if they are those of info
 }
+
+// placed returns the description that has the current addresses of the node.
+func (n *Node) placed() *lease.NodeInfo { return cmp.Or(n.moved.Load(), &n.info) }
 
 // Name is "node-1", or "worker-1" in a group.
 func (n *Node) Name() string { return n.info.Name }
@@ -40,10 +46,10 @@ func (n *Node) Program() string { return n.info.Program }
 func (n *Node) IsEmbedded() bool { return n.info.Embedded }
 
 // Addr is the address others dial to reach a named port; "" if there is none.
-func (n *Node) Addr(port string) string { return n.info.Addr[port] }
+func (n *Node) Addr(port string) string { return n.placed().Addr[port] }
 
 // URL returns what clients connect to; "" if that is unknown.
-func (n *Node) URL() string { return n.info.URL }
+func (n *Node) URL() string { return n.placed().URL }
 
 // Ports returns the names of the node's ports.
 func (n *Node) Ports() []string { return slices.Sorted(maps.Keys(n.info.Addr)) }
@@ -89,6 +95,9 @@ func (n *Node) look() lease.State {
 // PID is the process id of the node's process, the last one if it has ended;
 // 0 for a node that is no process of dist.
 func (n *Node) PID() int { return n.look().PID }
+
+// State returns what the node is doing.
+func (n *Node) State() lease.State { return n.look() }
 
 // Running reports whether the node's process exists, paused or not.
 func (n *Node) Running() bool { return n.look().Up }

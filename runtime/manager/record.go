@@ -35,6 +35,11 @@ func (r *Request) recordRetry(t Try) {
 	r.sinks.Events.Add(events.Event{Kind: events.Retry, Test: r.Test, At: r.sinks.Events.Now() - t.Pause, Dur: t.Pause, Reason: t.Why, Code: string(t.diagnosis.Code)})
 }
 
+// RecordRole records that a node has been seen to hold a role.
+func (l *Lease) RecordRole(role, node string) {
+	l.record(events.Event{Kind: events.Role, What: role, Node: node, Text: node + " is the " + role})
+}
+
 // RecordPending tells of the calls that have not returned.
 func (l *Lease) RecordPending() { l.held.Calls.RecordPending() }
 

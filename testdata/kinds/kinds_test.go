@@ -48,6 +48,18 @@ var observations = map[string]func(s scene){
 	fault.Kill:    func(s scene) { s.ends(func() { s.a.Kill(); s.a.Restart(s.Context()) }, missing) },
 	fault.Stop:    func(s scene) { s.ends(func() { s.a.Stop(s.Context()); s.a.Kill(); s.a.Restart(s.Context()) }, "ok") },
 	fault.Restart: func(s scene) { s.ends(func() { s.a.Restart(s.Context()) }, "ok") },
+	fault.Signal: func(s scene) {
+		s.ends(func() { s.a.Signal(syscall.SIGTERM); s.a.Wait(s.Context()); s.a.Start(s.Context()) }, "ok")
+	},
+	fault.Move: func(s scene) {
+		old := s.a.Addr("rpc")
+		s.want(s.a, "sync "+s.word, "ok")
+		s.ends(func() { s.a.Move(); s.a.Start(s.Context()) }, missing)
+		s.want(s.a, "read "+s.word, "ok")
+		if s.a.Addr("rpc") == old {
+			s.Error("the address is still", old)
+		}
+	},
 	fault.RestartAs: func(s scene) {
 		s.want(s.a, "version", "1")
 		s.a.RestartAs(s.Context(), "next")
@@ -163,6 +175,9 @@ func TestKinds(t *testing.T) {
 			switch {
 			case !strings.Contains(k.Places.String(), *place):
 				s.refused(k, "is a "+*place)
+				return
+			case k.Name == fault.Move && os.Getenv("DIST_NETWORK_FAULTS") == "namespaces":
+				s.refused(k, "keeps its address")
 				return
 			case k.Needs&fault.NeedShaping != 0 && os.Getenv("DIST_NETWORK_FAULTS") == "namespaces" && namespaces.TryShaping() != nil:
 				s.refused(k, "unsupported")

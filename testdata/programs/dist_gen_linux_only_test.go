@@ -33,6 +33,9 @@ func init() {
 			{Name: "TestDaemon", Requirement: requirement.Requirement{Nodes: 1, Program: "script"}, Faults: true},
 			{Name: "TestDaemonOnDisk", Requirement: requirement.Requirement{Nodes: 1, Program: "script"}, Disks: true},
 			{Name: "TestFailsLater", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestStartSettings", Requirement: requirement.Requirement{Nodes: 1, Program: "settings"}},
+			{Name: "TestMoveRendersFiles", Requirement: requirement.Requirement{Nodes: 1, Program: "settings"}},
+			{Name: "TestStartAlone", Requirement: requirement.Requirement{Nodes: 2, Program: "settings", LateNodes: 2}},
 		},
 	})
 	runtime.Func("github.com/distkit/dist/testdata/programs.commandLine", commandLine) // undefined? run: go generate

@@ -26,7 +26,12 @@ linters:
         - (*github.com/distkit/dist.Node).Pause
         - (*github.com/distkit/dist.Node).PowerOff
         - (*github.com/distkit/dist.Node).Replace
+        - (*github.com/distkit/dist.Node).Embed
+        - (*github.com/distkit/dist.Node).Move
         - (*github.com/distkit/dist.Node).Restart
+        - (*github.com/distkit/dist.Node).Signal
+        - (*github.com/distkit/dist.Node).Start
+        - (*github.com/distkit/dist.Cluster).Start
         - (*github.com/distkit/dist.Node).RestartAs
         - (*github.com/distkit/dist.Node).Resume
         - (*github.com/distkit/dist.Node).Serve

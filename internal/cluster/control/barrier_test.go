@@ -201,7 +201,7 @@ func TestBarrierIgnoresLateNode(t *testing.T) {
 		wantDone(t, c.nodes[0].arrive(t.Context(), "b"))
 		check(t, c.nodes[1].start(t.Context()))
 		wantWaiting(t, c.nodes[0].arrive(t.Context(), "b"))
-	}, groups(lease.Group{Nodes: 2, Late: true}))
+	}, groups(lease.Group{Nodes: 2, Late: 2}))
 }
 
 // Among the calls of one CallAll, a function that has returned can no longer arrive.

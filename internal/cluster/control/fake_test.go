@@ -61,7 +61,7 @@ func simulate(t *testing.T, nodes int, test func(*testing.T, *cluster), options 
 		}
 		for _, g := range config.Groups {
 			for i := range g.Nodes {
-				n := &node{cluster: c, index: len(c.nodes), late: g.Late}
+				n := &node{cluster: c, index: len(c.nodes), late: g.Late > 0}
 				n.Supervisor = supervisor.New(supervisor.Config{Name: nodeproto.NodeName(g.Name, i), Runner: runner{node: n}, Remote: true})
 				c.nodes, config.Nodes = append(c.nodes, n), append(config.Nodes, n.Supervisor)
 			}
@@ -129,7 +129,7 @@ func (n *node) on(method string, h handler) { n.handlers.Store(method, h) }
 func (n *node) process() *process { return n.Current().Node.(*process) }
 
 func (n *node) start(ctx context.Context) error {
-	return n.Do(func(c *supervisor.Control) error { return n.cluster.Start(ctx, n.index, "restart", c) })
+	return n.Do(func(c *supervisor.Control) error { return n.cluster.Start(ctx, n.index, "restart", c, false) })
 }
 
 func (n *node) kill() {

@@ -25,7 +25,7 @@ import (
 	"github.com/distkit/dist/internal/failure/unattended"
 )
 
-// A Config describes a cluster with nodes of the test binary, which has only one lease.
+// A Config describes one lease of a cluster with nodes of the test binary.
 type Config struct {
 	Who      string
 	Groups   []lease.Group

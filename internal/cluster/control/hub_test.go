@@ -51,7 +51,7 @@ func TestCallIsRefused(t *testing.T) {
 		}
 	}, groups(
 		lease.Group{Name: "db", Nodes: 1, Program: &config.Program{Name: "etcd"}},
-		lease.Group{Name: "late", Nodes: 1, Late: true},
+		lease.Group{Name: "late", Nodes: 1, Late: 1},
 		lease.Group{Name: "api", Nodes: 1},
 	))
 }

@@ -49,7 +49,7 @@ func (h *Hub) serve(ctx context.Context, e *endpoint, op string, s *service) err
 		return nil
 	}
 	ran := p.Running()
-	err := h.start(ctx, e, op, s)
+	err := h.start(ctx, e, op, s, false)
 	lost, _ := errors.AsType[*supervisor.LostError](err)
 	if err == nil || ctx.Err() != nil && errors.Is(err, ctx.Err()) || ran && lost != nil && lost.Diagnosis == nil {
 		return err
@@ -62,8 +62,8 @@ func (h *Hub) serve(ctx context.Context, e *endpoint, op string, s *service) err
 
 // Start starts a node and its services, and returns when they listen. Calls wait until then. The error is a
 // *supervisor.LostError if the process exits first. Like a program that does not become ready, the node is
-// down after any error.
-func (h *Hub) Start(ctx context.Context, node int, op string, c *supervisor.Control) error {
+// down after any error. With noWait, Start does not wait until they listen.
+func (h *Hub) Start(ctx context.Context, node int, op string, c *supervisor.Control, noWait bool) error {
 	e := h.endpoints[node]
 	if h.Serves(node) {
 		started := make(chan struct{})
@@ -71,11 +71,11 @@ func (h *Hub) Start(ctx context.Context, node int, op string, c *supervisor.Cont
 		defer close(started)
 		defer e.starting.Store(nil)
 	}
-	if err := c.Start(ctx); err != nil {
+	if err := c.Launch(ctx, noWait); err != nil {
 		return err
 	}
 	for _, s := range e.served() {
-		if err := h.start(ctx, e, op, s); err != nil {
+		if err := h.start(ctx, e, op, s, noWait); err != nil {
 			c.Kill("killed, because it did not listen in time")
 			return err
 		}
@@ -113,8 +113,8 @@ func (h *Hub) Retire(ctx context.Context, node int) bool {
 	return err == nil
 }
 
-// start starts a service, even if ctx has ended, and waits until it listens.
-func (h *Hub) start(ctx context.Context, e *endpoint, op string, s *service) (err error) {
+// start starts a service, even if ctx has ended, and waits until it listens unless noWait is set.
+func (h *Hub) start(ctx context.Context, e *endpoint, op string, s *service, noWait bool) (err error) {
 	p := e.node.Current()
 	done := h.witness.Serving(e.node.Name(), p)
 	defer func() { done(err) }()
@@ -126,7 +126,7 @@ func (h *Hub) start(ctx context.Context, e *endpoint, op string, s *service) (er
 	h.activity.begin(hasDeadline(ctx)) // the start timeout does not count, since no test waits for it on purpose
 	defer h.activity.end(hasDeadline(ctx))
 	_, err = h.call(limited, e, op, nodeproto.MethodServe+s.function, s.argument)
-	if err == nil {
+	if err == nil && !noWait {
 		defer context.AfterFunc(ctx, cancel)()
 		_, err = h.call(limited, e, op, nodeproto.MethodReady, nil)
 	}

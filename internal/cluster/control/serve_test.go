@@ -55,7 +55,7 @@ func TestLateNodeServesFromItsFirstStart(t *testing.T) {
 		clear(argument) // the caller may reuse it
 		check(t, n.start(t.Context()))
 		n.received.want(t, "serve:kv first", ready)
-	}, groups(lease.Group{Nodes: 1, Late: true, Start: startTimeout}))
+	}, groups(lease.Group{Nodes: 1, Late: 1, Start: startTimeout}))
 }
 
 func TestCallsWaitForRestartedServices(t *testing.T) {

@@ -19,6 +19,8 @@ type Lease struct {
 	Unprepared error
 	// Adapt, if not nil, adds to a program the arguments and variables that the test gave a node.
 	Adapt func(node int, p *config.Program) *config.Program
+	// Moved is told the new addresses of a node.
+	Moved func(node int, now lease.NodeInfo)
 }
 
 // Executors returns an executor for each layer.

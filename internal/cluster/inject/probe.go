@@ -25,6 +25,9 @@ func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 	}
 	node, args := e.Targets[0].From, e.Op.Args
 	switch {
+	case e.Op.Kind == fault.Move:
+		_, err := l.Do(ctx, lease.Op{Kind: lease.CheckMove, Node: node})
+		return err
 	case e.Kind.Needs&fault.NeedDisk != 0:
 		_, err := l.onDisk(lease.Op{Kind: lease.CheckDisk, Node: node})
 		return fault.Unavailable(err)

@@ -28,6 +28,9 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 		defer func() { done(err) }()
 	}
 	before, _ := p.Look(node) // if the owner is gone, the op fails too, and says why
+	if before.Up && p.Info.Nodes[node].Embedded && slices.Contains([]string{fault.Kill, fault.Pause, fault.PowerOff}, c.Op.Kind) {
+		simulated.NoteVictim(before.PID, p.Calls.Serves(node))
+	}
 	switch c.Op.Kind {
 	case fault.Kill:
 		r.Hits = p.count(node, before)
@@ -44,7 +47,16 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 		_, err = p.Act(ctx, node, lease.Stop)
 	case fault.Restart:
 		r.Hits = 1
-		_, err = p.Act(ctx, node, lease.Restart)
+		if args.Start != nil {
+			_, err = p.Do(ctx, lease.Op{Kind: lease.Start, Node: node, Settings: *args.Start})
+		} else {
+			_, err = p.Act(ctx, node, lease.Restart)
+		}
+	case fault.Move:
+		r.Hits, err = 1, p.move(ctx, node)
+	case fault.Signal:
+		r.Hits = 1
+		_, err = p.Do(ctx, lease.Op{Kind: lease.Signal, Node: node, Name: args.Signal})
 	case fault.RestartAs:
 		r.Hits, err = 1, p.restartAs(ctx, c)
 	case fault.Failpoint:
@@ -115,6 +127,14 @@ func (p processes) restartAs(ctx context.Context, c fault.Change) error {
 		Program: as, Dir: filepath.Dir(cfg.File), Ready: cfg.ReadyTimeout(as.Ready), Grace: cfg.Grace(as.Stop),
 	}})
 	inputs.Touch(r.Inputs...)
+	return err
+}
+
+func (p processes) move(ctx context.Context, node int) error {
+	r, err := p.Do(ctx, lease.Op{Kind: lease.Move, Node: node})
+	if err == nil {
+		p.Moved(node, r.Node)
+	}
 	return err
 }
 

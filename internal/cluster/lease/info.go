@@ -42,7 +42,7 @@ type NodeInfo struct {
 	In       string            `json:"in,omitempty"`           // "a container of redis:8", "a pod"; "" for a process of this machine
 	Log      string            `json:"log"`                    // the file with its output
 	Used     bool              `json:"-" cbor:"used"`          // it has served an earlier lease
-	Embedded bool              `json:"-" cbor:"-"`             // it runs in the test's process
+	Embedded bool              `json:"-" cbor:"embedded"`      // it runs in the test's process
 	State
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -23,6 +24,9 @@ const (
 	Kill          Kind = "kill"                  // SIGKILL to all of its processes
 	Stop          Kind = "stop"                  // a graceful shutdown; it is killed if the context ends first
 	Restart       Kind = "restart"               // Stop, and a start with the same name, addresses and data
+	Start         Kind = "start"                 // of a node that is down, with Op.Settings
+	Move          Kind = "move"                  // Kill, and new addresses; the cluster is not reused → Node
+	Signal        Kind = "send a signal to"      // Op.Name to its first process
 	RestartAs     Kind = "change the program of" // Restart as Op.As, until the lease ends → Inputs
 	Replace       Kind = "replace"               // Kill, and a start with the data of a new node
 	Pause         Kind = "pause"                 // SIGSTOP to all of its processes
@@ -49,6 +53,7 @@ const (
 	FailpointHits  Kind = "count a failpoint of"     // Op.Name → Hits; a lower bound if it has ended the process
 	FailpointNames Kind = "list the failpoints of"   // → Names; none if it cannot be asked now
 	CheckPreempt   Kind = "check the sites of"       // fails unless it can serve Op.Preempt
+	CheckMove      Kind = "check the addresses of"   // fails unless it can get others
 	CheckDisk      Kind = "check the disk of"        // fails unless it can have faults
 	DiskHits       Kind = "count a disk fault of"    // Op.Fault → Hits
 	DiskMatch      Kind = "match the files of"       // the pattern Op.Name → Found, or else some Names
@@ -73,6 +78,7 @@ type Op struct {
 	Unattended bool
 
 	As         As
+	Settings   fault.Settings
 	Name       string
 	Terms      string
 	Seed       uint64
@@ -89,6 +95,7 @@ type Op struct {
 // A Reply is the result of an Op. An operation that fails may still have filled in a part of it.
 type Reply struct {
 	State  State
+	Node   NodeInfo
 	Exit   Exit
 	Inputs []string // the files that a program is built from
 	Lost   volume.Lost

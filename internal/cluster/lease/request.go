@@ -73,7 +73,7 @@ type Group struct {
 	Nodes    int             // exactly
 	Program  *config.Program // nil: the nodes run the test binary
 	Ports    []string
-	Late     bool          // its nodes start only when the test restarts them
+	Late     int           // how many of its last nodes wait until the test starts them
 	Embedded bool          `cbor:"-"` // its nodes run in the test's process, which owns the cluster
 	Start    time.Duration // the timeout for all of its nodes to become ready, once it is their turn
 	Ready    time.Duration // the timeout for one node of a program to become ready
@@ -111,7 +111,12 @@ func (r *Request) Containers() int {
 // Warm returns how many nodes can be processes of the test binary that were started ahead of time. Such processes cannot move
 // to their own network, be traced, get a disk, or be instrumented.
 func (r *Request) Warm() int {
-	n := r.count(func(g Group) bool { return g.Program == nil && !g.Late && !g.Embedded })
+	n := 0
+	for _, g := range r.Groups {
+		if g.Program == nil && !g.Embedded {
+			n += g.Nodes - g.Late
+		}
+	}
 	if n > 0 && (simulated.On || r.Disks || r.Instrumented(nil) != nil || r.Pods != nil || r.Linked() && (backend.Apart(r.Network.Faults) || nettrace.Enabled(r.Network.Trace))) {
 		return 0
 	}
@@ -148,8 +153,12 @@ func (r *Request) count(match func(Group) bool) (nodes int) {
 
 // SingleUse reports whether the cluster ends with its first lease.
 func (r *Request) SingleUse() bool {
-	return r.Binary != nil || r.Disposable || slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Late })
+	return r.Binary != nil && !r.Shared || r.Disposable || slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Late > 0 })
 }
+
+// TakesTurns reports whether the cluster is shared and has nodes of the test binary. Its tests have it one at a time, because what a
+// node logs, emits and waits for has to belong to one test.
+func (r *Request) TakesTurns() bool { return r.Shared && r.Binary != nil }
 
 // KeepsData reports whether tests may count on the data that earlier tests have left.
 func (r *Request) KeepsData() bool {

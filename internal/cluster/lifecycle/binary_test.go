@@ -203,7 +203,7 @@ func TestDebugFails(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	a := binaryRequest(t, 1)
-	a.Groups[0].Late, a.Binary.Debug.Tell = true, func(string) { cancel() }
+	a.Groups[0].Late, a.Binary.Debug.Tell = a.Groups[0].Nodes, func(string) { cancel() }
 	l := clustertest.Acquire(t, binaryPool(t, os.Environ), a)
 	if _, err := l.Act(ctx, 0, lease.AwaitDebugger); err == nil || !strings.Contains(err.Error(), "has not been started") {
 		t.Errorf("a late node: %v", err)

@@ -24,6 +24,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/warm"
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/cluster/witness"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/secret"
@@ -49,10 +50,11 @@ type Cluster struct {
 	spec      Spec
 	placement *placement.Placement
 	groups    []*group
-	nodes     []*node       // of all groups
-	hub       *control.Hub  // nil if no group runs the test binary
-	witness   lease.Witness // of starts and stops outside a lease
-	damaged   atomic.Bool
+	nodes     []*node                     // of all groups
+	hub       atomic.Pointer[control.Hub] // of the latest lease; nil if no group runs the test binary
+	witness   lease.Witness               // of starts and stops outside a lease
+	peers     atomic.Pointer[peers]
+	spoiled   atomic.Bool
 
 	mu      sync.Mutex
 	crashes []lease.Problem // see TakeCrashes
@@ -123,7 +125,7 @@ func (c *Cluster) layOut() {
 			name := nodeproto.NodeName(spec.Name, index)
 			n := &node{index: index, Node: runner.Node{
 				Name: name, Dir: filepath.Join(c.spec.Dir, name), Site: c.placement.Site(len(c.nodes), spec.Ports),
-				Group: spec, Request: r, Host: c.spec.Host,
+				Group: spec, Late: index >= spec.Nodes-spec.Late, Request: r, Host: c.spec.Host,
 			}}
 			// Without disks the cluster still starts, and disk faults are refused.
 			if n.Disk, n.noDisk = c.placement.Disk(len(c.nodes), n.Dir); n.Disk != nil {
@@ -139,7 +141,7 @@ func (c *Cluster) layOut() {
 // an error for invalid templates of a program, or the machine's trouble, before any node starts.
 func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, err error) {
 	var supervisors []*supervisor.Supervisor
-	peers := c.peers()
+	c.describePeers()
 	for i, g := range c.groups {
 		for _, n := range g.nodes {
 			if err == nil && trouble.IsMarked(n.noDisk) { // the cluster would lack disks for as long as it is reused
@@ -148,21 +150,22 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 			log, place := "", len(supervisors)
 			if g.Program != nil {
 				log = filepath.Join(c.spec.Dir, n.Name+".log")
-				p, invalid := runner.NewProgram(n.Node, c.spec.Built[i], peers.view(i, n), log)
+				p, invalid := runner.NewProgram(n.Node, c.spec.Built[i], func() config.View { return c.peers.Load().view(i, n) }, log)
 				if n.runner, g.programs = p, append(g.programs, p); err == nil {
 					err = invalid
 				}
 			} else {
 				var first *warm.Process
-				if g.Late { // the test learns the name now, and the directory is created only on demand
+				if n.Late { // the test learns the name now, and the directory is created only on demand
 					log = c.spec.Dir + "." + n.Name + ".log"
 				} else if len(reserved) > 0 && n.Site.Plain() {
 					first, reserved = reserved[0], reserved[1:]
 				}
-				b := runner.NewBinary(n.Node, c.spec.Built[i], peers.identity(i, n), c.spec.Warm, first, runner.Channel{
-					Handler: func() wire.Handler { return c.hub.Handler(place) },
-					Pending: func() []dump.Pending { return c.hub.Pending(place) },
-					Retire:  func(ctx context.Context) bool { return c.hub.Retire(ctx, place) },
+				identity := func() nodeproto.Identity { return c.peers.Load().identity(i, n) }
+				b := runner.NewBinary(n.Node, c.spec.Built[i], identity, c.spec.Warm, first, runner.Channel{
+					Handler: func() wire.Handler { return control.Following(c.hub.Load, place) },
+					Pending: func() []dump.Pending { return c.hub.Load().Pending(place) },
+					Retire:  func(ctx context.Context) bool { return c.hub.Load().Retire(ctx, place) },
 				})
 				n.runner, g.binaries = b, append(g.binaries, b)
 			}
@@ -171,10 +174,10 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 		}
 	}
 	if r := c.spec.Request; r.Binary != nil {
-		c.hub = control.NewHub(control.Config{
+		c.hub.Store(control.NewHub(control.Config{
 			Who: r.Who, Groups: r.Groups, Nodes: supervisors, Recorder: c.spec.Recorder, Say: r.Binary.Say, Guard: c.spec.Host.Guard,
 			Debugged: len(r.Binary.Debug.Nodes) > 0,
-		})
+		}))
 	}
 	return reserved, err
 }
@@ -195,6 +198,10 @@ func (c *Cluster) Abort(ctx context.Context) {
 // Stop stops all nodes permanently. Nodes that do not exit in time are killed.
 func (c *Cluster) Stop(ctx context.Context) {
 	const why = "stopped: its cluster has ended"
+	var r lease.Report
+	if c.spec.Request.TakesTurns() {
+		r.Problems = c.endSharing(ctx)
+	}
 	c.commandAll(c.nodes, func(_ *node, control *supervisor.Control) error {
 		defer control.Close()
 		if c.spec.Request.Disposable {
@@ -203,7 +210,6 @@ func (c *Cluster) Stop(ctx context.Context) {
 		return control.Stop(ctx, why)
 	})
 	c.sweep()
-	var r lease.Report
 	for _, n := range c.nodes {
 		c.assertions(ctx, n, c.unreported(n), cmp.Or(c.spec.Recorder.Test(), "cluster "+c.spec.ID), &r)
 	}
@@ -276,9 +282,11 @@ func (c *Cluster) sweep() []string {
 	return c.placement.Engine.Sweep(exited)
 }
 
-// Damaged reports whether a lease has damaged the files of a node. Other nodes may have copied
-// them, so no reset can be trusted.
-func (c *Cluster) Damaged() bool { return c.damaged.Load() }
+// Damaged reports whether a lease has damaged the files of a node, or moved one. Other nodes may have copied
+// those files, or stored the address, so no reset can be trusted. Shared nodes of the test binary cannot be repaired either.
+func (c *Cluster) Damaged() bool {
+	return c.spoiled.Load() || c.spec.Request.TakesTurns() && c.NeedsRepair()
+}
 
 // Describe returns the cluster's programs and nodes as they are now.
 func (c *Cluster) Describe() lease.Info {

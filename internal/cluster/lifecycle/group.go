@@ -25,12 +25,12 @@ type group struct {
 }
 
 func (g *group) start(ctx context.Context) error {
-	if g.Late {
-		return nil
-	}
 	ctx, cancel := WithLimit(ctx, g.Start)
 	defer cancel()
 	start := func(ctx context.Context, i int) error {
+		if g.nodes[i].Late {
+			return nil
+		}
 		return g.nodes[i].supervisor.Do(func(c *supervisor.Control) error { return c.Start(ctx) })
 	}
 	if g.Program != nil {
@@ -39,7 +39,7 @@ func (g *group) start(ctx context.Context) error {
 	// Some nodes of the test binary may be enough for the test, so one that fails stops no other.
 	errs := make([]error, len(g.nodes))
 	var wg sync.WaitGroup
-	instant := !slices.ContainsFunc(g.binaries, func(b *runner.Binary) bool { return !b.Instant() })
+	instant := !slices.ContainsFunc(g.binaries[:g.Nodes-g.Late], func(b *runner.Binary) bool { return !b.Instant() })
 	for i := range g.nodes {
 		if instant { // waking another thread would take longer
 			errs[i] = start(ctx, i)

@@ -17,12 +17,13 @@ import (
 // A node keeps its name, addresses, directory and log while its processes come and go.
 type node struct {
 	runner.Node
-	cluster    string // its ID
-	index      int    // in its group
-	url        string // see lease.NodeInfo
-	noDisk     error  // why Disk is nil
+	cluster    string                 // its ID
+	index      int                    // in its group
+	url        atomic.Pointer[string] // see lease.NodeInfo
+	noDisk     error                  // why Disk is nil
 	runner     runner.Runner
 	supervisor *supervisor.Supervisor
+	judged     atomic.Pointer[supervisor.Exit] // the last exit that a lease has reviewed
 	broken     broken
 	reviewed   atomic.Int64 // how many bytes of its log have been checked for a lease
 }
@@ -31,7 +32,7 @@ type node struct {
 func (n *node) supervise(r *lease.Recorder, w lease.Witness, log string) {
 	n.cluster = r.Cluster
 	c := supervisor.Config{
-		Name: n.Name, Cluster: r.Cluster, Dir: n.Dir, Log: log, Runner: n.runner, Late: n.Group.Late, Remote: n.Site.Pod != nil,
+		Name: n.Name, Cluster: r.Cluster, Dir: n.Dir, Log: log, Runner: n.runner, Late: n.Late, Remote: n.Site.Pod != nil,
 		Listener: witnessed{nodeRecorder{r, &n.Node}, w, n},
 	}
 	if n.Disk != nil {
@@ -61,8 +62,8 @@ func (n *node) state() lease.State {
 
 func (n *node) describe() lease.NodeInfo {
 	info := lease.NodeInfo{
-		Name: n.Name, Index: n.index, Group: n.Group.Name, Addr: maps.Clone(n.Site.Addr), Log: n.supervisor.LogFile(),
-		URL: n.url, Used: n.runner.Traits().History != nil, State: n.state(), Embedded: n.Group.Embedded,
+		Name: n.Name, Index: n.index, Group: n.Group.Name, Addr: maps.Clone(n.Site.Addr()), Log: n.supervisor.LogFile(),
+		URL: *n.url.Load(), Used: n.runner.Traits().History != nil, State: n.state(), Embedded: n.Group.Embedded,
 	}
 	if n.Group.Program != nil {
 		info.Program = n.Group.Program.Name
@@ -102,8 +103,8 @@ func (r nodeRecorder) Started(s supervisor.Started, err error) {
 		e.Outcome, e.Error = events.Error, brief(err)
 	}
 	for _, port := range n.Group.Ports {
-		e.Addrs = append(e.Addrs, port+"="+n.Site.Addr[port])
-		if listen := n.Site.Listen[port]; listen != n.Site.Addr[port] {
+		e.Addrs = append(e.Addrs, port+"="+n.Site.Addr()[port])
+		if listen := n.Site.Listen()[port]; listen != n.Site.Addr()[port] {
 			e.Addrs = append(e.Addrs, port+"="+listen)
 		}
 	}

@@ -30,6 +30,9 @@ var handlers = map[lease.Kind]handler{
 	lease.Kill:          {"killed", command(kill)},
 	lease.Stop:          {"stopped", command(stop)},
 	lease.Restart:       {"restarted", command(restart)},
+	lease.Start:         {"started", command(startWith)},
+	lease.Move:          {"moved", command(move)},
+	lease.Signal:        {"signaled", noticing(command(signal))},
 	lease.RestartAs:     {"restarted", restartAs},
 	lease.Replace:       {"replaced", command(replace)},
 	lease.Pause:         {"paused", noticing(command(pause))},
@@ -52,6 +55,7 @@ var handlers = map[lease.Kind]handler{
 	lease.FailpointHits:  {"", failpointHits},
 	lease.FailpointNames: {"", failpointNames},
 	lease.CheckPreempt:   {"", onBoard(checkPreempt)},
+	lease.CheckMove:      {"", checkMove},
 	lease.CheckDisk:      {"", onDisk(func(*operation) error { return nil })},
 	lease.DiskHits:       {"", onDisk(diskHits)},
 	lease.DiskMatch:      {"", onDisk(diskMatch)},
@@ -163,14 +167,6 @@ func restart(ctx context.Context, o *operation, c *supervisor.Control) error {
 	return o.start(ctx, c)
 }
 
-// start starts the node, and the functions that it serves.
-func (o *operation) start(ctx context.Context, c *supervisor.Control) error {
-	if hub := o.tenancy.cluster.hub; hub != nil {
-		return hub.Start(ctx, o.Node, string(o.Kind)+" "+o.node.Name, c)
-	}
-	return c.Start(ctx)
-}
-
 func restartAs(ctx context.Context, o *operation) error {
 	if o.As.Program == nil {
 		return errors.New("no program to restart the node as")
@@ -213,7 +209,7 @@ func quiesce(_ context.Context, _ *operation, c *supervisor.Control) error { ret
 
 func markDamaged(_ context.Context, o *operation, c *supervisor.Control) error {
 	c.SetDamaged(true)
-	o.tenancy.cluster.damaged.Store(true)
+	o.tenancy.cluster.spoiled.Store(true)
 	return nil
 }
 

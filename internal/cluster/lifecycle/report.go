@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/distkit/dist/internal/cluster/engine"
@@ -22,7 +23,7 @@ type process struct {
 }
 
 // End ends the lease, and reports what happened to the nodes. Nodes of the test binary exit or, if keep is true, may stay for
-// another cluster. Programs keep running. A second End reports nothing.
+// another cluster. Programs and shared nodes keep running. A second End reports nothing.
 func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	t.mu.Lock()
 	again := t.ended
@@ -33,14 +34,18 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	}
 	c := t.cluster
 	retired := make(map[*supervisor.Process]bool)
-	if t.cancel(); c.hub != nil {
+	hub := c.hub.Load()
+	endsNodes := hub != nil && !t.shared
+	if t.cancel(); endsNodes {
 		c.retire(ctx, retired) // first: Close fails the barriers at which served functions wait
-		c.hub.Close()
+	}
+	if hub != nil {
+		hub.Close()
 	}
 	t.active.Wait()
 
 	ends := make([]lease.Report, len(c.nodes))
-	if c.hub != nil {
+	if endsNodes {
 		c.retire(ctx, retired) // again, for processes that an operation has started or resumed meanwhile
 		each(c.nodes, func(i int) error {
 			ends[i] = c.nodes[i].runner.EndLease(ctx, c.nodes[i].supervisor, keep)
@@ -70,14 +75,26 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	return r
 }
 
+// endSharing ends shared nodes of the test binary as the last lease of other nodes would, and returns the problems that fail the run:
+// those of their cleanups, and whatever has happened since their last test.
+func (c *Cluster) endSharing(ctx context.Context) []lease.Problem {
+	last := *c.spec.Request
+	last.Shared, last.Who, last.Test = false, "the tests that share cluster "+c.spec.ID, c.spec.Recorder.Test()
+	ctx, cancel := WithLimit(ctx, last.Binary.Stop)
+	defer cancel()
+	_, t := c.Lease(&last)
+	return slices.DeleteFunc(t.End(ctx, false).Problems, func(p lease.Problem) bool { return !p.Fails })
+}
+
 // retire tells the processes that are not yet in told that the errors of their served functions no
 // longer count, and adds them.
 func (c *Cluster) retire(ctx context.Context, told map[*supervisor.Process]bool) {
 	var wg sync.WaitGroup
+	hub := c.hub.Load()
 	for i, n := range c.nodes {
-		if p := n.supervisor.Current(); c.hub.Serves(i) && !p.Paused() && !told[p] {
+		if p := n.supervisor.Current(); hub.Serves(i) && !p.Paused() && !told[p] {
 			told[p] = true
-			wg.Go(func() { c.hub.Retire(ctx, i) })
+			wg.Go(func() { hub.Retire(ctx, i) })
 		}
 	}
 	wg.Wait()
@@ -92,7 +109,7 @@ func (t *Tenancy) review(n *node, since mark, r *lease.Report) {
 	for i, p := range processes {
 		t.processes = append(t.processes, process{n.Name, p})
 		e := p.Exit()
-		if e == nil {
+		if e == nil || n.Request.TakesTurns() && n.judged.Swap(e) == e {
 			continue
 		}
 		if note := e.Note(); note != "" {

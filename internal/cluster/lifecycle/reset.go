@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/supervisor"
 )
 
-// This file handles the time between leases, so it concerns only clusters of programs.
+// This file handles the time between leases.
 
 // resetsByRestart reports whether a group is reset by restarting its nodes on empty directories.
 func resetsByRestart(g lease.Group) bool {
@@ -67,12 +67,12 @@ func (c *Cluster) commandPrograms(ctx context.Context, g *group, f func(*runner.
 	})
 }
 
-// NeedsRepair reports whether a node is down or paused, runs another program, or has failpoints or a
+// NeedsRepair reports whether a node is down or paused, runs another program, or has settings, failpoints or a
 // clock of its own.
 func (c *Cluster) NeedsRepair() bool {
 	return slices.ContainsFunc(c.nodes, func(n *node) bool {
 		s := n.state()
-		return !s.Up || s.Paused || s.As != "" || s.Failpoints != nil || n.supervisor.Clock() != nil
+		return !s.Up || s.Paused || s.As != "" || n.runner.Traits().HasSettings || s.Failpoints != nil || n.supervisor.Clock() != nil
 	})
 }
 

@@ -52,9 +52,14 @@ func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
 	l := &lease.Lease{Info: c.Describe(), Who: r.Who, Witness: t.witness}
 	t.witness.Leased(recorder.Cluster)
 	l.Network, l.NoNetwork = c.placement.Faults()
-	if l.Calls = lease.NoCalls(l.Info.Nodes); c.hub != nil {
-		c.hub.Open(t.witness)
-		l.Calls = c.hub
+	l.Calls = lease.NoCalls(l.Info.Nodes)
+	if hub := c.hub.Load(); hub != nil {
+		if c.spec.Request.TakesTurns() {
+			hub = hub.Successor(r.Who, r.Binary.Say)
+		}
+		hub.Open(t.witness)
+		c.hub.Store(hub)
+		l.Calls = hub
 	}
 	return l, t
 }

@@ -5,8 +5,8 @@ import (
 	"github.com/distkit/dist/internal/config"
 )
 
-// peers is the information that nodes get about the groups of their cluster. It is built once and shared, since its size would
-// otherwise be quadratic in the number of nodes.
+// peers is the information that nodes get about the groups of their cluster. It is shared, since its size would
+// otherwise be quadratic in the number of nodes, and replaced when a node moves.
 type peers struct {
 	cluster    string
 	beside     string // the directory of distributed.toml
@@ -15,29 +15,33 @@ type peers struct {
 	identities []nodeproto.GroupIdentity
 }
 
-func (c *Cluster) peers() *peers {
+// describePeers builds the peers from the addresses that the nodes have now.
+func (c *Cluster) describePeers() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	p := &peers{cluster: c.spec.ID, beside: c.spec.Request.Dir}
 	for _, g := range c.groups {
 		view := config.GroupView{Name: g.Name}
 		id := nodeproto.GroupIdentity{Group: g.Name, Size: g.Nodes, Addrs: make(map[string][]string)}
 		var own []config.NodeView
 		for _, n := range g.nodes {
-			view.Nodes = append(view.Nodes, config.NodeView{Name: n.Name, Addr: n.Site.Addr})
-			own = append(own, config.NodeView{Name: n.Name, Addr: n.Site.Addr, Listen: n.Site.Listen, Dir: n.Dir})
+			view.Nodes = append(view.Nodes, config.NodeView{Name: n.Name, Addr: n.Site.Addr()})
+			own = append(own, config.NodeView{Name: n.Name, Addr: n.Site.Addr(), Listen: n.Site.Listen(), Dir: n.Dir})
 			for _, port := range g.Ports {
-				id.Addrs[port] = append(id.Addrs[port], n.Site.Addr[port])
+				id.Addrs[port] = append(id.Addrs[port], n.Site.Addr()[port])
 			}
 		}
 		p.views, p.own, p.identities = append(p.views, view), append(p.own, own), append(p.identities, id)
 	}
 	for i, g := range c.groups {
 		for _, n := range g.nodes {
-			if n.url = p.url(i, n); n.index == 0 {
-				p.views[i].URL, p.identities[i].URL = n.url, n.url
+			url := p.url(i, n)
+			if n.url.Store(&url); n.index == 0 {
+				p.views[i].URL, p.identities[i].URL = url, url
 			}
 		}
 	}
-	return p
+	c.peers.Store(p)
 }
 
 // url returns what clients connect to: the url of the node's program, or else its port "http". It returns "" if there is neither.
@@ -48,7 +52,7 @@ func (p *peers) url(group int, n *node) string {
 			return x.URL
 		}
 	}
-	if addr := n.Site.Addr["http"]; addr != "" {
+	if addr := n.Site.Addr()["http"]; addr != "" {
 		return "http://" + addr
 	}
 	return ""
@@ -66,7 +70,7 @@ func (p *peers) view(group int, n *node) config.View {
 // identity returns the identity that is sent to a node of the test binary.
 func (p *peers) identity(group int, n *node) nodeproto.Identity {
 	id := nodeproto.Identity{
-		Cluster: p.cluster, Name: n.Name, Index: n.index, Dir: n.Dir, Test: n.Request.Test, Listen: n.Site.Listen,
+		Cluster: p.cluster, Name: n.Name, Index: n.index, Dir: n.Dir, Test: n.Request.Test, Listen: n.Site.Listen(),
 		GroupIdentity: p.identities[group], Baseline: n.Request.Binary.Reuse,
 	}
 	if n.Group.Name != "" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/distkit/dist/internal/cluster/clustererr"
 	"github.com/distkit/dist/internal/cluster/engine"
@@ -27,6 +28,10 @@ type Placement struct {
 	podEnv     func([]string) []string
 	network    *backend.Network // nil if nodes are reached directly
 	noNetwork  error            // why network is nil although faults were requested
+	lease      leaser
+
+	mu    sync.Mutex
+	later []*network.Lease // the addresses that nodes have moved to
 }
 
 // A Cluster describes the cluster to be placed.
@@ -60,7 +65,7 @@ func (p *Placement) connect(ctx context.Context, h *Host, c Cluster) error {
 	if err != nil {
 		return clustererr.Prepare("choose ports", "", err)
 	}
-	lease := func(nodes int, ports []string) (*network.Lease, error) {
+	p.lease = func(nodes int, ports []string) (*network.Lease, error) {
 		l, err := alloc.LeaseDerived(nodes, ports, derived)
 		if err != nil {
 			return nil, engine.Unaddressed(clustererr.Prepare("find free addresses", "", err), r.Network.Range)
@@ -72,7 +77,7 @@ func (p *Placement) connect(ctx context.Context, h *Host, c Cluster) error {
 		if r.Pods != nil {
 			return clustererr.Prepare("start a container", "", errors.New(`an image runs on this machine only, not in the pods of engine = "kubernetes"`))
 		}
-		if p.containers, err = joinContainers(ctx, h.Containers, r, c.Built, lease); err != nil {
+		if p.containers, err = joinContainers(ctx, h.Containers, r, c.Built, p.lease); err != nil {
 			return err
 		}
 		ports = append(ports, p.containers.exposed...)
@@ -82,7 +87,7 @@ func (p *Placement) connect(ctx context.Context, h *Host, c Cluster) error {
 	if linked {
 		count *= 2 // an address that others dial, and one that the node binds
 	}
-	if p.addrs, err = p.containers.leaseApart(count, ports, lease); err != nil {
+	if p.addrs, err = p.containers.leaseApart(count, ports, p.lease); err != nil {
 		return err
 	}
 	addrs := p.addrs
@@ -185,5 +190,8 @@ func (p *Placement) Close() {
 	}
 	if p.addrs != nil {
 		p.addrs.Release()
+	}
+	for _, l := range p.later {
+		l.Release()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 
 	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/cluster/engine"
@@ -20,8 +21,6 @@ import (
 // A Site is where one node runs.
 type Site struct {
 	Engine engine.Engine
-	Addr   map[string]string // the addresses that others dial, by port name
-	Listen map[string]string // the addresses that the node binds
 
 	Namespace *namespaces.Host // nil: the network of this process
 	Pod       *engine.Away     // nil: this machine
@@ -30,22 +29,33 @@ type Site struct {
 	// Dial connects to an address that a container binds, if this process cannot reach it directly.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 
-	index  int
-	addrs  *network.Lease
-	links  *links.Network // nil unless it is a process of this machine behind links
-	traced bool
-	podEnv func([]string) []string
+	index     int
+	addresses *atomic.Pointer[addresses] // they change when the node moves
+	links     *links.Network             // nil unless it is a process of this machine behind links
+	traced    bool
+	podEnv    func([]string) []string
 }
+
+// addresses are those of one node, by port name.
+type addresses struct {
+	dial, listen map[string]string
+	lease        *network.Lease
+}
+
+// Addr returns the addresses that others dial, by port name. The caller must not change the map.
+func (s *Site) Addr() map[string]string { return s.addresses.Load().dial }
+
+// Listen is like Addr, for the addresses that the node binds.
+func (s *Site) Listen() map[string]string { return s.addresses.Load().listen }
 
 // Site returns the site of a node that has these ports.
 func (p *Placement) Site(node int, ports []string) Site {
-	s := Site{
-		Engine: p.Engine, Addr: make(map[string]string), Listen: make(map[string]string), Namespace: p.network.Host(node),
-		index: node, addrs: p.addrs, podEnv: p.podEnv,
-	}
+	s := Site{Engine: p.Engine, Namespace: p.network.Host(node), index: node, addresses: new(atomic.Pointer[addresses]), podEnv: p.podEnv}
+	first := &addresses{dial: make(map[string]string), listen: make(map[string]string), lease: p.addrs}
 	for _, port := range ports {
-		s.Addr[port], s.Listen[port] = p.addr(node, port), p.listen(node, port)
+		first.dial[port], first.listen[port] = p.addr(node, port), p.listen(node, port)
 	}
+	s.addresses.Store(first)
 	switch {
 	case p.simulated != nil:
 		s.Engine = p.simulated[node]
@@ -108,7 +118,7 @@ func (s *Site) PrepareLinks() *nettrace.Tracer {
 }
 
 // HoldPorts keeps other processes from taking the ports of a node that is down.
-func (s *Site) HoldPorts() { s.addrs.Hold(slices.Collect(maps.Values(s.Listen))...) }
+func (s *Site) HoldPorts() { s.addresses.Load().lease.Hold(slices.Collect(maps.Values(s.Listen()))...) }
 
 // FreePorts lets the node bind its ports again.
-func (s *Site) FreePorts() { s.addrs.Free(slices.Collect(maps.Values(s.Listen))...) }
+func (s *Site) FreePorts() { s.addresses.Load().lease.Free(slices.Collect(maps.Values(s.Listen()))...) }

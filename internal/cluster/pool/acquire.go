@@ -71,7 +71,7 @@ func (p *Pool) acquire(ctx context.Context, o *order) (*lease.Lease, *claim, err
 	if n := o.Size(); n > maxNodes || len(o.Groups) == 0 || slices.ContainsFunc(o.Groups, invalid) {
 		return nil, nil, fmt.Errorf("lease a cluster for %s: programs and 1 to %d nodes are needed, not %d", o.Who, maxNodes, n)
 	}
-	o.Groups, o.queues = slices.Clone(o.Groups), o.queues || p.Quota == nil
+	o.Groups, o.queues = slices.Clone(o.Groups), o.queues || p.Quota == nil || o.TakesTurns()
 	if o.Sinks == nil {
 		o.Sinks = &p.Sinks
 	}
@@ -111,7 +111,7 @@ func Without(env []string, name string) []string {
 // keyOf returns a string that is equal for requests that the same cluster can serve.
 func keyOf(r *lease.Request) string {
 	env := warm.Fingerprint(Without(r.Env, "GOCOVERDIR")) // which the go command sets for each package
-	key, err := json.Marshal([]any{r.Shape(), r.Pods, r.Faults, r.Disks, r.Network, r.Dir, r.Flags, env})
+	key, err := json.Marshal([]any{r.Shape(), r.Ports(), r.Pods, r.Faults, r.Disks, r.Network, r.Dir, r.Flags, env})
 	if err != nil {
 		panic(err) // strings, numbers and lists of them
 	}

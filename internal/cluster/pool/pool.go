@@ -2,7 +2,7 @@
 //
 // Clusters of programs keep running between leases, because they take seconds to start. The pool
 // keeps as many clusters of each kind as tests use at once, within the machine's quota, and evicts
-// idle clusters. A cluster with nodes of the test binary is leased only once.
+// idle clusters. A cluster with nodes of the test binary is leased only once, unless it is shared.
 //
 // A request waits in at most three places, all in acquire.go: in the queue of its cluster, for the
 // machine's quota, and for its turn to start nodes.
@@ -220,6 +220,8 @@ func (p *Pool) charge(s *slot, crashes []lease.Problem) {
 		what := "crashed when it was stopped"
 		if crash.Diagnosis.Code == diagnostics.NodeAssertion {
 			what = "broke an assertion"
+		} else if s.request.TakesTurns() {
+			what = "failed"
 		}
 		fmt.Fprintf(os.Stderr, "dist: %s of cluster %s %s%s\n", crash.Node, s.id, what, after)
 	}
@@ -241,7 +243,7 @@ func (p *Pool) leave(ctx context.Context, c *claim, keep bool) (crashes []lease.
 func (p *Pool) repair(s *slot) {
 	o := &s.occupant
 	c := o.cluster.Load()
-	if c == nil || c.Damaged() || !c.NeedsRepair() {
+	if c == nil || s.request.TakesTurns() || c.Damaged() || !c.NeedsRepair() {
 		return
 	}
 	o.abortRepair()

@@ -278,7 +278,7 @@ func TestStartsAreThrottled(t *testing.T) {
 
 func TestUpRefusesSingleUse(t *testing.T) {
 	for name, change := range map[string]func(*lease.Request){
-		"late":        func(r *lease.Request) { r.Groups[0].Late = true },
+		"late":        func(r *lease.Request) { r.Groups[0].Late = r.Groups[0].Nodes },
 		"disposable":  func(r *lease.Request) { r.Disposable = true },
 		"test binary": func(r *lease.Request) { r.Groups[0].Program, r.Binary = nil, new(lease.Binary) },
 	} {

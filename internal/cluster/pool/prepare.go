@@ -167,6 +167,9 @@ func hasCode(err error, code diagnostics.Code) bool {
 }
 
 func (p *preparation) refresh(ctx context.Context, c *lifecycle.Cluster) error {
+	if p.claim.TakesTurns() { // such nodes are replaced, not repaired
+		return c.Probe(ctx)
+	}
 	if o := &p.claim.slot.occupant; !p.claim.Shared && !p.claim.warmUp && !o.fresh {
 		if err := c.Reset(ctx); err != nil {
 			return err

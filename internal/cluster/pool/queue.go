@@ -24,7 +24,7 @@ type ticket struct {
 }
 
 func (q *queue) add(r *lease.Request) *ticket {
-	t := &ticket{lease.Holder{Who: r.Who, Since: time.Now(), Shared: r.Shared}, make(chan struct{})}
+	t := &ticket{lease.Holder{Who: r.Who, Since: time.Now(), Shared: r.Shared && !r.TakesTurns()}, make(chan struct{})}
 	q.waiting = append(q.waiting, t)
 	q.admit()
 	return t

@@ -41,6 +41,7 @@ var protocols = map[int]string{
 	17: "c8602a816a392766", // path, install, url, in_turn and ready.mongodb
 	18: "daa9867f718759f6", // the environment of an offer
 	19: "fdeb2144dc2cd7ca", // noticed problems, recovered panics in every lease, pass_env as a plain list, and secrets to mask
+	20: "5590afdef978b668", // starts with settings, moves, signals, and a number of late nodes
 }
 
 func TestProtocol(t *testing.T) {

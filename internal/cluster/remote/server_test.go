@@ -119,7 +119,7 @@ func TestBadRequests(t *testing.T) {
 	}
 	l, err := c.Acquire(ctx, lease.Request{
 		Who: t.Name(), Network: config.Default().Network,
-		Groups: []lease.Group{{Program: &config.Program{Name: "kv", Command: []string{self}}, Nodes: 2, Late: true}},
+		Groups: []lease.Group{{Program: &config.Program{Name: "kv", Command: []string{self}}, Nodes: 2, Late: 2}},
 	})
 	if err != nil {
 		t.Fatal(err)

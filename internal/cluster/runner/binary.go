@@ -37,14 +37,16 @@ type Channel struct {
 	Retire  func(context.Context) bool // reports whether the node has services, whose errors are ignored from now on
 }
 
-// A Binary runs the test binary as a node. The node has only one lease.
+// A Binary runs the test binary as a node. The node has only one lease, unless it is shared.
 type Binary struct {
-	node     Node
-	identity nodeproto.Identity
-	pool     *warm.Pool
-	channel  Channel
-	debugger debugger
-	reserved *warm.Process // for the first start; only commands use it
+	node       Node
+	identity   func() nodeproto.Identity // with the addresses of that moment
+	isDebugged bool
+	env        []string // what the test has added; only commands use it
+	pool       *warm.Pool
+	channel    Channel
+	debugger   debugger
+	reserved   *warm.Process // for the first start; only commands use it
 
 	instrumented *program.Executable // nil: the node runs the executable of this process
 	preemption   preemption
@@ -59,18 +61,17 @@ type Binary struct {
 
 // NewBinary returns the runner of a node. instrumented, if not nil, is the build of the test binary that
 // it runs. reserved, if not nil, is a process for its first start.
-func NewBinary(n Node, instrumented *program.Executable, id nodeproto.Identity, pool *warm.Pool, reserved *warm.Process, c Channel) *Binary {
+func NewBinary(n Node, instrumented *program.Executable, identity func() nodeproto.Identity, pool *warm.Pool, reserved *warm.Process, c Channel) *Binary {
 	debug := n.Request.Binary.Debug
-	id.Debug = slices.Contains(debug.Nodes, n.Name)
 	return &Binary{
-		node: n, identity: id, pool: pool, channel: c, reserved: reserved, instrumented: instrumented,
+		node: n, identity: identity, isDebugged: slices.Contains(debug.Nodes, n.Name), pool: pool, channel: c, reserved: reserved, instrumented: instrumented,
 		debugger: debugger{node: n.Name, test: n.Request.Test, tell: debug.Tell, engine: n.Host.Engine},
 	}
 }
 
 // Instant reports whether the first start only has to tell a process which node it is.
 func (r *Binary) Instant() bool {
-	return r.reserved != nil && r.reserved.Ready() && !r.identity.Debug
+	return r.reserved != nil && r.reserved.Ready() && !r.isDebugged
 }
 
 func (r *Binary) process() *warm.Process {
@@ -81,7 +82,7 @@ func (r *Binary) process() *warm.Process {
 
 // Traits implements [Runner].
 func (r *Binary) Traits() supervisor.Traits {
-	t := supervisor.Traits{Debugged: r.identity.Debug}
+	t := supervisor.Traits{Debugged: r.isDebugged}
 	if r.node.Request.Binary.CoverDir != "" {
 		t.KillStatus = nodeproto.ExitKilled
 	}
@@ -119,12 +120,12 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 	spawn := func(log string) *warm.Process {
 		return r.pool.StartDedicated(e, engine.Spec{
 			Embedded: isEmbedded,
-			Env:      append(slices.Clip(site.Env(r.pool.Env())), extra...), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
+			Env:      slices.Concat(site.Env(r.pool.Env()), extra, r.env), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
 			Launch: launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks(), Binary: binary},
 		}, r.node.Group.Start)
 	}
-	id := r.identity
-	id.Life = l.Life
+	id := r.identity()
+	id.Life, id.Debug = l.Life, r.isDebugged
 	p := r.reserved
 	if r.reserved = nil; p == nil {
 		p = spawn(l.Log)
@@ -138,7 +139,7 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 	if err == nil && site.Pod == nil && !isEmbedded {
 		err = followTests(ctx, p.Node())
 	}
-	if err == nil && l.Life > 0 && r.identity.Debug {
+	if err == nil && l.Life > 0 && r.isDebugged {
 		err = r.debugger.await(ctx, p.Node())
 	}
 	started := supervisor.Started{Node: p.Node(), Began: p.Began, Took: p.Took(), Reused: len(p.Served) > 0}
@@ -381,7 +382,7 @@ func (r *Binary) Workspace(context.Context, *supervisor.Supervisor) (engine.Engi
 	env := slices.Clip(n.Site.Env(r.pool.Env()))
 	return n.Site.Engine, program.Spec{
 		Program: new(config.Program), View: config.View{Nodes: []config.NodeView{{Name: n.Name, Dir: n.Dir}}},
-		Env: append(env, nodeproto.NoProxy(env, &r.identity)...), Host: n.Site.Namespace, Away: n.Site.Pod,
+		Env: append(env, nodeproto.NoProxy(env, new(r.identity()))...), Host: n.Site.Namespace, Away: n.Site.Pod,
 	}, nil
 }
 

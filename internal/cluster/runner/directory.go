@@ -4,6 +4,7 @@ import (
 	"context"
 	"io/fs"
 	"path/filepath"
+	"reflect"
 
 	"github.com/distkit/dist/internal/cluster/clustererr"
 	"github.com/distkit/dist/internal/cluster/engine/program"
@@ -15,6 +16,7 @@ import (
 type directory struct {
 	node        Node
 	preparedFor *config.Program // nil: it has to be emptied
+	view        config.View     // what the templates of its files saw
 	wiped       bool            // its node has been replaced, and must not get its predecessor's snapshot
 }
 
@@ -22,11 +24,13 @@ type directory struct {
 // test has put there.
 func (d *directory) prepare(ctx context.Context, spec program.Spec) (err error) {
 	switch {
-	case d.preparedFor == spec.Program:
+	case d.preparedFor == spec.Program && (len(spec.Program.Texts) == 0 || reflect.DeepEqual(d.view, spec.View)):
 		return nil
+	case d.preparedFor == spec.Program:
+		err = program.Refresh(ctx, d.node.Site.Engine, spec, d.view)
 	case d.preparedFor != nil:
 		err = d.prepareSuccessor(ctx, spec)
-	case d.node.Group.Late && d.node.Site.Local():
+	case d.node.Late && d.node.Site.Local():
 		err = d.prepareSeeded(ctx, spec)
 	default:
 		if disk := d.node.Disk; disk != nil {
@@ -37,7 +41,7 @@ func (d *directory) prepare(ctx context.Context, spec program.Spec) (err error) 
 		err = d.prepareFirst(ctx, spec)
 	}
 	if err == nil {
-		d.preparedFor = spec.Program
+		d.preparedFor, d.view = spec.Program, spec.View
 	}
 	return err
 }
@@ -48,7 +52,7 @@ func (d *directory) wipe(ctx context.Context, spec program.Spec) error {
 	d.preparedFor, d.wiped = nil, true
 	err := program.Prepare(ctx, d.node.Site.Engine, spec)
 	if err == nil {
-		d.preparedFor = spec.Program
+		d.preparedFor, d.view = spec.Program, spec.View
 	}
 	return err
 }

@@ -26,6 +26,9 @@ type Program struct {
 	node       Node
 	own        program.Spec
 	as         atomic.Pointer[program.Spec] // what it has been restarted as; nil: own
+	added      atomic.Pointer[added]        // nil: nothing
+	view       func() config.View
+	isUnready  atomic.Bool // its process has not been seen to become ready
 	dir        directory
 	failpoints *Failpoints
 	assertions assertions
@@ -34,29 +37,40 @@ type Program struct {
 
 // NewProgram returns the runner of a node whose templates see view, and whose output goes to log. The
 // error says what is wrong with the templates.
-func NewProgram(n Node, built *program.Executable, view config.View, log string) (*Program, error) {
+func NewProgram(n Node, built *program.Executable, view func() config.View, log string) (*Program, error) {
 	own := program.Spec{
-		Program: n.Group.Program, Executable: built, View: view, Env: n.Site.Env(n.Request.Env), Log: log,
+		Program: n.Group.Program, Executable: built, View: view(), Env: n.Site.Env(n.Request.Env), Log: log,
 		Ready: n.Group.Ready, Grace: n.Group.Grace,
 		Addr: n.Site.Container, Host: n.Site.Namespace, Disk: n.Disk, Away: n.Site.Pod, Dial: n.Site.Dial,
 	}
 	return &Program{
-		node: n, own: own, dir: directory{node: n}, failpoints: &Failpoints{node: n, spec: own},
+		node: n, own: own, view: view, dir: directory{node: n}, failpoints: &Failpoints{node: n, spec: own},
 		assertions: assertions{node: n, output: n.Host.Assertions.Output()},
 	}, own.Check()
 }
 
+// base returns what the node runs now, without what the test has added at its start.
+func (r *Program) base() program.Spec {
+	spec := r.own
+	if as := r.as.Load(); as != nil {
+		spec = *as
+	}
+	spec.View = r.view()
+	return spec
+}
+
 // spec returns what the node runs now.
 func (r *Program) spec() program.Spec {
-	if as := r.as.Load(); as != nil {
-		return *as
+	spec := r.base()
+	if a := r.added.Load(); a != nil {
+		spec.Program = spec.Program.With(a.args, a.env)
 	}
-	return r.own
+	return spec
 }
 
 // Traits implements [Runner].
 func (r *Program) Traits() supervisor.Traits {
-	t := supervisor.Traits{Program: r.own.Program.Name, Failpoints: r.failpoints.list(), MayPanic: r.failpoints.mayPanic()}
+	t := supervisor.Traits{Program: r.own.Program.Name, Failpoints: r.failpoints.list(), MayPanic: r.failpoints.mayPanic(), HasSettings: r.added.Load() != nil}
 	if as := r.as.Load(); as != nil {
 		t.Program, t.As = as.Program.Name, as.Program.Name
 	}
@@ -67,7 +81,7 @@ func (r *Program) Traits() supervisor.Traits {
 func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.Started, err error) {
 	n, spec := &r.node, r.spec()
 	output := r.assertions.begin(ctx, spec) // first: preparing a new directory removes the container
-	if err := r.dir.prepare(ctx, spec); err != nil {
+	if err := r.dir.prepare(ctx, r.base()); err != nil {
 		return s, err
 	}
 	if spec.Gofail, err = r.failpoints.begin(spec); err != nil {
@@ -77,6 +91,8 @@ func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.
 		return s, err
 	}
 	spec.Launch = launch.Options{Clock: l.Clock.ForStart(), Trace: n.Site.PrepareLinks(), Assertions: output}
+	spec.NoWait = l.NoWait
+	r.isUnready.Store(l.NoWait)
 	spec.Spawned = func(p engine.Node) {
 		s.Node = p
 		r.assertions.spawned(spec)
@@ -92,7 +108,13 @@ func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.
 
 // Probe implements [Runner].
 func (r *Program) Probe(ctx context.Context, p *supervisor.Process) error {
-	return program.Healthy(ctx, r.node.Site.Engine, r.spec(), p.Node)
+	spec := r.spec()
+	spec.NoWait = r.isUnready.Load()
+	err := program.Healthy(ctx, r.node.Site.Engine, spec, p.Node)
+	if err == nil && spec.NoWait {
+		r.isUnready.Store(false)
+	}
+	return err
 }
 
 // discardGrace caps the grace period of a node whose data is about to be removed. Servers wait for each other as they shut
@@ -137,10 +159,10 @@ func (r *Program) Workspace(ctx context.Context, s *supervisor.Supervisor) (engi
 		if c.Closed() {
 			return supervisor.ErrClosed
 		}
-		return r.dir.prepare(ctx, r.spec())
+		return r.dir.prepare(ctx, r.base())
 	}
 	// A start may need the very file that the test is writing, so wait for the start only until there is a process.
-	for r.node.Group.Late && s.Spawned() == nil {
+	for r.node.Late && s.Spawned() == nil {
 		if err := s.TryDo(prepare); err != supervisor.ErrBusy {
 			return r.node.Site.Engine, r.spec(), err
 		}
@@ -156,7 +178,7 @@ func (r *Program) Workspace(ctx context.Context, s *supervisor.Supervisor) (engi
 // Wipe implements [Runner].
 func (r *Program) Wipe(ctx context.Context, _ *supervisor.Control) error {
 	r.assertions.save(ctx)
-	return r.dir.wipe(ctx, r.spec())
+	return r.dir.wipe(ctx, r.base())
 }
 
 // Assertions implements [Runner].
@@ -247,6 +269,8 @@ func (r *Program) Repair(ctx context.Context, c *supervisor.Control) error {
 		why = "stopped: a test had changed its clock"
 	case r.as.Load() != nil:
 		why = "stopped: its cluster runs " + r.own.Program.Name
+	case r.added.Load() != nil:
+		why = "stopped: a test had started it with settings of its own"
 	case r.failpoints.list() != nil: // they may have changed the process's state, or left a part of it asleep
 		why = "stopped: a test had set failpoints"
 	case r.assertions.output.Broken():
@@ -266,12 +290,14 @@ func (r *Program) Repair(ctx context.Context, c *supervisor.Control) error {
 		}
 	}
 	r.as.Store(nil)
+	r.added.Store(nil)
 	return c.Start(ctx)
 }
 
 // StartOver starts a node that is down with its own program, an empty directory and an empty log.
 func (r *Program) StartOver(ctx context.Context, c *supervisor.Control) error {
 	r.as.Store(nil)
+	r.added.Store(nil)
 	r.dir.preparedFor = nil
 	c.ResetClock()
 	if err := os.Truncate(r.own.Log, 0); err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -22,6 +22,8 @@ type Runner interface {
 
 	// Workspace returns the engine and the spec with which commands and file operations run in the node's environment.
 	Workspace(ctx context.Context, s *supervisor.Supervisor) (engine.Engine, program.Spec, error)
+	// Configure adds arguments and variables to all later starts of the lease, in place of those of an earlier call. The node is down.
+	Configure(args, env []string) error
 	// Wipe resets the directory of a node that is down to the state of a new node's directory.
 	Wipe(ctx context.Context, c *supervisor.Control) error
 	// Successor builds another program for the node, and returns the files that the program is built from. start starts the
@@ -53,6 +55,7 @@ type Node struct {
 	Site    placement.Site
 	Disk    *volume.Volume // nil if it has none of its own
 	Group   lease.Group
+	Late    bool           // it waits until the test starts it
 	Request *lease.Request // the request that the cluster was started for
 	Host    *placement.Host
 }

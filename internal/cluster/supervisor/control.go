@@ -57,7 +57,10 @@ func (c *Control) Closed() bool { return c.closed }
 // Start starts a process, and returns when it is ready. The node must be down. If a disk trigger interrupts the start, the
 // error is a *LostError, and the process becomes the current one. Any other failure to become ready is returned, and reported
 // to Listener.Started.
-func (c *Control) Start(ctx context.Context) error {
+func (c *Control) Start(ctx context.Context) error { return c.Launch(ctx, false) }
+
+// Launch is like Start. With noWait, it returns as soon as the process exists.
+func (c *Control) Launch(ctx context.Context, noWait bool) error {
 	n := c.node
 	op := "start " + n.Name
 	if c.closed {
@@ -78,7 +81,7 @@ func (c *Control) Start(ctx context.Context) error {
 		n.Disk.Await() // what the last process has written to mapped memory must arrive first
 	}
 	n.disk.reset()
-	started, err := n.Runner.Start(ctx, Launch{Life: c.lives, Log: n.logFile(), Clock: n.clock.Load(), Spawned: func(p engine.Node) {
+	started, err := n.Runner.Start(ctx, Launch{Life: c.lives, Log: n.logFile(), Clock: n.clock.Load(), NoWait: noWait, Spawned: func(p engine.Node) {
 		n.newest.Store(&p)
 		n.Listener.Spawned(p)
 	}})
@@ -176,6 +179,11 @@ func (c *Control) Pause() error {
 
 // Resume continues all of the node's processes.
 func (c *Control) Resume() error { return c.signal("resume ", (*Process).Resume) }
+
+// Signal sends a signal by its name to the node's first process.
+func (c *Control) Signal(name string) error {
+	return c.signal("send "+name+" to ", func(p *Process) error { return p.Node.Interrupt(name) })
+}
 
 func (c *Control) signal(verb string, send func(*Process) error) error {
 	op := verb + c.node.Name

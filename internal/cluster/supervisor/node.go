@@ -102,7 +102,7 @@ func (n *node) judge(p *Process) *Exit {
 }
 
 // ErrNotStarted is the error of an operation on a late node that has had no process yet.
-var ErrNotStarted = errors.New("the node has not been started: call Node.Restart")
+var ErrNotStarted = errors.New("the node has not been started: call Node.Start")
 
 // lost returns the error of an operation on a process that has been judged. cause is how the
 // operation failed, and may be nil.

@@ -31,6 +31,7 @@ type Launch struct {
 	Life    int               // how many processes the node has had
 	Log     string            // the node's log file; "" if it has none yet
 	Clock   *clock.Clock      // the node's own; nil if it has the machine's
+	NoWait  bool              // return without waiting until the process is ready
 	Spawned func(engine.Node) // to be called as soon as a process exists
 }
 
@@ -45,11 +46,12 @@ type Started struct {
 
 // Traits describe what a node runs.
 type Traits struct {
-	Program    string   // "" for the test binary
-	As         string   // the program that it has been restarted as; "" if it runs its own
-	Failpoints []string // the failpoints that are set: "beforeSave=panic"
-	MayPanic   []string // the failpoints that would account for a panic of the process
-	History    []string // what the process did before this lease, for diagnoses
-	KillStatus int      // the exit status that stands for SIGKILL after Kill; 0 if there is none
-	Debugged   bool     // a debugger controls the process
+	Program     string   // "" for the test binary
+	As          string   // the program that it has been restarted as; "" if it runs its own
+	HasSettings bool     // a test has added arguments or variables
+	Failpoints  []string // the failpoints that are set: "beforeSave=panic"
+	MayPanic    []string // the failpoints that would account for a panic of the process
+	History     []string // what the process did before this lease, for diagnoses
+	KillStatus  int      // the exit status that stands for SIGKILL after Kill; 0 if there is none
+	Debugged    bool     // a debugger controls the process
 }

@@ -1,6 +1,7 @@
 package needs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -110,7 +111,7 @@ func Validate(r requirement.Requirement) error {
 		return validateGroups(r)
 	}
 	if r.Late {
-		return fmt.Errorf("%s is about a group: a cluster without any of its nodes would be none", WordLate)
+		return fmt.Errorf("%s is about a group: write %[1]s=N for the last N nodes of a cluster", WordLate)
 	}
 	if r.Embedded && r.Program != "" {
 		return fmt.Errorf("%s and %s=%s exclude each other: a program is a process of its own, so give it a group of its own", WordEmbedded, WordProgram, r.Program)
@@ -118,18 +119,36 @@ func Validate(r requirement.Requirement) error {
 	if r.Program == "" && len(r.Args)+len(r.Env) > 0 {
 		return fmt.Errorf("arguments and variables need a %s: nodes of the test binary have those of the test", WordProgram)
 	}
-	if i := slices.IndexFunc(r.Env, func(v string) bool { return strings.Index(v, "=") < 1 }); i >= 0 {
-		return fmt.Errorf("variable %q is not NAME=value", r.Env[i])
-	}
-	if r.Shared && r.Program == "" {
-		return fmt.Errorf("%s needs a %s: nodes of the test binary are never shared", WordShared, WordProgram)
-	}
-	return checkMin(r)
+	return cmp.Or(CheckEnv(r.Env), checkMin(r), checkLate(r))
 }
 
 func checkMin(r requirement.Requirement) error {
 	if r.Nodes != 0 && r.Min > r.Nodes {
 		return fmt.Errorf("%s=%d is more than %s=%d", WordMin, r.Min, WordNodes, r.Nodes)
+	}
+	return nil
+}
+
+// CheckEnv returns an error unless each variable is NAME=value.
+func CheckEnv(env []string) error {
+	if i := slices.IndexFunc(env, func(v string) bool { return strings.Index(v, "=") < 1 }); i >= 0 {
+		return fmt.Errorf("variable %q is not NAME=value", env[i])
+	}
+	return nil
+}
+
+// checkLate returns an error if the cluster may lack the nodes that late=N is about, or the test cannot start them.
+func checkLate(r requirement.Requirement) error {
+	switch {
+	case r.LateNodes == 0:
+	case r.Nodes == 0:
+		return fmt.Errorf("%s needs the size of the cluster: add %s=N", word(WordLate, r.LateNodes), WordNodes)
+	case r.LateNodes > r.Nodes:
+		return fmt.Errorf("%s is more than %s, which counts the late nodes too", word(WordLate, r.LateNodes), word(WordNodes, r.Nodes))
+	case r.Min != 0 && r.LateNodes > r.Min:
+		return fmt.Errorf("%s is more than %s, which counts the late nodes too", word(WordLate, r.LateNodes), word(WordMin, r.Min))
+	case r.Shared:
+		return fmt.Errorf("%s and %s exclude each other: a test cannot start a node that others use", word(WordLate, r.LateNodes), WordShared)
 	}
 	return nil
 }

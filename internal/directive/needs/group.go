@@ -11,12 +11,12 @@ import (
 
 // Part returns the group's needs as a Requirement of their own.
 func Part(g requirement.Group) requirement.Requirement {
-	return requirement.Requirement{Nodes: g.Nodes, Min: g.Min, Program: g.Program, Ports: g.Ports, Late: g.Late, Embedded: g.Embedded, Args: g.Args, Env: g.Env}
+	return requirement.Requirement{Nodes: g.Nodes, Min: g.Min, Program: g.Program, Ports: g.Ports, Late: g.Late, LateNodes: g.LateNodes, Embedded: g.Embedded, Args: g.Args, Env: g.Env}
 }
 
 // GroupOf returns a group with the given name, and with r's requirements for nodes.
 func GroupOf(name string, r requirement.Requirement) requirement.Group {
-	return requirement.Group{Name: name, Nodes: r.Nodes, Min: r.Min, Program: r.Program, Ports: slices.Clone(r.Ports), Late: r.Late, Embedded: r.Embedded, Args: r.Args, Env: r.Env}
+	return requirement.Group{Name: name, Nodes: r.Nodes, Min: r.Min, Program: r.Program, Ports: slices.Clone(r.Ports), Late: r.Late, LateNodes: r.LateNodes, Embedded: r.Embedded, Args: r.Args, Env: r.Env}
 }
 
 // FindGroup returns the group with the given name, if there is one.
@@ -64,7 +64,7 @@ func groupNames(r requirement.Requirement) string {
 // ofTest returns the part of r that applies to the whole test, not to nodes.
 func ofTest(r requirement.Requirement) requirement.Requirement {
 	r.Groups, r.Nodes, r.Min, r.Program, r.Ports, r.Late, r.Args, r.Env = nil, 0, 0, "", nil, false, nil, nil
-	r.Embedded = false
+	r.LateNodes, r.Embedded = 0, false
 	return r
 }
 
@@ -200,8 +200,8 @@ func validateGroups(r requirement.Requirement) error {
 		if err := Validate(part); err != nil {
 			return fmt.Errorf("group %s: %w", g.Name, err)
 		}
-		if r.Shared && g.Program == "" {
-			return fmt.Errorf("%s needs a %s in group %s, too: nodes of the test binary are never shared", WordShared, WordProgram, g.Name)
+		if r.Shared && (g.Late || g.LateNodes > 0) {
+			return fmt.Errorf("group %s has %s nodes, and a %s test cannot start a node that others use", g.Name, WordLate, WordShared)
 		}
 		total += g.Nodes
 	}
@@ -212,4 +212,12 @@ func validateGroups(r requirement.Requirement) error {
 		return fmt.Errorf("%d nodes in all: a cluster has at most %d", total, MaxNodes)
 	}
 	return nil
+}
+
+// Waiting returns how many of the last nodes of a group of this size do not start with the others.
+func Waiting(g requirement.Group, size int) int {
+	if g.Late {
+		return size
+	}
+	return min(g.LateNodes, size)
 }

@@ -115,7 +115,7 @@ func Join(a, b requirement.Requirement) requirement.Requirement {
 	if checkMin(a) != nil || checkMin(b) != nil {
 		j.Min = 0
 	}
-	if j.Program == "" {
+	if a.Program != b.Program { // the result would stand for shared nodes of the test binary
 		j.Shared = false
 	}
 	return j

@@ -27,6 +27,7 @@ const (
 	WordSimulate = "simulate"
 
 	WordSimulateOnly = "simulate=only"
+	WordLateNodes    = "late=" // with a number
 )
 
 // A Word is one word of a directive. The field of [requirement.Requirement] that it sets, and
@@ -55,8 +56,11 @@ var Words = []Word{
 		"Give each node an address for each named port. Programs declare their ports in distributed.toml instead.",
 		func(r *requirement.Requirement) any { return &r.Ports }, func(v any) error { return CheckPorts(v.([]string)...) }},
 	{WordLate, "late",
-		"Do not start this group's nodes with the others. They start when the test calls Restart on them. At least one group must not be late.",
+		"Do not start this group's nodes with the others. They wait for Start. At least one group must not be late.",
 		func(r *requirement.Requirement) any { return &r.Late }, nil},
+	{WordLateNodes, "late=N",
+		"Do not start the last N nodes with the others. They have names and addresses, and wait for Start.",
+		func(r *requirement.Requirement) any { return &r.LateNodes }, func(v any) error { return CheckSize(WordLate, v.(int)) }},
 	{WordEmbedded, "embedded",
 		"Make the nodes objects in the test's process, which Node.Embed starts. This implies simulate. Where the test cannot be simulated, it runs until its first fault, and is then skipped.",
 		func(r *requirement.Requirement) any { return &r.Embedded }, nil},
@@ -67,7 +71,7 @@ var Words = []Word{
 		"Reuse nodes from earlier tests if they are verifiably clean. Later tests may reuse this test's nodes too. Tests with network or disk faults get new nodes.",
 		func(r *requirement.Requirement) any { return &r.Reuse }, nil},
 	{WordShared, "shared",
-		"Share a program's cluster with tests that run at the same time. They share its data too, and cannot inject faults.",
+		"Share the cluster with other tests, which cannot inject faults. They share its data and what it serves. Tests use a program's nodes at the same time, and those of the test binary in turn.",
 		func(r *requirement.Requirement) any { return &r.Shared }, nil},
 	{WordOptional, "optional",
 		"Skip the test if no cluster is available. A container that cannot be pulled, built or started still fails it.",
@@ -85,7 +89,7 @@ var Words = []Word{
 
 // OfNodes reports whether w is about nodes: where there are groups, each says it for itself.
 func (w Word) OfNodes() bool {
-	return slices.Contains([]string{WordNodes, WordMin, WordProgram, WordPorts, WordLate, WordEmbedded, WordGroup}, w.Name)
+	return slices.Contains([]string{WordNodes, WordMin, WordProgram, WordPorts, WordLate, WordLateNodes, WordEmbedded, WordGroup}, w.Name)
 }
 
 // Lookup finds the word of a name.
@@ -97,8 +101,12 @@ func Lookup(name string) (Word, bool) {
 	return Words[i], true
 }
 
-// Cut splits a word of a directive, such as nodes=3, into its name and its value. The = of simulate=only is a part of the name.
+// Cut splits a word of a directive, such as nodes=3, into its name and its value. The = of simulate=only and of late=N is a part of the
+// name.
 func Cut(text string) (name, value string, hasValue bool) {
+	if value, ok := strings.CutPrefix(text, WordLateNodes); ok {
+		return WordLateNodes, value, true
+	}
 	if text == WordSimulateOnly {
 		return text, "", false
 	}
@@ -149,6 +157,20 @@ func (w Word) Set(r *requirement.Requirement, v any) {
 	}
 }
 
+// key returns what a directive has before the = of w's value.
+func (w Word) key() string { return strings.TrimSuffix(w.Name, "=") }
+
+// Field returns the name of the field of [requirement.Requirement] that w sets.
+func (w Word) Field() (field string) {
+	if w.Name == WordLateNodes {
+		return "LateNodes"
+	}
+	for part := range strings.SplitSeq(w.Name, "=") {
+		field += strings.ToUpper(part[:1]) + part[1:]
+	}
+	return field
+}
+
 // HasValue reports whether a directive gives w a value, as in nodes=3.
 func (w Word) HasValue() bool { return w.Name != w.Shape }
 
@@ -178,17 +200,17 @@ func (w Word) Read(r *requirement.Requirement, value string) (err error) {
 func (w Word) readSize(v string) (int, error) {
 	switch {
 	case v == "":
-		return 0, fmt.Errorf("%s= has no number", w.Name)
+		return 0, fmt.Errorf("%s= has no number", w.key())
 	case v[0] == '+' || v[0] == '-':
-		return 0, fmt.Errorf("%s=%s: a size has no sign", w.Name, v)
+		return 0, fmt.Errorf("%s=%s: a size has no sign", w.key(), v)
 	case strings.TrimLeft(v, "0123456789") != "":
-		return 0, fmt.Errorf("%s=%s: a size is a decimal number", w.Name, v)
+		return 0, fmt.Errorf("%s=%s: a size is a decimal number", w.key(), v)
 	case v[0] == '0' && len(v) > 1:
-		return 0, fmt.Errorf("%s=%s: a size has no leading zero", w.Name, v)
+		return 0, fmt.Errorf("%s=%s: a size has no leading zero", w.key(), v)
 	}
 	n, err := strconv.Atoi(v)
 	if err != nil { // out of range: digits it is
-		return 0, fmt.Errorf("%s=%s: a cluster has at most %d nodes", w.Name, v, MaxNodes)
+		return 0, fmt.Errorf("%s=%s: a cluster has at most %d nodes", w.key(), v, MaxNodes)
 	}
 	return n, nil
 }
@@ -219,7 +241,7 @@ func (w Word) text(v any) string {
 	case time.Duration:
 		return w.Name + "=" + formatTimeout(v)
 	default:
-		return fmt.Sprint(w.Name, "=", v)
+		return fmt.Sprint(w.key(), "=", v)
 	}
 }
 

@@ -28,6 +28,7 @@ const (
 	Fault     Kind = "fault"
 	FaultDone Kind = "fault.done"
 	Schedule  Kind = "schedule"
+	Role      Kind = "role"
 	Operation Kind = "operation"
 	History   Kind = "history"
 	Anomaly   Kind = "anomaly"
@@ -41,7 +42,7 @@ const (
 )
 
 // Kinds are all kinds of events.
-var Kinds = []Kind{Run, Test, Decision, Lease, Start, Retry, Exit, Call, CallDone, Barrier, Stuck, Fault, FaultDone, Schedule, Operation, History, Anomaly, Exchange, Leak, Diagnose, Log, Print, Said, Dropped}
+var Kinds = []Kind{Run, Test, Decision, Lease, Start, Retry, Exit, Call, CallDone, Barrier, Stuck, Fault, FaultDone, Schedule, Role, Operation, History, Anomaly, Exchange, Leak, Diagnose, Log, Print, Said, Dropped}
 
 // frequent are the kinds of which there may be any number: where they do not
 // fit any more, the oldest of them make room for the newest.

@@ -23,6 +23,7 @@ const (
 	NoBound        = Code("nobound")
 	BadOption      = Code("badoption")
 	BadRequirement = Code("badrequirement")
+	SharedFault    = Code("sharedfault")
 	NoSuchGroup    = Code("nosuchgroup")
 	NoSuchNode     = Code("nosuchnode")
 	NoSuchPort     = Code("nosuchport")

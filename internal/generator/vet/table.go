@@ -51,7 +51,7 @@ var Findings = []Finding{
 	{
 		Code:  UnknownWord,
 		Title: "unknown word in a directive",
-		Text:  "The words are `nodes=N`, `min=N`, `program=NAME`, `ports=NAME,NAME`, `late`, `group=NAME`, `reuse`, `shared`, `optional`, `timeout=DURATION`, `simulate` and `simulate=only`, all lower case. A close match is suggested.",
+		Text:  "The words are `nodes=N`, `min=N`, `program=NAME`, `ports=NAME,NAME`, `late`, `late=N`, `embedded`, `group=NAME`, `reuse`, `shared`, `optional`, `timeout=DURATION`, `simulate` and `simulate=only`, all lower case. A close match is suggested.",
 		Bad:   "//dist:node=3",
 		Good:  "//dist:nodes=3",
 		Plan:  true,
@@ -148,10 +148,17 @@ var Findings = []Finding{
 	{
 		Code:  BadRequirement,
 		Title: "requirement that cannot be met",
-		Text:  "The directive, the call and the package default are each valid but contradict each other: a minimum above the size, or `shared` without a program. Nodes of the test binary are never shared. Also reported for the word `simulate` on a benchmark or a fuzz target, and on an ordinary test that has a sweep, `synctest.Test` or the word `shared`.",
-		Bad:   "dist.Require(t, dist.Nodes(3), dist.Shared())",
-		Good:  "dist.Require(t, dist.Nodes(3), dist.Program(\"etcd\"), dist.Shared())",
+		Text:  "The directive, the call and the package default are each valid but contradict each other: a minimum or `late=N` above the size, or `shared` with late nodes. Also reported for `Embed` without the word `embedded`, and for the word `simulate` on a benchmark or a fuzz target, and on an ordinary test that has a sweep, `synctest.Test` or the word `shared`.",
+		Bad:   "dist.Require(t, dist.Nodes(3), dist.Min(5))",
+		Good:  "dist.Require(t, dist.Nodes(5), dist.Min(3))",
 		Plan:  true,
+	},
+	{
+		Code:  SharedFault,
+		Title: "fault on a shared cluster",
+		Text:  "Other tests use the same nodes, so the fault would be refused. Reported in the body of a test that does not call `Try`.",
+		Bad:   "dist.Require(t, dist.Nodes(3), dist.Shared()).Node(0).Kill()",
+		Good:  "dist.Require(t, dist.Nodes(3)).Node(0).Kill()",
 	},
 	{
 		Code:  NoSuchGroup,

@@ -15,7 +15,7 @@ const PROCESS = 0; // the lane of the test process
 const GROUPS = [
   ["call", "Calls", ["call", "call.done", "stuck", "operation", "exchange"]],
   ["fault", "Faults", ["fault", "fault.done", "schedule"]],
-  ["process", "Processes", ["start", "retry", "exit", "leak"]],
+  ["process", "Processes", ["start", "retry", "exit", "leak", "role"]],
   ["barrier", "Barriers", ["barrier"]],
   ["lease", "Leases", ["lease", "decision"]],
   ["test", "Verdicts", ["test", "run", "diagnosis", "dropped", "history", "anomaly"]],
@@ -152,7 +152,7 @@ function faultSpans(view) {
   const spans = [], gap = lastOf("dropped"), cut = new Map();
   if (gap >= 0 && C.dur[gap]) spans.push({ from: C.t[gap], to: endOf(gap), kind: "gap", lanes: view.lanes, i: gap, label: "not recorded" });
   for (const i of view.events) {
-    if (kindOf(i) !== "fault" || ill[i]) continue;
+    if (kindOf(i) !== "fault" && kindOf(i) !== "role" || ill[i]) continue;
     const { band, repair, text, hits } = data.faults[i], at = endOf(i), cuts = more(i).cuts, cluster = field("cluster", i);
     if (band) spans.push({ ...band, from: at, to: band.to ?? view.end, i, label: hits ? text + " (" + hits + ")" : text });
     if (!cuts && !(repair && C.lane[i] === PROCESS)) continue;
@@ -283,6 +283,7 @@ function describe(i) {
     }
     case "test": return field("name", i) + " " + ({ ok: "passed", "": "ended" }[outcome] || outcome) + took + why;
     case "run": return "the run ended" + (outcome ? ": " + outcome : "");
+    case "role": return text;
     case "schedule": return "schedule" + why;
     case "dropped": return (more(i).size || "some") + " events were dropped" + (what ? ": " + what : "");
     case "operation": return what + ": " + field("in", i) + " → " + field("out", i) + " cannot be explained";

@@ -272,12 +272,12 @@ function drawSpans(g, px, yOf, onScreen) {
     for (const l of s.lanes) {
       if (!at.has(l) || !onScreen(l)) continue;
       const y = yOf(l), h = at.get(l).h - 1;
-      const colour = s.kind === "gap" ? c.weak : s.kind === "disk" || s.kind === "clock" ? c.wait : c.fault;
+      const colour = s.kind === "gap" || s.kind === "role" ? c.weak : s.kind === "disk" || s.kind === "clock" ? c.wait : c.fault;
       g.fillStyle = colour;
       g.globalAlpha = s.kind === "slow" ? 0.06 : 0.1;
       g.fillRect(x, y, w, h);
       g.globalAlpha = 0.55;
-      if (s.kind !== "slow") { g.fillStyle = hatched(g, s.kind, colour, s.kind === "pause" || s.kind === "clock" ? -1 : s.kind === "disk" ? 0 : 1); g.fillRect(x, y, w, h); }
+      if (s.kind !== "slow" && s.kind !== "role") { g.fillStyle = hatched(g, s.kind, colour, s.kind === "pause" || s.kind === "clock" ? -1 : s.kind === "disk" ? 0 : 1); g.fillRect(x, y, w, h); }
       g.globalAlpha = 1;
       g.fillStyle = colour;
       g.fillRect(x, y, w, 2);

@@ -19,6 +19,7 @@ func TestLifeCycles(t *testing.T) {
 	for step, want := range map[string]string{
 		`"kill"`:      "kill restart@5s",
 		`"stop"`:      "stop restart@5s",
+		`"move"`:      "move restart@5s",
 		`"pause"`:     "pause resume@5s",
 		`"replace"`:   "replace",
 		`"disk-full"`: "disk-full disk-heal@5s restart@5.2s",

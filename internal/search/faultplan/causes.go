@@ -17,7 +17,7 @@ func (p Plan) Causes() (c finding.Causes) {
 			c |= finding.DiskErrors
 		case fault.ClockStep, fault.ClockRate:
 			c |= finding.ClockFaults
-		case fault.Kill, fault.KillAt, fault.Stop, fault.RestartAs, fault.Failpoint:
+		case fault.Kill, fault.KillAt, fault.Stop, fault.Move, fault.RestartAs, fault.Failpoint:
 			c |= finding.Crashes
 		case fault.Action, Wait:
 		default:

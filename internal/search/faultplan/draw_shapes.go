@@ -46,7 +46,7 @@ func (d *drawer) shape() func(*drawer) {
 }
 
 var (
-	crashes = []string{fault.Kill, fault.PowerOff, fault.Stop}
+	crashes = []string{fault.Kill, fault.PowerOff, fault.Stop, fault.Move}
 	// cutOffs are the kinds that make a node unreachable, but preserve its memory. A kind that is repeated is drawn more often.
 	cutOffs = []string{fault.Sever, fault.Sever, fault.Sever, fault.Cut, fault.Pause, fault.Isolate, fault.Partition}
 

@@ -217,7 +217,7 @@ func (s Step) Simpler() (steps []Step) {
 	for _, simpler := range point.Simpler(s.Args.Point) {
 		try(true, func(s *Step) { s.Args.Point = simpler })
 	}
-	try(s.Kind == fault.PowerOff && !s.Reorder, func(s *Step) { s.Kind = fault.Kill })
+	try(s.Kind == fault.PowerOff && !s.Reorder || s.Kind == fault.Move, func(s *Step) { s.Kind = fault.Kill })
 	try(s.Reorder, func(s *Step) { s.Reorder = false })
 	try(s.Kind != fault.Preempt && s.Rounds > 1, func(s *Step) { s.Rounds = 0 })
 	try(s.On != Event{}, func(s *Step) { s.On = Event{} })

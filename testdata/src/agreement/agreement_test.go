@@ -145,7 +145,7 @@ func TestValues(t *testing.T) {
 }
 
 func TestShared(t *testing.T) {
-	dist.Require(t, dist.Nodes(3), dist.Shared()) // want `TestShared has an impossible requirement: shared needs a program: nodes of the test binary are never shared`
+	dist.Require(t, dist.Nodes(3), dist.Shared())
 }
 
 func TestSharedProgram(t *testing.T) {

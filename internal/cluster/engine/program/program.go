@@ -46,6 +46,7 @@ type Spec struct {
 	Disk *volume.Volume   // that it has, and not its commands; nil: none of its own
 	Away *engine.Away     // where it is; nil: on this machine
 
+	NoWait bool   // Start returns as soon as the process exists
 	Gofail string // the address at which the program is told of failpoints; "": it has none
 	Keep   bool   // Prepare leaves what the directory has, and writes only missing files
 
@@ -225,6 +226,9 @@ func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
 	st.spawn, st.begin = time.Since(st.begin), time.Now()
 	if s.Spawned != nil {
 		s.Spawned(node)
+	}
+	if s.NoWait {
+		return node, nil
 	}
 	if err := st.await(ctx, node); err != nil {
 		node.Kill()
@@ -430,13 +434,16 @@ func (st *start) ours(ctx context.Context, n engine.Node) bool {
 }
 
 // Healthy checks once whether a node that was ready still is. Readiness by log cannot be
-// checked again: such a node is healthy while it runs. The error is an *engine.Error.
+// checked again: such a node is healthy while it runs, unless NoWait says that its log has not been read yet. The error is an *engine.Error.
 func Healthy(ctx context.Context, e engine.Engine, s Spec, n engine.Node) error {
 	x, err := s.expand()
 	if err != nil {
 		return err
 	}
-	c := s.check(e, x, false)
+	c := s.check(e, x, s.NoWait)
+	if c.log != nil {
+		c.log.file, c.log.offset = n.LogFile(), n.LogFrom()
+	}
 	err = c.once(ctx)
 	failure := diagnostics.Failure{
 		Phase: diagnostics.PhaseCall, Code: diagnostics.ProgramUnhealthy, Op: "check the health of " + s.node().Name, Node: s.node().Name,

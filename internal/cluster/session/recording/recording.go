@@ -3,6 +3,7 @@ package recording
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -243,7 +244,7 @@ func (r *Recording) Collect(h *tenant.Tenant, dirs bool) (problems []error) {
 	}
 	for _, n := range h.Nodes {
 		if n.Log() != "" {
-			if _, err := r.store.CopyLog(h.Test()+"."+n.Name()+".log", n.Log()); err != nil && !os.IsNotExist(err) {
+			if _, err := r.store.CopyLog(h.Test()+"."+n.Name()+".log", n.Log()); err != nil && !errors.Is(err, os.ErrNotExist) {
 				problems = append(problems, err)
 			}
 		}

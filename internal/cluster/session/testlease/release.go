@@ -57,10 +57,11 @@ func (h *Held) release() {
 		}
 	}
 	var items owed.List
-	if !failed && !t.Skipped() {
+	bypasses := simulated.TakeBypasses()
+	if !failed && !t.Skipped() && bypasses == nil { // they explain why a fault has hit nothing
 		items = session.OwedHits(ctx, h.Tenant)
 	}
-	for _, bypass := range simulated.TakeBypasses() {
+	for _, bypass := range bypasses {
 		if failed { // which it may explain
 			t.Logf("dist: %s", bypass)
 		}

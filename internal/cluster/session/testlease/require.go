@@ -185,7 +185,12 @@ func describeNodes(l *manager.Lease) string {
 	}
 	names := make([]string, 0, l.Size())
 	for _, n := range l.Nodes {
-		names = append(names, n.Name()+events.Process(n.PID()))
+		if n.Running() || l.Decision.Row == "attached" { // late nodes have not started
+			names = append(names, n.Name()+events.Process(n.PID()))
+		}
+	}
+	if len(names) == 0 {
+		return "no node started"
 	}
 	return verb + " " + strings.Join(names, ", ")
 }

@@ -1,0 +1,43 @@
+package analyzer
+
+import (
+	"go/ast"
+	"go/types"
+	"slices"
+
+	"golang.org/x/tools/go/types/typeutil"
+
+	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/generator/vet"
+)
+
+// clusterOptions are the options that only dist.Require takes.
+var clusterOptions = []string{"Nodes", "Min", "Program", "Ports", "Late", "Embedded", "Group", "Reuse", "Shared", "Optional", "Timeout"}
+
+// checkStart reports the options of a call of Start that describe a cluster.
+func (p *planPass) checkStart(call *ast.CallExpr) {
+	for _, arg := range call.Args {
+		if option, ok := ast.Unparen(arg).(*ast.CallExpr); ok && slices.Contains(clusterOptions, p.distFunc(option)) {
+			p.reportOnce(vet.BadOption, arg, "dist.%s describes a cluster: put it into the directive; Start takes Args, Env and NoWait", p.distFunc(option))
+		}
+	}
+}
+
+// checkSharedFaults reports the faults in the body of a test whose cluster is shared. A fault through Try is meant to fail.
+func (p *planPass) checkSharedFaults(test *function) {
+	tries := false
+	var faults []*ast.CallExpr
+	for n := range ast.Preorder(test.decl) {
+		if call, ok := n.(*ast.CallExpr); ok {
+			fn, _ := typeutil.Callee(p.pass.TypesInfo, call).(*types.Func)
+			name := heldMethod(fn)
+			tries = tries || name == "Node.Try" || name == "Cluster.Try"
+			if slices.ContainsFunc(fault.Kinds, func(k fault.Kind) bool { return k.Hits != "" && slices.Contains(k.Methods, name) }) {
+				faults = append(faults, call)
+			}
+		}
+	}
+	if faults != nil && !tries {
+		p.report(vet.SharedFault, faults[0], nil, "%s injects a fault, but other tests use its cluster: remove shared, or give the test a directive of its own", test.decl.Name.Name)
+	}
+}

@@ -1,0 +1,202 @@
+//go:build linux
+
+package serve
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
+	"github.com/distkit/dist/internal/testenv"
+)
+
+// greet tells each connection the variable GREETING, and how often the node has started. With GREETING=never it does not listen.
+func greet(ctx context.Context) error {
+	self := dist.Self(ctx)
+	if os.Getenv("GREETING") == "never" {
+		<-ctx.Done()
+		return nil
+	}
+	starts, _ := os.ReadFile(filepath.Join(self.Dir(), "starts"))
+	starts = append(starts, '+')
+	if err := os.WriteFile(filepath.Join(self.Dir(), "starts"), starts, 0o600); err != nil {
+		return err
+	}
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	go func() { fmt.Println("got", <-hangups) }()
+	ln, err := self.Listen("greet")
+	for err == nil {
+		var conn net.Conn
+		if conn, err = ln.Accept(); err == nil {
+			fmt.Fprintf(conn, "%s%s", os.Getenv("GREETING"), starts)
+			conn.Close()
+		}
+	}
+	return err
+}
+
+func greetingAt(ctx context.Context, addr string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	text, err := io.ReadAll(conn)
+	return string(text), err
+}
+
+func wantGreeting(t *testing.T, n *dist.Node, want string) {
+	t.Helper()
+	dist.Eventually(t, 10*time.Second, func(t testing.TB) {
+		if got, err := greetingAt(t.Context(), n.Addr("greet")); got != want {
+			t.Errorf("%s says %q (%v), want %q", n.Name(), got, err, want)
+		}
+	})
+}
+
+//dist:nodes=2 late=1 ports=greet
+func TestSettingsHoldUntilTheNextStart(t *testing.T) {
+	c, ctx := dist.Require(t), t.Context()
+	c.Serve(ctx, greet)
+	n := c.Node(1)
+	if !c.Node(0).Running() || n.Running() {
+		t.Fatal("late=1 has not kept exactly the last node down")
+	}
+	n.Start(ctx, dist.Env("GREETING=hello"))
+	wantGreeting(t, n, "hello+")
+	n.Restart(ctx)
+	wantGreeting(t, n, "hello++")
+	if err := n.Try().Start(ctx); err == nil || !strings.Contains(err.Error(), "the node is running") {
+		t.Errorf("Start of a running node = %v", err)
+	}
+	n.Kill()
+	if err := n.Try().Start(ctx, dist.Args("-v")); err == nil || !strings.Contains(err.Error(), "dist.Serve") {
+		t.Errorf("Start with arguments = %v", err)
+	}
+	n.Start(ctx, dist.Env("GREETING=never"), dist.NoWait())
+	n.Kill()
+	c.Start(ctx)
+	wantGreeting(t, n, "+++")
+	wantGreeting(t, c.Node(0), "+")
+}
+
+//dist:nodes=1 ports=greet
+func TestSignal(t *testing.T) {
+	c, ctx := dist.Require(t), t.Context()
+	c.Serve(ctx, greet)
+	n := c.Node(0)
+	n.Signal(syscall.SIGHUP)
+	if _, err := n.WaitLog(ctx, "got hangup"); err != nil {
+		t.Error(err)
+	}
+	if err := n.Try().Signal(syscall.SIGKILL); err == nil || !n.Running() {
+		t.Errorf("Signal(SIGKILL) = %v, want a refusal", err)
+	}
+}
+
+// hearSecond returns the greeting of the second node, at the address that this node knows.
+func hearSecond(ctx context.Context, _ struct{}) (string, error) {
+	return greetingAt(ctx, dist.Self(ctx).Addrs("greet")[1])
+}
+
+//dist:nodes=2 ports=greet
+func TestMove(t *testing.T) {
+	c, ctx := dist.Require(t), t.Context()
+	c.Serve(ctx, greet)
+	peer, n := c.Node(0), c.Node(1)
+	old := n.Addr("greet")
+	n.Move()
+	n.Start(ctx)
+	wantGreeting(t, n, "++")
+	if got, _ := greetingAt(ctx, old); got != "" {
+		t.Errorf("the old address answers %q", got)
+	}
+	if got, _ := dist.Call(ctx, peer, hearSecond, struct{}{}); got != "" {
+		t.Errorf("a running peer has learnt the new address: it hears %q", got)
+	}
+	peer.Restart(ctx)
+	dist.Eventually(t, 10*time.Second, func(t testing.TB) {
+		if got, err := dist.Call(ctx, peer, hearSecond, struct{}{}); got != "++" {
+			t.Errorf("a restarted peer hears %q (%v)", got, err)
+		}
+	})
+	c.Isolate(n)
+	if got, _ := dist.Call(ctx, peer, hearSecond, struct{}{}); got != "" {
+		t.Errorf("the new address escapes a partition: the peer hears %q", got)
+	}
+}
+
+//dist:nodes=3 ports=greet
+func TestSearchMoves(t *testing.T) {
+	testenv.NeedExtended(t)
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		c.Serve(t.Context(), greet)
+		before := c.Addrs("greet")
+		for _, n := range c.Nodes() {
+			n.Kill()
+		}
+		c.Start(t.Context(), dist.Env("GREETING=hello"))
+		first := c.Role("first", func(ctx context.Context, n *dist.Node) (bool, error) {
+			_, err := greetingAt(ctx, n.Addr("greet"))
+			return n.Index() == 0, err
+		})
+		t.Faults(c, explore.Only("move"), explore.Role("first", first.Find))
+		for _, f := range c.Faults() {
+			if n := slices.IndexFunc(c.Nodes(), func(n *dist.Node) bool { return n.Name() == f.Nodes[0] }); f.Kind == "move" && c.Node(n).Addr("greet") == before[n] {
+				t.Errorf("%s has been moved, and has its old address", f.Nodes[0])
+			}
+		}
+		for _, n := range c.Nodes() {
+			if got, err := greetingAt(t.Context(), n.Addr("greet")); !strings.HasPrefix(got, "hello++") {
+				t.Errorf("%s says %q (%v): it has lost its settings or its data", n.Name(), got, err)
+			}
+		}
+	})
+}
+
+func meet(ctx context.Context) error { return dist.Self(ctx).Barrier(ctx, "met") }
+
+// shareGreeters is the body of the tests that share a cluster. Whichever comes first starts the servers.
+func shareGreeters(t *testing.T) {
+	t.Parallel()
+	c, ctx := dist.Require(t), t.Context()
+	c.Serve(ctx, greet)
+	for _, n := range c.Nodes() {
+		wantGreeting(t, n, "+")
+	}
+	c.Do(ctx, meet)
+	if first, _ := sharedPID.LoadOrStore("", c.Node(0).PID()); first != c.Node(0).PID() {
+		t.Errorf("node-1 has pid %d, and had %d in another test", c.Node(0).PID(), first)
+	}
+	if c.Node(0).Try().Kill() == nil {
+		t.Error("a shared node was killed")
+	}
+}
+
+var sharedPID sync.Map
+
+//dist:nodes=2 ports=greet shared
+func TestSharedOne(t *testing.T) { shareGreeters(t) }
+
+//dist:nodes=2 ports=greet shared
+func TestSharedTwo(t *testing.T) { shareGreeters(t) }
+
+//dist:nodes=2 ports=greet shared
+func TestSharedThree(t *testing.T) { shareGreeters(t) }

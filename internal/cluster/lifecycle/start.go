@@ -1,0 +1,80 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/supervisor"
+	"github.com/distkit/dist/internal/text/nodeset"
+	"github.com/distkit/dist/runtime/diagnostics"
+)
+
+// This file has the operations that decide how and where a node runs next.
+
+// startWith starts a node that is down with the operation's settings.
+func startWith(ctx context.Context, o *operation, c *supervisor.Control) error {
+	if c.Current().Running() {
+		return errors.New("the node is running: call Stop or Kill first, or Restart to keep its settings")
+	}
+	if err := o.node.runner.Configure(o.Settings.Args, o.Settings.Env); err != nil {
+		return err
+	}
+	return restart(ctx, o, c)
+}
+
+// start starts the node, and the functions that it serves.
+func (o *operation) start(ctx context.Context, c *supervisor.Control) error {
+	cluster := o.tenancy.cluster
+	down := cluster.downBeside(o.node)
+	var err error
+	if hub := cluster.hub.Load(); hub != nil {
+		err = hub.Start(ctx, o.Node, string(o.Kind)+" "+o.node.Name, c, o.Settings.NoWait)
+	} else {
+		err = c.Launch(ctx, o.Settings.NoWait)
+	}
+	if e, ok := errors.AsType[*engine.Error](err); ok && e.Code == diagnostics.ProgramNotReady && len(down) > 0 {
+		e.Details = append([]string{fmt.Sprintf("down at the time: %s; if %s needs its peers to become ready, start them together with Cluster.Start, or pass dist.NoWait to Node.Start",
+			nodeset.Format(down), o.node.Name)}, e.Details...)
+	}
+	return err
+}
+
+// downBeside returns the names of the other nodes that are down.
+func (c *Cluster) downBeside(n *node) (names []string) {
+	for _, other := range c.nodes {
+		if other != n && !other.supervisor.Current().Running() {
+			names = append(names, other.Name)
+		}
+	}
+	return names
+}
+
+func checkMove(_ context.Context, o *operation) error {
+	return o.tenancy.cluster.placement.CheckMove(&o.node.Site)
+}
+
+func move(ctx context.Context, o *operation, c *supervisor.Control) error {
+	cluster := o.tenancy.cluster
+	if err := checkMove(ctx, o); err != nil {
+		return err
+	}
+	if err := c.Kill("moved by the test"); err != nil {
+		return err
+	}
+	cluster.spoiled.Store(true)
+	if err := cluster.placement.Move(&o.node.Site, o.node.Group.Ports); err != nil {
+		return err
+	}
+	cluster.describePeers()
+	o.reply.Node = o.node.describe()
+	return nil
+}
+
+func signal(_ context.Context, o *operation, c *supervisor.Control) error {
+	if o.node.Group.Embedded {
+		return errors.New("an embedded node shares the signals of the test's process: call the server's method instead")
+	}
+	return c.Signal(o.Name)
+}

@@ -1,0 +1,70 @@
+package config
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// With returns the program with the arguments and the variables, each NAME=value, that a test adds. It returns p if there are none.
+func (p *Program) With(args, env []string) *Program {
+	if len(args)+len(env) == 0 {
+		return p
+	}
+	with := *p
+	at := len(p.Args)
+	if len(args) > 0 && isFlag(args[0]) {
+		at = placeOfFlags(p.Args, args)
+	}
+	with.Args = slices.Concat(p.Args[:at], args, p.Args[at:])
+	with.Env = make(map[string]string)
+	maps.Copy(with.Env, p.Env)
+	for _, v := range env {
+		name, value, _ := strings.Cut(v, "=")
+		with.Env[name] = value
+	}
+	return &with
+}
+
+func isFlag(arg string) bool { return len(arg) > 1 && arg[0] == '-' }
+
+// placeOfFlags returns where more flags go among a program's arguments. That is as late as possible, so that they override earlier
+// ones, but before the operands, at which many programs stop reading flags: server [flags] DIR.
+func placeOfFlags(args, added []string) int {
+	if end := slices.Index(args, "--"); end >= 0 {
+		args = args[:end]
+	}
+	words := len(args) // where the arguments after the last flag begin
+	for words > 0 && !isFlag(args[words-1]) {
+		words--
+	}
+	// A bare word may be a subcommand, whose flags follow it.
+	isOperand := func(arg string) bool { return strings.Contains(arg, "{{") || strings.ContainsAny(arg, `/\.`) }
+	operands := len(args)
+	for operands > words && isOperand(args[operands-1]) {
+		operands--
+	}
+	switch {
+	case operands == len(args), operands == 0 && !strings.Contains(args[0], ".Dir}}"): // a script or a configuration file comes first
+		return len(args)
+	case operands == words && words > 0 && !strings.Contains(args[words-1], "="):
+		if givesValue(added, args[words-1]) {
+			return words + 1
+		}
+		return words - 1 // the word after "-dir" may be its value or an operand, and this place is right for both
+	}
+	return operands
+}
+
+// givesValue reports whether some arguments show that a flag takes a value, because they give it one.
+func givesValue(args []string, flag string) bool {
+	for i, arg := range args {
+		if value, ok := strings.CutPrefix(arg, flag+"="); ok {
+			return value != "true" && value != "false"
+		}
+		if arg == flag {
+			return i+1 < len(args) && !isFlag(args[i+1])
+		}
+	}
+	return false
+}

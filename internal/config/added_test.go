@@ -1,0 +1,43 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestAddedFlagsComeBeforeOperands(t *testing.T) {
+	for _, want := range []string{
+		"-new",
+		"-a=1 -new",
+		"-a 1 -new",
+		"-a=1 -new {{.Dir}}",
+		"-a 1 -new {{.Dir}}",
+		"-a=1 -new data/ {{.Dir}}",
+		"-a=1 -new -dir {{.Dir}}",
+		"-new {{.Dir}}",
+		"-a=1 serve -new",
+		"serve -new {{.Dir}}",
+		"server.py -new",
+		"redis.conf --port 1 -new",
+		"-a=1 -new -- -b",
+	} {
+		args := slices.DeleteFunc(strings.Fields(want), func(arg string) bool { return arg == "-new" })
+		if got := strings.Join((&Program{Args: args}).With([]string{"-new"}, nil).Args, " "); got != want {
+			t.Errorf("With(-new) of %q = %q, want %q", args, got, want)
+		}
+	}
+	p := &Program{Args: []string{"-a=1", "{{.Dir}}"}}
+	if got := p.With([]string{"more"}, nil).Args; !slices.Equal(got, []string{"-a=1", "{{.Dir}}", "more"}) {
+		t.Errorf("With(more) = %q, want the operand last", got)
+	}
+}
+
+func TestAddedFlagOverridesOwn(t *testing.T) {
+	p := &Program{Args: []string{"-dir", "{{.Dir}}"}}
+	for _, added := range [][]string{{"-dir", "other"}, {"-dir=other"}} {
+		if got := p.With(added, nil).Args; !slices.Equal(got[2:], added) {
+			t.Errorf("With(%q) = %q, want them last", added, got)
+		}
+	}
+}

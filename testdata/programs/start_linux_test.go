@@ -1,0 +1,80 @@
+package programs
+
+import (
+	"context"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distkit/dist"
+)
+
+//dist:nodes=1 program=settings
+func TestStartSettings(t *testing.T) {
+	t.Run("set", func(t *testing.T) {
+		n := dist.Require(t).Node(0)
+		n.Kill()
+		n.Start(t.Context(), dist.Args("-name={{.Name}}"), dist.Env("COLOUR=red"))
+		n.Restart(t.Context())
+		awaitLine(t, n, `has \[-own=1 -name=node-1 /.*\] \[red\]`)
+	})
+	t.Run("next test", func(t *testing.T) {
+		c := dist.Require(t)
+		if !c.Reused() {
+			t.Fatal("the cluster is new")
+		}
+		awaitLine(t, c.Node(0), `has \[-own=1 /.*\] \[\]`)
+	})
+}
+
+//dist:nodes=1 program=settings
+func TestMoveRendersFiles(t *testing.T) {
+	var moved string
+	t.Run("move", func(t *testing.T) {
+		n := dist.Require(t).Node(0)
+		old := n.Addr("unused")
+		n.Move()
+		if moved = n.Addr("unused"); moved == old {
+			t.Fatal("the address is still", old)
+		}
+		n.Start(t.Context())
+		awaitLine(t, n, "at "+regexp.QuoteMeta(moved))
+	})
+	t.Run("next test", func(t *testing.T) {
+		if dist.Require(t).Reused() {
+			t.Error("the cluster has been reused")
+		}
+	})
+}
+
+//dist:nodes=2 late=2 program=settings
+func TestStartAlone(t *testing.T) {
+	n := dist.Require(t).Node(0)
+	if err := n.WriteFile(t.Context(), "alone", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if err := n.Try().Start(ctx); err == nil || !strings.Contains(err.Error(), "down at the time: node-2") {
+		t.Errorf("Start = %v, want it to name the peer", err)
+	}
+	if n.Start(t.Context(), dist.NoWait()); !n.Running() {
+		t.Error("the node is down")
+	}
+	ctx, cancel = context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if dist.Require(t).WaitHealthy(ctx) == nil {
+		t.Error("a node is healthy that has never been ready")
+	}
+	peer := dist.Require(t).Node(1)
+	n.Kill()
+	if _, err := n.Exec(t.Context(), "rm", "alone"); err != nil {
+		t.Fatal(err)
+	}
+	n.Start(t.Context(), dist.NoWait())
+	peer.Start(t.Context(), dist.NoWait())
+	if err := dist.Require(t).WaitHealthy(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
