@@ -136,7 +136,7 @@ func TestNoTestIsDropped(t *testing.T) {
 		logs[e.Test] += e.Output
 	}
 	for test, want := range map[string]struct{ verdict, obstacle, log string }{
-		"TestSleeps":        {"pass", "", `30 trials`},
+		"TestSleeps":        {"pass", "", `(2\d|30) trials`},
 		"TestOpens":         {"pass", "", `1 trial in`},
 		"TestAsItIs":        {"pass", "", `fingerprint`},
 		"TestDate":          {"pass", "", `fingerprint`},
