@@ -18,7 +18,7 @@ import (
 func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/testdata/embedded",
-		Config:  "../../distributed.toml",
+		Config:  "distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestFlawed", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true, Simulated: true},
 			{Name: "TestWithoutFaults", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},

@@ -94,7 +94,7 @@ var flaws = map[string]func(t *testing.T, c *dist.Cluster){
 	"channel": func(t *testing.T, c *dist.Cluster) {
 		a, b := start(t, c.Node(0)), start(t, c.Node(1))
 		var r *Relay
-		must(t, b.Run(t.Context(), func(context.Context) error { r = NewRelay(b.addr()); return nil }))
+		must(t, b.Run(t.Context(), func(context.Context) error { r = NewRelay("nowhere"); return nil }))
 		useRelay(c, a, b, r)
 	},
 	"old-listener": func(t *testing.T, c *dist.Cluster) {
@@ -152,7 +152,14 @@ func TestWithoutFaults(t *testing.T) {
 func TestNemesis(t *testing.T) {
 	c, a, b, _ := startAll(t)
 	addr := b.addr()
-	a.Every(10*time.Millisecond, func() { Say(addr, "hello") })
+	must(t, a.Close())
+	a.Embed(t.Context(), func(context.Context) error { // so that the traffic goes on after a kill
+		s, err := Open(a.Dir(), "127.0.0.1:0")
+		if err == nil {
+			s.Every(10*time.Millisecond, func() { Say(addr, "hello") })
+		}
+		return err
+	})
 	nemesis.Run(t, c, nemesis.Options{Rounds: 12}, nemesis.Isolate(nemesis.Any), nemesis.Kill(nemesis.Any))
 	must(t, Say(addr, "hello"))
 }
