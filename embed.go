@@ -5,8 +5,6 @@ import (
 	"fmt"
 
 	"github.com/distkit/dist/internal/cluster/session/call"
-	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/sys/simulated"
 )
 
@@ -40,11 +38,7 @@ func (n *Node) Embed(ctx context.Context, start func(context.Context) error) err
 	if err == nil && !isUp {
 		err = n.Restart(ctx)
 	} else if err != nil && n.tester != nil {
-		meaning := call.Meaning(err)
-		if len(private.Get(n).Applied()) == 0 { // as for Serve
-			meaning = finding.Refusal(err)
-		}
-		n.held.Fail(meaning.Text(err.Error()))
+		n.held.Fail(n.meaningOfStart(err).Text(err.Error()))
 	}
 	if err != nil {
 		n.tester.stop()
@@ -72,8 +66,5 @@ func (n *Node) checkEmbedded(method string) error {
 	if n.node.IsEmbedded() {
 		return nil
 	}
-	err := call.Mistake(fmt.Errorf("call Node.%s: %s is a process of its own, and cannot run a closure: add the word embedded to the test's directive, and run go generate", method, n.Name()))
-	n.held.Fail(finding.Refusal(err).Text(err.Error()))
-	n.tester.stop()
-	return err
+	return n.refuse(fmt.Errorf("call Node.%s: %s is a process of its own, and cannot run a closure: add the word embedded to the test's directive, and run go generate", method, n.Name()))
 }

@@ -81,6 +81,15 @@ func (r *tester) stop() {
 	}
 }
 
+// refuse fails the test for a mistake in a call, even through Try, and stops it unless n comes from Try.
+func (n *Node) refuse(err error) error {
+	n.held.T().Helper()
+	err = call.Mistake(err)
+	n.held.Fail(finding.Refusal(err).Text(err.Error()))
+	n.tester.stop()
+	return err
+}
+
 // injected returns err, the result of injecting a fault, which has already been reported. If the fault was refused,
 // it stops the test instead.
 func (r *tester) injected(err error) error {

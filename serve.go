@@ -138,12 +138,21 @@ func run[In any](ctx context.Context, on any, m mode, fn any, arg reflect.Type, 
 	if err == nil || r == nil {
 		return err
 	}
-	// In a search, a server that cannot start before any fault counts as a mistake in the setup.
 	meaning := call.Meaning(err)
-	if mistaken || m == serving && len(private.Get(nodes[0]).Applied()) == 0 {
+	if mistaken {
 		meaning = finding.Refusal(err)
+	} else if m == serving {
+		meaning = nodes[0].meaningOfStart(err)
 	}
 	r.held.T().Helper()
 	r.held.Fail(meaning.Text(err.Error()))
 	return err
+}
+
+// meaningOfStart classifies the error of a server's start. In a search, one before any fault counts as a mistake in the setup.
+func (n *Node) meaningOfStart(err error) finding.Finding {
+	if len(private.Get(n).Applied()) == 0 {
+		return finding.Refusal(err)
+	}
+	return call.Meaning(err)
 }

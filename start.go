@@ -7,9 +7,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/distkit/dist/internal/cluster/session/call"
 	"github.com/distkit/dist/internal/directive/needs"
-	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
 	"github.com/distkit/dist/internal/text/nodeset"
@@ -68,10 +66,7 @@ func (n *Node) settings(opts []Option) (*fault.Settings, error) {
 		err = needs.CheckEnv(r.Env)
 	}
 	if err != nil {
-		err = call.Mistake(fmt.Errorf("options of Start: %w", err))
-		n.held.Fail(finding.Refusal(err).Text(err.Error()))
-		n.tester.stop()
-		return nil, err
+		return nil, n.refuse(fmt.Errorf("options of Start: %w", err))
 	}
 	secret.Learn(r.Env...)
 	secret.LearnArguments(r.Args...)

@@ -4,20 +4,23 @@ import (
 	"go/ast"
 	"go/types"
 	"slices"
+	"strings"
 
 	"golang.org/x/tools/go/types/typeutil"
 
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/generator/vet"
 )
 
-// clusterOptions are the options that only dist.Require takes.
-var clusterOptions = []string{"Nodes", "Min", "Program", "Ports", "Late", "Embedded", "Group", "Reuse", "Shared", "Optional", "Timeout"}
-
 // checkStart reports the options of a call of Start that describe a cluster.
 func (p *planPass) checkStart(call *ast.CallExpr) {
 	for _, arg := range call.Args {
-		if option, ok := ast.Unparen(arg).(*ast.CallExpr); ok && slices.Contains(clusterOptions, p.distFunc(option)) {
+		option, ok := ast.Unparen(arg).(*ast.CallExpr)
+		if !ok {
+			continue
+		}
+		if _, isWord := needs.Lookup(strings.ToLower(p.distFunc(option))); isWord {
 			p.reportOnce(vet.BadOption, arg, "dist.%s describes a cluster: put it into the directive; Start takes Args, Env and NoWait", p.distFunc(option))
 		}
 	}
