@@ -61,6 +61,17 @@ func current() *tester {
 	return t
 }
 
+// runningTest returns the test of the calling goroutine, or nil. That may be a subtest which has not called Require.
+func runningTest() testing.TB {
+	if me := current(); me != nil {
+		return me.t
+	}
+	if t := scope.RunningTest(); t != nil {
+		return t
+	}
+	return nil
+}
+
 // stopIfDoomed stops a test that would otherwise continue as if a failed fault had been injected. It does nothing
 // on other goroutines, or in cleanups, which must run to completion.
 func (r *tester) stopIfDoomed() {
@@ -94,11 +105,9 @@ func (n *Node) refuse(err error) error {
 // it stops the test instead.
 func (r *tester) injected(err error) error {
 	if errors.Is(err, fault.ErrNotSimulated) {
-		if me := current(); me != nil && me.t.Context().Err() == nil {
-			me.t.Helper()
-			me.t.Skip("dist: " + err.Error())
-		} else if r != nil {
-			r.held.Logf("dist: %v; the test goes on without it: call dist.Require in each subtest that injects a fault, so that it is skipped", err)
+		if t := runningTest(); t != nil && t.Context().Err() == nil {
+			t.Helper()
+			t.Skip("dist: " + err.Error())
 		}
 		return err
 	}

@@ -17,7 +17,7 @@ func TestEmbeddedNodes(t *testing.T) {
 }
 
 func TestEmbeddedNodesOnRealGo(t *testing.T) {
-	newProject(t, embedded).run(".", "DIST_SIMULATE=off", 0, `--- PASS: TestWithoutFaults`, `--- SKIP: TestRestart`, `--- SKIP: TestNemesis`,
+	newProject(t, embedded).run(".", "DIST_SIMULATE=off", 0, `--- PASS: TestWithoutFaults`, `--- SKIP: TestRestart`, `--- SKIP: TestNemesis`, `--- SKIP: TestFaultInASubtest/isolated`,
 		`kill_test.go:\d+: dist: kill node-1: the faults of embedded nodes need a simulation`, `the test has embedded nodes, but DIST_SIMULATE is off`)
 }
 

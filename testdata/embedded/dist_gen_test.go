@@ -24,6 +24,7 @@ func init() {
 			{Name: "TestWithoutFaults", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestNemesis", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestSearch", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true},
+			{Name: "TestFaultInASubtest", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestDeadInstanceAcknowledgesNothing", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Disks: true, Simulated: true},
 			{Name: "TestDeadInstanceWithoutFiles", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestKillFreezes", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
@@ -45,7 +46,7 @@ func init() {
 			{Name: "TestLinksOfUndeclaredPorts", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestBesideAProcess", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "member", Nodes: 1, Embedded: true}, {Name: "process", Nodes: 1, Ports: []string{"line"}}}}, Faults: true, Simulated: true},
 		},
-		Digest: "fa4897048de883cf",
+		Digest: "ef18fdd80ed6cb11",
 	})
 	dist.RegisterFunc(serve) // undefined? run: go generate
 }

@@ -196,3 +196,14 @@ func TestSearch(t *testing.T) {
 		}
 	})
 }
+
+// On real Go, the fault has to skip the subtest, although only its parent has called Require.
+func TestFaultInASubtest(t *testing.T) {
+	c, a, b, _ := startAll(t)
+	t.Run("isolated", func(t *testing.T) {
+		c.Isolate(a.Node)
+		if a.Send(b.addr(), "hello") == nil {
+			t.Error("a line has crossed the partition")
+		}
+	})
+}
