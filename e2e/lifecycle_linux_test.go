@@ -30,6 +30,8 @@ func TestLifecycle(t *testing.T) {
 		{"Successor", "pods", "", 0, nil},
 		{"StartSettings", "", "", 0, nil},
 		{"StartAlone", "", "", 0, []string{`no node started`}},
+		{"StartRefused", "", "", 1, []string{`DIST-NODE-EXIT-UNNOTICED`, `no such flag`}},
+		{"StartTogether", "", "", 0, nil},
 		{"MoveRendersFiles", "", "", 0, nil},
 		{"Seeded", "disk", "", 0, nil},
 		{"Access(Program|Binary|Late|Forgotten)", "", "", 0, []string{`PASS: TestAccessLate`}},

@@ -36,6 +36,8 @@ func init() {
 			{Name: "TestStartSettings", Requirement: requirement.Requirement{Nodes: 1, Program: "settings"}},
 			{Name: "TestMoveRendersFiles", Requirement: requirement.Requirement{Nodes: 1, Program: "settings"}},
 			{Name: "TestStartAlone", Requirement: requirement.Requirement{Nodes: 2, Program: "settings", LateNodes: 2}},
+			{Name: "TestStartTogether", Requirement: requirement.Requirement{Nodes: 2, Program: "settings", LateNodes: 2}},
+			{Name: "TestStartRefused", Requirement: requirement.Requirement{Nodes: 1, Program: "script", LateNodes: 1}},
 		},
 	})
 	runtime.Func("github.com/distkit/dist/testdata/programs.commandLine", commandLine) // undefined? run: go generate

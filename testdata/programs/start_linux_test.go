@@ -40,6 +40,9 @@ func TestMoveRendersFiles(t *testing.T) {
 		}
 		n.Start(t.Context())
 		awaitLine(t, n, "at "+regexp.QuoteMeta(moved))
+		n.Move()
+		n.RestartAs(t.Context(), "settings2")
+		awaitLine(t, n, "at "+regexp.QuoteMeta(n.Addr("unused")))
 	})
 	t.Run("next test", func(t *testing.T) {
 		if dist.Require(t).Reused() {
@@ -77,4 +80,26 @@ func TestStartAlone(t *testing.T) {
 	if err := dist.Require(t).WaitHealthy(t.Context()); err != nil {
 		t.Error(err)
 	}
+}
+
+//dist:nodes=2 late=2 program=settings
+func TestStartTogether(t *testing.T) {
+	c := dist.Require(t)
+	for _, n := range c.Nodes() {
+		if err := n.WriteFile(t.Context(), "alone", nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if err := c.Try().Start(ctx); err == nil || strings.Contains(err.Error(), "together") {
+		t.Errorf("Start = %v, want an error without the advice to do what it has done", err)
+	}
+}
+
+// The exit comes after the test has returned.
+//
+//dist:nodes=1 late=1 program=script
+func TestStartRefused(t *testing.T) {
+	dist.Require(t).Node(0).Start(t.Context(), dist.NoWait(), dist.Args("sleep 0.05; echo no such flag; exit 2"))
 }

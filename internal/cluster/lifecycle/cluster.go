@@ -55,6 +55,7 @@ type Cluster struct {
 	witness   lease.Witness               // of starts and stops outside a lease
 	peers     atomic.Pointer[peers]
 	spoiled   atomic.Bool
+	tries     atomic.Int64 // counts the beginnings and ends of the starts by leases, to order them
 
 	mu      sync.Mutex
 	crashes []lease.Problem // see TakeCrashes

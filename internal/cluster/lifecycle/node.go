@@ -24,6 +24,7 @@ type node struct {
 	runner     runner.Runner
 	supervisor *supervisor.Supervisor
 	judged     atomic.Pointer[supervisor.Exit] // the last exit that a lease has reviewed
+	lastTry    atomic.Int64                    // the cluster's tries when its last start ended; the maximum during a start
 	broken     broken
 	reviewed   atomic.Int64 // how many bytes of its log have been checked for a lease
 }

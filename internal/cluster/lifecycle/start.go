@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/supervisor"
@@ -27,25 +28,31 @@ func startWith(ctx context.Context, o *operation, c *supervisor.Control) error {
 // start starts the node, and the functions that it serves.
 func (o *operation) start(ctx context.Context, c *supervisor.Control) error {
 	cluster := o.tenancy.cluster
-	down := cluster.downBeside(o.node)
+	o.node.lastTry.Store(math.MaxInt64)
+	began := cluster.tries.Add(1)
+	defer func() { o.node.lastTry.Store(cluster.tries.Add(1)) }()
 	var err error
 	if hub := cluster.hub.Load(); hub != nil {
 		err = hub.Start(ctx, o.Node, string(o.Kind)+" "+o.node.Name, c, o.Settings.NoWait)
 	} else {
 		err = c.Launch(ctx, o.Settings.NoWait)
 	}
-	if e, ok := errors.AsType[*engine.Error](err); ok && e.Code == diagnostics.ProgramNotReady && len(down) > 0 {
+	e, ok := errors.AsType[*engine.Error](err)
+	if !ok || e.Code != diagnostics.ProgramNotReady {
+		return err
+	}
+	if down := cluster.downSince(began); down != nil {
 		e.Details = append([]string{fmt.Sprintf("down at the time: %s; if %s needs its peers to become ready, start them together with Cluster.Start, or pass dist.NoWait to Node.Start",
 			nodeset.Format(down), o.node.Name)}, e.Details...)
 	}
 	return err
 }
 
-// downBeside returns the names of the other nodes that are down.
-func (c *Cluster) downBeside(n *node) (names []string) {
-	for _, other := range c.nodes {
-		if other != n && !other.supervisor.Current().Running() {
-			names = append(names, other.Name)
+// downSince returns the names of the nodes that are down, and that nobody has tried to start since a value of c.tries.
+func (c *Cluster) downSince(try int64) (names []string) {
+	for _, n := range c.nodes {
+		if n.lastTry.Load() < try && !n.supervisor.Current().Running() {
+			names = append(names, n.Name)
 		}
 	}
 	return names

@@ -23,11 +23,12 @@ type directory struct {
 // prepare gives the directory what a program needs there. It never removes or overwrites what the
 // test has put there.
 func (d *directory) prepare(ctx context.Context, spec program.Spec) (err error) {
+	if err := d.refresh(ctx, spec); err != nil {
+		return err
+	}
 	switch {
-	case d.preparedFor == spec.Program && (len(spec.Program.Texts) == 0 || reflect.DeepEqual(d.view, spec.View)):
-		return nil
 	case d.preparedFor == spec.Program:
-		err = program.Refresh(ctx, d.node.Site.Engine, spec, d.view)
+		return nil
 	case d.preparedFor != nil:
 		err = d.prepareSuccessor(ctx, spec)
 	case d.node.Late && d.node.Site.Local():
@@ -42,6 +43,19 @@ func (d *directory) prepare(ctx context.Context, spec program.Spec) (err error) 
 	}
 	if err == nil {
 		d.preparedFor, d.view = spec.Program, spec.View
+	}
+	return err
+}
+
+// refresh gives the files that the directory already has the addresses of the nodes that have moved since.
+func (d *directory) refresh(ctx context.Context, spec program.Spec) error {
+	if d.preparedFor == nil || len(d.preparedFor.Texts) == 0 || reflect.DeepEqual(d.view, spec.View) {
+		return nil
+	}
+	spec.Program = d.preparedFor
+	err := program.Refresh(ctx, d.node.Site.Engine, spec, d.view)
+	if err == nil {
+		d.view = spec.View
 	}
 	return err
 }

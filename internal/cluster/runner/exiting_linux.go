@@ -6,21 +6,20 @@ import (
 	"syscall"
 
 	"github.com/distkit/dist/internal/cluster/engine"
-	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/procfs"
 	"github.com/distkit/dist/internal/sys/simulated"
 )
 
-// Exiting implements [Runner].
-func (r *Program) Exiting(_ context.Context, p *supervisor.Process) bool {
-	if simulated.On || p.Node.PID() == 0 { // it exits at once, or is a container whose process is not visible on this machine
+// seemsToExit reports whether a process is about to exit.
+func (r *Program) seemsToExit(_ context.Context, p engine.Node) bool {
+	if simulated.On || p.PID() == 0 { // it exits at once, or is a container whose process is not visible on this machine
 		return false
 	}
-	if fatalSignalPending(p.Node.PID()) { // check this first: once the signal is delivered, the process is exiting
+	if fatalSignalPending(p.PID()) { // check this first: once the signal is delivered, the process is exiting
 		return true
 	}
-	s, ok := host.Stat(p.Node.PID())
+	s, ok := host.Stat(p.PID())
 	return !ok || s.Exiting || s.Zombie()
 }
 

@@ -28,7 +28,7 @@ type Program struct {
 	as         atomic.Pointer[program.Spec] // what it has been restarted as; nil: own
 	added      atomic.Pointer[added]        // nil: nothing
 	view       func() config.View
-	isUnready  atomic.Bool // its process has not been seen to become ready
+	unready    atomic.Pointer[time.Time] // when its process was started, unless that has been seen to become ready
 	dir        directory
 	failpoints *Failpoints
 	assertions assertions
@@ -92,7 +92,9 @@ func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.
 	}
 	spec.Launch = launch.Options{Clock: l.Clock.ForStart(), Trace: n.Site.PrepareLinks(), Assertions: output}
 	spec.NoWait = l.NoWait
-	r.isUnready.Store(l.NoWait)
+	if r.unready.Store(nil); l.NoWait {
+		r.unready.Store(new(time.Now()))
+	}
 	spec.Spawned = func(p engine.Node) {
 		s.Node = p
 		r.assertions.spawned(spec)
@@ -109,12 +111,29 @@ func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.
 // Probe implements [Runner].
 func (r *Program) Probe(ctx context.Context, p *supervisor.Process) error {
 	spec := r.spec()
-	spec.NoWait = r.isUnready.Load()
+	since := r.unready.Load()
+	spec.NoWait = since != nil
 	err := program.Healthy(ctx, r.node.Site.Engine, spec, p.Node)
-	if err == nil && spec.NoWait {
-		r.isUnready.Store(false)
+	if err == nil {
+		r.unready.CompareAndSwap(since, nil)
 	}
 	return err
+}
+
+// earlyExit is the time that a process has to refuse its arguments, if nobody waits until it is ready.
+const earlyExit = time.Second
+
+// Exiting implements [Runner].
+func (r *Program) Exiting(ctx context.Context, p *supervisor.Process) bool {
+	if since := r.unready.Load(); since != nil {
+		select {
+		case <-p.Node.Done():
+			return true
+		case <-time.After(earlyExit - time.Since(*since)):
+		case <-ctx.Done():
+		}
+	}
+	return r.seemsToExit(ctx, p.Node)
 }
 
 // discardGrace caps the grace period of a node whose data is about to be removed. Servers wait for each other as they shut
