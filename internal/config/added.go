@@ -13,8 +13,12 @@ func (p *Program) With(args, env []string) *Program {
 	}
 	with := *p
 	at := len(p.Args)
-	if len(args) > 0 && isFlag(args[0]) {
+	switch {
+	case len(args) == 0 || !isFlag(args[0]):
+	case p.Package != "":
 		at = placeOfFlags(p.Args, args)
+	case endsWithDirectory(p.Args):
+		at--
 	}
 	with.Args = slices.Concat(p.Args[:at], args, p.Args[at:])
 	with.Env = make(map[string]string)
@@ -28,7 +32,14 @@ func (p *Program) With(args, env []string) *Program {
 
 func isFlag(arg string) bool { return len(arg) > 1 && arg[0] == '-' }
 
-// placeOfFlags returns where more flags go among a program's arguments. That is as late as possible, so that they override earlier
+// endsWithDirectory reports whether the last argument is certainly an operand, and the node's directory. Nothing else is certain
+// about a command: its first arguments may be for an interpreter, and a flag may take two values.
+func endsWithDirectory(args []string) bool {
+	n := len(args)
+	return n > 1 && args[n-1] == "{{.Dir}}" && isFlag(args[n-2]) && strings.Contains(args[n-2], "=")
+}
+
+// placeOfFlags returns where more flags go among the arguments of a Go program. That is as late as possible, so that they override earlier
 // ones, but before the operands, at which many programs stop reading flags: server [flags] DIR.
 func placeOfFlags(args, added []string) int {
 	if end := slices.Index(args, "--"); end >= 0 {
@@ -58,7 +69,12 @@ func placeOfFlags(args, added []string) int {
 
 // givesValue reports whether some arguments show that a flag takes a value, because they give it one.
 func givesValue(args []string, flag string) bool {
+	flag = strings.TrimLeft(flag, "-")
 	for i, arg := range args {
+		if !isFlag(arg) {
+			continue
+		}
+		arg = strings.TrimLeft(arg, "-") // package flag takes one dash or two
 		if value, ok := strings.CutPrefix(arg, flag+"="); ok {
 			return value != "true" && value != "false"
 		}

@@ -23,7 +23,7 @@ func TestAddedFlagsComeBeforeOperands(t *testing.T) {
 		"-a=1 -new -- -b",
 	} {
 		args := slices.DeleteFunc(strings.Fields(want), func(arg string) bool { return arg == "-new" })
-		if got := strings.Join((&Program{Args: args}).With([]string{"-new"}, nil).Args, " "); got != want {
+		if got := strings.Join((&Program{Package: "./server", Args: args}).With([]string{"-new"}, nil).Args, " "); got != want {
 			t.Errorf("With(-new) of %q = %q, want %q", args, got, want)
 		}
 	}
@@ -34,10 +34,26 @@ func TestAddedFlagsComeBeforeOperands(t *testing.T) {
 }
 
 func TestAddedFlagOverridesOwn(t *testing.T) {
-	p := &Program{Args: []string{"-dir", "{{.Dir}}"}}
-	for _, added := range [][]string{{"-dir", "other"}, {"-dir=other"}} {
+	p := &Program{Package: "./server", Args: []string{"-dir", "{{.Dir}}"}}
+	for _, added := range [][]string{{"-dir", "other"}, {"-dir=other"}, {"--dir=other"}} {
 		if got := p.With(added, nil).Args; !slices.Equal(got[2:], added) {
 			t.Errorf("With(%q) = %q, want them last", added, got)
+		}
+	}
+}
+
+func TestAddedFlagsOfACommand(t *testing.T) {
+	for _, want := range []string{
+		"-jar app.jar -new",
+		"{{.Dir}}/redis.conf -new",
+		"{{.Dir}} -new",
+		"--replicaof localhost {{.Port}} -new",
+		"-c script -- -new",
+		"-a=1 -new {{.Dir}}",
+	} {
+		args := slices.DeleteFunc(strings.Fields(want), func(arg string) bool { return arg == "-new" })
+		if got := strings.Join((&Program{Command: []string{"server"}, Args: args}).With([]string{"-new"}, nil).Args, " "); got != want {
+			t.Errorf("With(-new) of %q = %q, want %q", args, got, want)
 		}
 	}
 }
