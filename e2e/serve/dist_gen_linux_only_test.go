@@ -40,6 +40,8 @@ func init() {
 			{Name: "TestSharedOne", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
 			{Name: "TestSharedTwo", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
 			{Name: "TestSharedThree", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
+			{Name: "TestSubtestsOne", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}, Shared: true}},
+			{Name: "TestSubtestsTwo", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}, Shared: true}},
 		},
 	})
 	dist.RegisterFunc(beat)                                                  // undefined? run: go generate
@@ -57,6 +59,7 @@ func init() {
 	dist.RegisterFuncArg(hasBeats)                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/serve.hearSecond", hearSecond) // undefined? run: go generate
 	dist.RegisterFunc(isOpen)                                                // undefined? run: go generate
+	dist.RegisterFunc(leaveVariable)                                         // undefined? run: go generate
 	dist.RegisterFuncArg(listens)                                            // undefined? run: go generate
 	dist.RegisterFuncArg(listensAndHandles)                                  // undefined? run: go generate
 	dist.RegisterFunc(meet)                                                  // undefined? run: go generate

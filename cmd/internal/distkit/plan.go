@@ -82,6 +82,8 @@ type plannedTest struct {
 	At       string         `json:"at"` // file:line
 	Decision decision       `json:"decision"`
 
+	LateNodes int `json:"late_nodes,omitempty"`
+
 	// UnderCI is what would be decided in CI, where that is something else and no
 	// service was detected.
 	UnderCI *decision `json:"under_ci,omitempty"`
@@ -97,6 +99,8 @@ type plannedGroup struct {
 	Program string   `json:"program,omitempty"`
 	Ports   []string `json:"ports,omitempty"`
 	Late    bool     `json:"late,omitempty"`
+
+	LateNodes int `json:"late_nodes,omitempty"`
 }
 
 type decision struct {
@@ -249,7 +253,7 @@ func planned(t generator.Test, d decision) plannedTest {
 	r := t.Requirement
 	pt := plannedTest{
 		Package: t.Package, Test: t.Name,
-		Nodes: r.Nodes, Min: r.Min, Program: r.Program, Ports: r.Ports,
+		Nodes: r.Nodes, Min: r.Min, Program: r.Program, Ports: r.Ports, LateNodes: r.LateNodes,
 		Reuse: r.Reuse, Shared: r.Shared, Optional: r.Optional, Simulate: r.Simulate || r.SimulateOnly || needs.Embeds(r),
 		Why: t.Why, At: t.Pos.Filename + ":" + strconv.Itoa(t.Pos.Line),
 		Decision: d,
@@ -259,7 +263,7 @@ func planned(t generator.Test, d decision) plannedTest {
 	}
 	var words []string
 	for _, g := range r.Groups {
-		pt.Groups = append(pt.Groups, plannedGroup{g.Name, g.Nodes, g.Min, g.Program, g.Ports, g.Late})
+		pt.Groups = append(pt.Groups, plannedGroup{g.Name, g.Nodes, g.Min, g.Program, g.Ports, g.Late, g.LateNodes})
 		pt.Nodes += g.Nodes
 		words = append(words, fmt.Sprintf("%s: %d", g.Name, g.Nodes))
 	}

@@ -13,13 +13,14 @@ import (
 // Handler returns the handler for the requests of one process of a node.
 func (h *Hub) Handler(node int) wire.Handler {
 	e := h.endpoints[node]
-	return (&handler{endpoint: e, barriers: h.barriers[e.group], say: h.config.Say}).handle
+	return (&handler{endpoint: e, barriers: h.barriers[e.group], say: h.config.Say, ended: h.ctx.Done()}).handle
 }
 
 type handler struct {
 	endpoint *endpoint
 	barriers *barriers
 	say      func(node string, w nodeproto.Words) error
+	ended    <-chan struct{} // closed with the lease
 
 	mu       sync.Mutex
 	arrivals map[uint64]arrival // by the ID that the process has chosen
@@ -70,6 +71,8 @@ func (h *handler) emit(ctx context.Context, body []byte) error {
 	}
 	select {
 	case h.endpoint.emitted(value.Type) <- value.Body:
+		return nil
+	case <-h.ended: // nobody is going to read it, and a shared node has to go on
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -51,6 +51,13 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 			ends[i] = c.nodes[i].runner.EndLease(ctx, c.nodes[i].supervisor, keep)
 			return nil
 		})
+	} else if hub != nil {
+		each(c.nodes, func(i int) error {
+			if b, ok := c.nodes[i].runner.(*runner.Binary); ok {
+				ends[i] = b.EndTurn(ctx, c.nodes[i].supervisor)
+			}
+			return nil
+		})
 	}
 	var wg sync.WaitGroup
 	for _, n := range c.nodes {

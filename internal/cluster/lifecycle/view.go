@@ -71,7 +71,7 @@ func (p *peers) view(group int, n *node) config.View {
 func (p *peers) identity(group int, n *node) nodeproto.Identity {
 	id := nodeproto.Identity{
 		Cluster: p.cluster, Name: n.Name, Index: n.index, Dir: n.Dir, Test: n.Request.Test, Listen: n.Site.Listen(),
-		GroupIdentity: p.identities[group], Baseline: n.Request.Binary.Reuse,
+		GroupIdentity: p.identities[group], Baseline: n.Request.Binary.Reuse, Shared: n.Request.TakesTurns(),
 	}
 	if n.Group.Name != "" {
 		id.Groups = p.identities

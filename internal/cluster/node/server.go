@@ -94,6 +94,7 @@ type nodeSide struct {
 	conn      *wire.Conn // to the test side
 	mu        sync.Mutex
 	local     *Lease    // of the current lease
+	turn      *Lease    // of the calls of the current test, if the node is shared; nil before its first call
 	base      *baseline // nil if the node cannot be kept
 	profile   *profile.Profiler
 	stopped   atomic.Bool
@@ -104,7 +105,7 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 		return n.call(ctx, name, body)
 	}
 	if name, ok := strings.CutPrefix(method, nodeproto.MethodServe); ok {
-		f, l, err := n.begin(name)
+		f, l, err := begin(n.lease(), name)
 		if err == nil {
 			defer l.done()
 			err = l.serve(f, body)
@@ -148,6 +149,8 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 			return nil, errors.New("a failure has not reached its test")
 		}
 		return wire.Marshal(report)
+	case nodeproto.MethodEndTurn:
+		return wire.Marshal(nodeproto.EndReport{Errors: n.endTurn()})
 	case nodeproto.MethodProfile:
 		r, err := wire.Unmarshal[nodeproto.ProfileRequest](body)
 		if err != nil {
@@ -210,9 +213,35 @@ func (n *nodeSide) lease() *Lease {
 	return n.local
 }
 
+// leaseOfCalls is like lease. On a shared node, calls have a lease apart from that of the services, which ends with their test.
+func (n *nodeSide) leaseOfCalls() *Lease {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.local == nil || !n.local.id.Shared {
+		return n.local
+	}
+	if n.turn == nil {
+		n.turn = newLease(n.local.id, n.conn)
+	}
+	return n.turn
+}
+
+// endTurn ends the lease of a shared node's calls, and returns what its cleanups panicked with.
+func (n *nodeSide) endTurn() []string {
+	n.mu.Lock()
+	l := n.turn
+	n.turn = nil
+	n.mu.Unlock()
+	if l == nil {
+		return nil
+	}
+	l.cancel()
+	return l.cleanUp()
+}
+
 // begin counts a new call of a function. Unless it fails, the caller must call the lease's done method.
-func (n *nodeSide) begin(name string) (*functions.Function, *Lease, error) {
-	f, l := functions.Named(name), n.lease()
+func begin(l *Lease, name string) (*functions.Function, *Lease, error) {
+	f := functions.Named(name)
 	if f == nil {
 		// Both sides are the same binary, so the tables can differ only if a call of Register is conditional.
 		return nil, nil, fmt.Errorf("function %s is registered in the test process, but not on the node: call dist.Register in an init, unconditionally", name)
@@ -226,7 +255,7 @@ func (n *nodeSide) begin(name string) (*functions.Function, *Lease, error) {
 func (n *nodeSide) call(ctx context.Context, name string, body []byte) (out []byte, err error) {
 	name, joined, _ := strings.Cut(name, nodeproto.StepMark)
 	step, _ := strconv.ParseUint(joined, 10, 64)
-	f, l, err := n.begin(name)
+	f, l, err := begin(n.leaseOfCalls(), name)
 	if err != nil {
 		return nil, err
 	}

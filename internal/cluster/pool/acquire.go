@@ -62,6 +62,7 @@ func (p *Pool) Up(ctx context.Context, r lease.Request) (lease.Info, error) {
 
 var (
 	errRetired = errors.New("the cluster is gone")
+	errStuck   = errors.New("the holder of the cluster cannot go on while this request waits")
 	errMoved   = errors.New("another cluster has become free")
 )
 
@@ -97,7 +98,10 @@ func (p *Pool) acquire(ctx context.Context, o *order) (*lease.Lease, *claim, err
 			return l, c, nil
 		}
 		p.leave(ctx, c, true)
-		if c = c.moved; c == nil && err != errRetired {
+		if err == errStuck {
+			o.queues = false // it gets a cluster of its own
+		}
+		if c = c.moved; c == nil && err != errRetired && err != errStuck {
 			return nil, nil, err
 		}
 	}
@@ -111,7 +115,11 @@ func Without(env []string, name string) []string {
 // keyOf returns a string that is equal for requests that the same cluster can serve.
 func keyOf(r *lease.Request) string {
 	env := warm.Fingerprint(Without(r.Env, "GOCOVERDIR")) // which the go command sets for each package
-	key, err := json.Marshal([]any{r.Shape(), r.Ports(), r.Pods, r.Faults, r.Disks, r.Network, r.Dir, r.Flags, env})
+	ports := make(map[string][]string)                    // the shape has only those of programs
+	for _, g := range r.Groups {
+		ports[g.Name] = slices.Sorted(slices.Values(g.Ports))
+	}
+	key, err := json.Marshal([]any{r.Shape(), ports, r.Pods, r.Faults, r.Disks, r.Network, r.Dir, r.Flags, env})
 	if err != nil {
 		panic(err) // strings, numbers and lists of them
 	}
@@ -157,13 +165,25 @@ func (p *Pool) serve(ctx context.Context, c *claim) (*lease.Lease, error) {
 // announceAfter is how long a request waits in a queue before its test is told why.
 const announceAfter = time.Second
 
+// stuckInterval is how often a request that waits for its turn checks for a deadlock.
+const stuckInterval = 100 * time.Millisecond
+
 // awaitTurn waits until the tests that hold the claim's cluster have released it.
 func (p *Pool) awaitTurn(ctx context.Context, c *claim) error {
 	began := time.Now()
 	announce := time.NewTimer(announceAfter)
 	defer announce.Stop()
 	for {
+		// A test with parallel subtests holds its cluster while they wait for the slot of package testing that this test has.
+		var poll <-chan time.Time
+		if c.TakesTurns() && c.Stuck != nil {
+			poll = time.After(stuckInterval)
+		}
 		select {
+		case <-poll:
+			if c.Stuck() {
+				return errStuck
+			}
 		case <-c.ticket.turn:
 			if c.slot.isRetired() {
 				return errRetired

@@ -311,6 +311,20 @@ func (r *Binary) EndLease(ctx context.Context, s *supervisor.Supervisor, keep bo
 	return report
 }
 
+// EndTurn ends a test's use of a shared node. The cleanups of its calls run, and the services go on.
+func (r *Binary) EndTurn(ctx context.Context, s *supervisor.Supervisor) (report lease.Report) {
+	if p := s.Current(); p.Running() {
+		if _, err := r.runCleanups(ctx, p, nodeproto.MethodEndTurn, nil); err != nil && ctx.Err() != nil {
+			r.reportHang(p, err)
+			p.Node.Kill()
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	report.Problems, r.problems = r.problems, nil
+	return report
+}
+
 // reset ends the lease on a process that is to be reused, and reports whether the process is clean.
 func (r *Binary) reset(ctx context.Context, p *supervisor.Process) bool {
 	if !p.Running() || p.Signaled() || r.process().Dedicated || r.debugger.used.Load() {

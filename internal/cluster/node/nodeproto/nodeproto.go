@@ -19,6 +19,7 @@ const (
 	MethodChdir   = "dist.chdir"   // workdir.Move → nothing
 	MethodPing    = "dist.ping"    // nothing, or an Identity to decode and discard → nothing
 	MethodReset   = "dist.reset"   // nothing → EndReport; the lease ends, and the process stays
+	MethodEndTurn = "dist.endturn" // nothing → EndReport; the test of a shared node ends, and its services go on
 	MethodStop    = "dist.stop"    // nothing, or the grace period of services → EndReport; the lease ends, and the process exits
 	MethodExit    = "dist.exit"    // nothing; the process writes its coverage and exits with ExitKilled
 	MethodStacks  = "dist.stacks"  // nothing → the stacks of all goroutines, as text
@@ -109,6 +110,7 @@ type Identity struct {
 	// Baseline makes the node list its goroutines, sockets and child processes now, so that it
 	// can report leaks at the end.
 	Baseline bool
+	Shared   bool // its services outlive the tests that call it
 }
 
 // A GroupIdentity is what a node knows about a group.
