@@ -123,6 +123,7 @@ func TestRandomCausesAreNamed(t *testing.T) {
 	}
 	r.expect("TestOrder", fateRed, `!it needs (a )?certain`)
 	r.expect("TestTwins", fatePass)
+	r.expect("TestRecordTime", fatePass)
 
 	name := filepath.Join(s.dir, "dice_test.go")
 	writeFile(t, name, bytes.ReplaceAll(readFile(t, name), []byte("// log: "), nil))

@@ -56,7 +56,6 @@ func (p *Pool) Run(ctx context.Context, r Request) (_ Answer, ok bool) {
 	a, err := s.run(r)
 	if !isSpared() || err != nil {
 		s.stop()
-		a.CPU = s.unreportedCPU()
 		return a, false
 	}
 	p.put(s)

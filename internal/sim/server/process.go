@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"time"
 
 	"github.com/distkit/dist/internal/sim/job"
 )
@@ -14,9 +13,8 @@ import (
 // A process is one server.
 type process struct {
 	path, setUp string
-	owner       string        // of its last job
-	memory      int64         // after that
-	cpu         time.Duration // that its answers have reported
+	owner       string // of its last job
+	memory      int64  // after that
 
 	cmd    *exec.Cmd
 	socket *os.File
@@ -50,7 +48,7 @@ func (s *process) run(r Request) (a Answer, err error) {
 		return a, err
 	}
 	a.Receipt = job.DecodeReceipt(receipt)
-	s.owner, s.memory, s.cpu = r.Owner, a.Memory, s.cpu+a.CPU
+	s.owner, s.memory = r.Owner, a.Memory
 	a.Output, err = io.ReadAll(io.NewSectionReader(s.output, 0, math.MaxInt64))
 	return a, err
 }
@@ -63,13 +61,4 @@ func (s *process) stop() {
 	s.socket.Close()
 	s.cmd.Wait()
 	s.output.Close()
-}
-
-// unreportedCPU returns the CPU time of a server that has been stopped, apart from that of its answers.
-func (s *process) unreportedCPU() time.Duration {
-	state := s.cmd.ProcessState
-	if state == nil {
-		return 0
-	}
-	return max(state.UserTime()+state.SystemTime()-s.cpu, 0)
 }

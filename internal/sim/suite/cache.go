@@ -118,7 +118,7 @@ func (r *run) cacheFile(p *simbuild.SuitePackage) string {
 	}
 	key, _ := json.Marshal([]any{ // plain data
 		r.Version, p.Key, p.Path, p.Dir, r.Dir, os.Getuid(), os.Getgid(), r.Command, r.known[p.Path], r.Vet, r.Omit, r.HasDate,
-		len(os.TempDir()), len(os.Getenv("GOTMPDIR")),
+		len(os.TempDir()), len(os.Getenv("GOTMPDIR")), r.Cover && r.rules.RunsReal, // then an entry also stands for vet
 		r.Selection, r.TestFlags, r.Args, r.Seeds, r.Date, r.Timeout, r.With, r.Without, r.Shuffle, r.Leaks, r.Cover, r.KeepLogs,
 	})
 	return filepath.Join(r.CacheDir, fmt.Sprintf("%x", sha256.Sum256(key)))

@@ -54,6 +54,7 @@ type search struct {
 	efforts  job.Efforts   // the sum for the usual seeds
 	allotted int           // seeds; 0 for only those that advance is asked for
 	cpuLimit time.Duration // at which it forgoes the rest of those
+	yielding int           // how many seeds were chosen for their yields
 	block    seedBlock
 	services [job.NumServices]atomic.Int64 // how many trials have had each
 
@@ -113,8 +114,9 @@ func (s *search) seedsWanted(least int) int {
 	}
 	// A replay needs to know that only of a test that may depend on the others.
 	isOnlyReplay := s.rules.IsReplay && (len(s.pkg.searches) == 1 || s.alone != nil)
-	if !isOnlyReplay && s.isUndecided() && s.seeds < steadySeeds && (s.cpu < steadyCost || !s.isSteadyEnough()) {
-		return steadySeeds - s.seeds
+	missing := steadySeeds - (s.seeds - s.yielding) // only seeds of every kind tell whether a failure is a flake
+	if !isOnlyReplay && s.isUndecided() && missing > 0 && (s.cpu < steadyCost || !s.isSteadyEnough()) {
+		return missing
 	}
 	if s.seeds < s.allotted && s.cpu+s.cpu/time.Duration(s.seeds) < s.cpuLimit {
 		return s.allotted - s.seeds

@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/cause"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/text/transcript"
 )
@@ -127,4 +128,38 @@ func TestFailureOnRealGoGetsMoreSeeds(t *testing.T) {
 	if err := s.seekReplay(t.Context(), 1); err != nil || len(s.failures) != 1 || !s.failures[0].Evidence.FailsAnyway() {
 		t.Errorf("got %v, and %d failures after %d seeds", err, len(s.failures), s.seeds)
 	}
+}
+
+// Only calm trials show that a denial is no limit, and the seeds before this failure have had none since the first.
+func TestLateFailureWithADenialIsAFlake(t *testing.T) {
+	denying := &lateDenial{at: 25}
+	r, p := newRun(Options{Parallel: 1, Progress: func(string) {}}), &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
+	r.simulatorOf = func(*Package, recipe, string) simulator { return denying }
+	s := r.newSearch(p, p.Tests[0])
+	p.searches = []*search{s}
+	if err := s.advance(t.Context(), 5, time.Time{}, 1); err != nil {
+		t.Fatal(err)
+	}
+	if len(s.failures) != 1 || !s.failures[0].Evidence.IsFlake() {
+		t.Errorf("after %d seeds, the failures are %+v, want one flake", s.seeds, s.failures)
+	}
+}
+
+// A lateDenial fails the test, and denies it something, with the seed of one trial.
+type lateDenial struct {
+	fakeSimulator
+	at, trials int
+	seed       uint64
+}
+
+func (l *lateDenial) RunPlain(ctx context.Context, t sim.PlainTrial) (sim.PlainRun, error) {
+	if l.trials++; l.trials == l.at {
+		l.seed = t.Plan.Seed
+	}
+	fails := t.Plan.Seed == l.seed
+	run, err := fakeSimulator(func(sim.PlainTrial) (bool, time.Duration) { return fails, time.Millisecond }).RunPlain(ctx, t)
+	if fails {
+		run.Limits = []job.Limit{{Test: "TestA", Request: "dial example.com"}}
+	}
+	return run, err
 }

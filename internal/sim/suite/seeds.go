@@ -73,7 +73,7 @@ func (s *search) allot() {
 		each += setUp / time.Duration(length)
 	}
 	work := a.work + 2*each
-	s.allotted, s.drawsRare = min(s.seeds+int(work/(each+trialWork)), a.seeds), isNamed
+	s.allotted, s.drawsRare = min(s.seeds+int(work/(each+trialWork)), a.seeds), s.drawsRare || isNamed
 	s.cpuLimit = s.cpu + max(hiddenWork*(work+setUp), leastHidden)
 	if goflags.IsOn(append(goflags.Split(s.GoFlags), s.BuildFlags...), "race") {
 		s.cpuLimit *= raceSlowdown
@@ -119,6 +119,7 @@ func (s *search) nthSeed(n int) uint64 {
 		}
 		if sim.NewPlainTrial(seed, nil, nil).Plan.Vary[vary.Yield] > 0 {
 			s.block.used++
+			s.yielding++
 			return seed
 		}
 	}

@@ -21,8 +21,11 @@ var diceEdits = map[string][]edit{
 		onEntry("NewPCG(seed1, seed2 uint64) *PCG", "seed1, seed2 = simRollSeed(seed1), simRollSeed(seed2)"),
 	},
 
-	"log":      {after("now := time.Now()", "; simUnreadClock()")},
-	"log/slog": {replaceAll("r := NewRecord(time.Now(), ", "now := time.Now(); simUnreadClock(); r := NewRecord(now, ")},
+	"log": {after("now := time.Now()", "; simUnreadClock()")},
+	"log/slog": {
+		replaceAll("r := NewRecord(time.Now(), level, msg, ", "now := time.Now(); simUnreadClockFor(l.handler); r := NewRecord(now, level, msg, "),
+		replace("r := NewRecord(time.Now(), level, string(buf), ", "now := time.Now(); simUnreadClockFor(w.h); r := NewRecord(now, level, string(buf), "),
+	},
 }
 
 func init() {
