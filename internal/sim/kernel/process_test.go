@@ -172,7 +172,7 @@ func TestWhatTheModelLacksIsNamed(t *testing.T) {
 	listen := func(p *pair, backlog int) result {
 		fd := p.a.socket(unix.AF_INET, unix.SOCK_STREAM)
 		p.a.setOption(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1)
-		p.a.must(unix.SYS_BIND, fd, sockaddr("127.0.0.1", 80))
+		p.a.must(unix.SYS_BIND, fd, sockaddr("127.0.0.1", 8080))
 		return p.a.must(unix.SYS_LISTEN, fd, backlog)
 	}
 	for want, ask := range map[string]func(p *pair){
@@ -196,7 +196,7 @@ func TestWhatTheModelLacksIsNamed(t *testing.T) {
 		},
 		"the limit of a listener's backlog": func(p *pair) {
 			listen(p, 1)
-			p.addr = sockaddr("127.0.0.1", 80)
+			p.addr = sockaddr("127.0.0.1", 8080)
 			for range 3 {
 				p.dial(p.a)
 			}
