@@ -37,6 +37,7 @@ func init() {
 			{Name: "TestSignal", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}}},
 			{Name: "TestMove", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}}, Faults: true},
 			{Name: "TestSearchMoves", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"greet"}}, Faults: true, Disks: true},
+			{Name: "TestSharedServerIsFoundRunning", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
 			{Name: "TestSharedOne", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
 			{Name: "TestSharedTwo", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
 			{Name: "TestSharedThree", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -193,15 +192,32 @@ func shareGreeters(t *testing.T) {
 	}
 	c.Do(ctx, meet)
 	c.Do(ctx, leaveVariable)
-	if first, _ := sharedPID.LoadOrStore("", c.Node(0).PID()); first != c.Node(0).PID() {
-		t.Errorf("node-1 has pid %d, and had %d in another test", c.Node(0).PID(), first)
-	}
 	if c.Node(0).Try().Kill() == nil {
 		t.Error("a shared node was killed")
 	}
 }
 
-var sharedPID sync.Map
+// An idle cluster gives way to other tests that need the machine, so this one has a quota of its own.
+//
+//dist:nodes=2 ports=greet shared
+func TestSharedServerIsFoundRunning(t *testing.T) {
+	if testenv.RunWithOwnQuota(t) {
+		return
+	}
+	pids := make(map[int]bool)
+	for range 3 {
+		t.Run("turn", func(t *testing.T) {
+			c := dist.Require(t)
+			c.Serve(t.Context(), greet)
+			c.Do(t.Context(), leaveVariable)
+			wantGreeting(t, c.Node(0), "+")
+			pids[c.Node(0).PID()] = true
+		})
+	}
+	if len(pids) != 1 {
+		t.Errorf("node-1 has had the processes %v, want one", pids)
+	}
+}
 
 //dist:nodes=2 ports=greet shared
 func TestSharedOne(t *testing.T) { shareGreeters(t) }

@@ -53,9 +53,7 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 		})
 	} else if hub != nil {
 		each(c.nodes, func(i int) error {
-			if b, ok := c.nodes[i].runner.(*runner.Binary); ok {
-				ends[i] = b.EndTurn(ctx, c.nodes[i].supervisor)
-			}
+			ends[i] = c.nodes[i].runner.EndTurn(ctx, c.nodes[i].supervisor)
 			return nil
 		})
 	}

@@ -311,7 +311,7 @@ func (r *Binary) EndLease(ctx context.Context, s *supervisor.Supervisor, keep bo
 	return report
 }
 
-// EndTurn ends a test's use of a shared node. The cleanups of its calls run, and the services go on.
+// EndTurn implements [Runner]. The cleanups of the test's calls run, and the services go on.
 func (r *Binary) EndTurn(ctx context.Context, s *supervisor.Supervisor) (report lease.Report) {
 	if p := s.Current(); p.Running() {
 		if _, err := r.runCleanups(ctx, p, nodeproto.MethodEndTurn, nil); err != nil && ctx.Err() != nil {

@@ -264,6 +264,11 @@ func (r *Program) EndLease(context.Context, *supervisor.Supervisor, bool) lease.
 	return lease.Report{}
 }
 
+// EndTurn implements [Runner]. A program knows nothing of tests.
+func (r *Program) EndTurn(context.Context, *supervisor.Supervisor) lease.Report {
+	return lease.Report{}
+}
+
 // Abort implements [Runner].
 func (r *Program) Abort(ctx context.Context, c *supervisor.Control) {
 	c.Discard(ctx, "stopped: its cluster did not start")

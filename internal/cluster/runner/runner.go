@@ -42,6 +42,8 @@ type Runner interface {
 
 	// EndLease cleans up after a lease on the node. If keep is true, the process may serve another lease.
 	EndLease(ctx context.Context, s *supervisor.Supervisor, keep bool) lease.Report
+	// EndTurn is EndLease for a shared node, which goes on serving.
+	EndTurn(ctx context.Context, s *supervisor.Supervisor) lease.Report
 	// Abort ends the node after its cluster has failed to start.
 	Abort(ctx context.Context, c *supervisor.Control)
 	// Remove deletes the node's files, after its supervisor has been closed. log is its log file.
