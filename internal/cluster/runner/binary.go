@@ -306,23 +306,29 @@ func (r *Binary) EndLease(ctx context.Context, s *supervisor.Supervisor, keep bo
 		return nil
 	})
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.clean, report.Problems, r.problems = report.Kept > 0, r.problems, nil
+	r.clean = report.Kept > 0
+	r.mu.Unlock()
+	report.Problems = r.takeProblems()
 	return report
 }
 
 // EndTurn implements [Runner]. The cleanups of the test's calls run, and the services go on.
-func (r *Binary) EndTurn(ctx context.Context, s *supervisor.Supervisor) (report lease.Report) {
+func (r *Binary) EndTurn(ctx context.Context, s *supervisor.Supervisor) lease.Report {
 	if p := s.Current(); p.Running() {
 		if _, err := r.runCleanups(ctx, p, nodeproto.MethodEndTurn, nil); err != nil && ctx.Err() != nil {
 			r.reportHang(p, err)
 			p.Node.Kill()
 		}
 	}
+	return lease.Report{Problems: r.takeProblems()}
+}
+
+// takeProblems returns and clears the problems that have been reported.
+func (r *Binary) takeProblems() (problems []lease.Problem) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	report.Problems, r.problems = r.problems, nil
-	return report
+	problems, r.problems = r.problems, nil
+	return problems
 }
 
 // reset ends the lease on a process that is to be reused, and reports whether the process is clean.

@@ -4,19 +4,19 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // EnvDebug names the nodes that are to be debugged, separated by commas, or is "all".
 const EnvDebug = "DIST_DEBUG"
 
-var debuggable = regexp.MustCompile(`^[A-Za-z][\w-]*-[1-9][0-9]*$`) // of any group
+var debuggable = lazy.Regexp(`^[A-Za-z][\w-]*-[1-9][0-9]*$`) // of any group
 
 // readDebug returns the nodes that are to be debugged.
 func readDebug() ([]string, error) {
@@ -26,7 +26,7 @@ func readDebug() ([]string, error) {
 		if name = strings.TrimSpace(name); name == "" {
 			continue
 		}
-		if name != "all" && !debuggable.MatchString(name) {
+		if name != "all" && !debuggable().MatchString(name) {
 			return nil, diagnostics.Diagnose(diagnostics.Failure{
 				Phase: diagnostics.PhaseConfig, Code: diagnostics.ConfigInvalid, Op: "find out which nodes to debug", Name: EnvDebug,
 				Err: fmt.Errorf("%s=%s: %q is not the name of a node: use node-1, or a list such as node-1,node-3", EnvDebug, value, name),

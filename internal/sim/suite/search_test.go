@@ -36,6 +36,11 @@ func (fakeSimulator) ExplainPlain(context.Context, sim.PlainTrial, sim.Failure, 
 
 // searched gives TestA five seeds, and decides its outcome without real Go.
 func searched(ctx context.Context, o Options, fake fakeSimulator) *search {
+	return searchedBy(ctx, o, fake)
+}
+
+// searchedBy is searched for any simulator.
+func searchedBy(ctx context.Context, o Options, fake simulator) *search {
 	o.Parallel, o.Progress = 1, func(string) {}
 	r, p := newRun(o), &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
 	r.simulatorOf = func(*Package, recipe, string) simulator { return fake }
@@ -132,14 +137,7 @@ func TestFailureOnRealGoGetsMoreSeeds(t *testing.T) {
 
 // Only calm trials show that a denial is no limit, and the seeds before this failure have had none since the first.
 func TestLateFailureWithADenialIsAFlake(t *testing.T) {
-	denying := &lateDenial{at: 25}
-	r, p := newRun(Options{Parallel: 1, Progress: func(string) {}}), &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
-	r.simulatorOf = func(*Package, recipe, string) simulator { return denying }
-	s := r.newSearch(p, p.Tests[0])
-	p.searches = []*search{s}
-	if err := s.advance(t.Context(), 5, time.Time{}, 1); err != nil {
-		t.Fatal(err)
-	}
+	s := searchedBy(t.Context(), Options{}, &lateDenial{at: 25})
 	if len(s.failures) != 1 || !s.failures[0].Evidence.IsFlake() {
 		t.Errorf("after %d seeds, the failures are %+v, want one flake", s.seeds, s.failures)
 	}
