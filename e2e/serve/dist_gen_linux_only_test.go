@@ -31,45 +31,49 @@ func init() {
 			{Name: "TestArgument", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 			{Name: "TestShutdown", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}},
 			{Name: "TestCallsWaitForRestart", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
+			{Name: "TestSharedServerIsFoundRunning", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
+			{Name: "TestSharedServerWaitsAtBarrierBeyondItsTest", Requirement: requirement.Requirement{Nodes: 2, Shared: true}},
+			{Name: "TestSharedOne", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
+			{Name: "TestSharedTwo", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
+			{Name: "TestSharedThree", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
+			{Name: "TestSubtestsOne", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}, Shared: true}},
+			{Name: "TestSubtestsTwo", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}, Shared: true}},
 			{Name: "TestStopSignals", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
 			{Name: "TestOlderHandler", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestSettingsHoldUntilTheNextStart", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, LateNodes: 1}},
 			{Name: "TestSignal", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}}},
 			{Name: "TestMove", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}}, Faults: true},
 			{Name: "TestSearchMoves", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"greet"}}, Faults: true, Disks: true},
-			{Name: "TestSharedServerIsFoundRunning", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
-			{Name: "TestSharedOne", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
-			{Name: "TestSharedTwo", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
-			{Name: "TestSharedThree", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, Shared: true}},
-			{Name: "TestSubtestsOne", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}, Shared: true}},
-			{Name: "TestSubtestsTwo", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}, Shared: true}},
 		},
 	})
-	dist.RegisterFunc(beat)                                                  // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/e2e/serve.called", called)         // undefined? run: go generate
-	dist.RegisterFuncArg(configured)                                         // undefined? run: go generate
-	dist.RegisterFunc(exitOnSignal)                                          // undefined? run: go generate
-	dist.RegisterFunc(fails)                                                 // undefined? run: go generate
-	dist.RegisterFunc(fatal)                                                 // undefined? run: go generate
-	dist.RegisterFunc(flushes)                                               // undefined? run: go generate
-	dist.RegisterFunc(follows)                                               // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/e2e/serve.get", get)               // undefined? run: go generate
-	dist.RegisterFuncArg(graceful)                                           // undefined? run: go generate
-	dist.RegisterFunc(greet)                                                 // undefined? run: go generate
-	dist.RegisterFuncArg(handles)                                            // undefined? run: go generate
-	dist.RegisterFuncArg(hasBeats)                                           // undefined? run: go generate
-	runtime.Func("github.com/distkit/dist/e2e/serve.hearSecond", hearSecond) // undefined? run: go generate
-	dist.RegisterFunc(isOpen)                                                // undefined? run: go generate
-	dist.RegisterFunc(leaveVariable)                                         // undefined? run: go generate
-	dist.RegisterFuncArg(listens)                                            // undefined? run: go generate
-	dist.RegisterFuncArg(listensAndHandles)                                  // undefined? run: go generate
-	dist.RegisterFunc(meet)                                                  // undefined? run: go generate
-	dist.RegisterFuncArg(misbehaves)                                         // undefined? run: go generate
-	dist.RegisterFunc(nothing)                                               // undefined? run: go generate
-	dist.RegisterFunc(opensSlowly)                                           // undefined? run: go generate
-	dist.RegisterFunc(provoke)                                               // undefined? run: go generate
-	dist.RegisterFunc(receives)                                              // undefined? run: go generate
-	dist.RegisterFunc(serve)                                                 // undefined? run: go generate
-	dist.RegisterFunc(serveTLS)                                              // undefined? run: go generate
-	dist.RegisterFunc(waitsForLast)                                          // undefined? run: go generate
+	dist.RegisterFunc(beat)                                                    // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/e2e/serve.called", called)           // undefined? run: go generate
+	dist.RegisterFuncArg(configured)                                           // undefined? run: go generate
+	dist.RegisterFunc(exitOnSignal)                                            // undefined? run: go generate
+	dist.RegisterFunc(fails)                                                   // undefined? run: go generate
+	dist.RegisterFunc(fatal)                                                   // undefined? run: go generate
+	dist.RegisterFunc(flushes)                                                 // undefined? run: go generate
+	dist.RegisterFunc(follows)                                                 // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/e2e/serve.get", get)                 // undefined? run: go generate
+	dist.RegisterFuncArg(graceful)                                             // undefined? run: go generate
+	dist.RegisterFunc(greet)                                                   // undefined? run: go generate
+	dist.RegisterFuncArg(handles)                                              // undefined? run: go generate
+	dist.RegisterFuncArg(hasBeats)                                             // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/e2e/serve.hearSecond", hearSecond)   // undefined? run: go generate
+	dist.RegisterFunc(inLockstep)                                              // undefined? run: go generate
+	dist.RegisterFuncArg(isInTest)                                             // undefined? run: go generate
+	dist.RegisterFunc(isOpen)                                                  // undefined? run: go generate
+	dist.RegisterFunc(leaveVariable)                                           // undefined? run: go generate
+	dist.RegisterFuncArg(listens)                                              // undefined? run: go generate
+	dist.RegisterFuncArg(listensAndHandles)                                    // undefined? run: go generate
+	dist.RegisterFunc(meet)                                                    // undefined? run: go generate
+	dist.RegisterFuncArg(misbehaves)                                           // undefined? run: go generate
+	dist.RegisterFunc(nothing)                                                 // undefined? run: go generate
+	dist.RegisterFunc(opensSlowly)                                             // undefined? run: go generate
+	dist.RegisterFunc(provoke)                                                 // undefined? run: go generate
+	dist.RegisterFunc(receives)                                                // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/e2e/serve.roundsSoFar", roundsSoFar) // undefined? run: go generate
+	dist.RegisterFunc(serve)                                                   // undefined? run: go generate
+	dist.RegisterFunc(serveTLS)                                                // undefined? run: go generate
+	dist.RegisterFunc(waitsForLast)                                            // undefined? run: go generate
 }

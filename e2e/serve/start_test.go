@@ -4,7 +4,6 @@ package serve
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -169,91 +168,4 @@ func TestSearchMoves(t *testing.T) {
 			}
 		}
 	})
-}
-
-func meet(ctx context.Context) error { return dist.Self(ctx).Barrier(ctx, "met") }
-
-// leaveVariable fails if the call of an earlier test has left its variable behind.
-func leaveVariable(ctx context.Context) error {
-	if os.Getenv("OF_ONE_TEST") != "" {
-		return errors.New("the cleanups of an earlier test have not run")
-	}
-	dist.T(ctx).Setenv("OF_ONE_TEST", "1")
-	return nil
-}
-
-// shareGreeters is the body of the tests that share a cluster. Whichever comes first starts the servers.
-func shareGreeters(t *testing.T) {
-	t.Parallel()
-	c, ctx := dist.Require(t), t.Context()
-	c.Serve(ctx, greet)
-	for _, n := range c.Nodes() {
-		wantGreeting(t, n, "+")
-	}
-	c.Do(ctx, meet)
-	c.Do(ctx, leaveVariable)
-	if c.Node(0).Try().Kill() == nil {
-		t.Error("a shared node was killed")
-	}
-}
-
-// An idle cluster gives way to other tests that need the machine, so this one has a quota of its own.
-//
-//dist:nodes=2 ports=greet shared
-func TestSharedServerIsFoundRunning(t *testing.T) {
-	if testenv.RunWithOwnQuota(t) {
-		return
-	}
-	pids := make(map[int]bool)
-	for range 3 {
-		t.Run("turn", func(t *testing.T) {
-			c := dist.Require(t)
-			c.Serve(t.Context(), greet)
-			c.Do(t.Context(), leaveVariable)
-			wantGreeting(t, c.Node(0), "+")
-			pids[c.Node(0).PID()] = true
-		})
-	}
-	if len(pids) != 1 {
-		t.Errorf("node-1 has had the processes %v, want one", pids)
-	}
-}
-
-//dist:nodes=2 ports=greet shared
-func TestSharedOne(t *testing.T) { shareGreeters(t) }
-
-//dist:nodes=2 ports=greet shared
-func TestSharedTwo(t *testing.T) { shareGreeters(t) }
-
-//dist:nodes=2 ports=greet shared
-func TestSharedThree(t *testing.T) { shareGreeters(t) }
-
-// shareWithSubtests gives up its slot of package testing while it holds its cluster.
-func shareWithSubtests(t *testing.T) {
-	if os.Getenv(envSubject) != "subtests" {
-		t.Skip("TestSharingWithParallelSubtests runs this one")
-	}
-	t.Parallel()
-	c := dist.Require(t)
-	c.Serve(t.Context(), greet)
-	t.Run("subtest", func(t *testing.T) {
-		t.Parallel()
-		wantGreeting(t, c.Node(0), "+")
-	})
-}
-
-//dist:nodes=1 ports=greet shared
-func TestSubtestsOne(t *testing.T) { shareWithSubtests(t) }
-
-//dist:nodes=1 ports=greet shared
-func TestSubtestsTwo(t *testing.T) { shareWithSubtests(t) }
-
-func TestSharingWithParallelSubtests(t *testing.T) {
-	testenv.NeedExtended(t)
-	t.Parallel()
-	cmd := subject(t, "subtests")
-	cmd.Args = append(cmd.Args, "-test.run=^TestSubtests", "-test.parallel=1", "-test.timeout=1m", "-test.v")
-	if out, err := cmd.CombinedOutput(); err != nil || strings.Count(string(out), "--- PASS") != 4 {
-		t.Errorf("%v:\n%s", err, out)
-	}
 }

@@ -46,6 +46,7 @@ type round struct {
 	observers int                   // waits of a test that has not joined
 	steps     []*step               // of the calls that wait
 	testSince time.Time             // zero if the test has not arrived
+	isPassed  bool
 
 	over chan struct{}           // closed when err is set
 	err  *nodeproto.BarrierError // nil if the barrier was passed
@@ -91,7 +92,7 @@ func (b *barriers) wait(ctx context.Context, who int, name string, s *step) (err
 	select {
 	case <-r.over:
 	case <-b.lease.Done():
-		return errLeaseOver
+		return b.abandon(r)
 	case <-ctx.Done():
 		if e, absent := b.withdraw(who, bar, r, observer); e != nil {
 			e.Err, e.Missing = ctx.Err(), locate(b.lease, absent)
@@ -101,12 +102,23 @@ func (b *barriers) wait(ctx context.Context, who int, name string, s *step) (err
 	select {
 	case <-r.over: // it may have failed just before ctx ended, and the absent nodes are being asked
 	case <-b.lease.Done():
-		return errLeaseOver
+		return b.abandon(r)
 	}
 	if r.err != nil {
 		return new(*r.err)
 	}
 	return nil
+}
+
+// abandon returns the result of a wait whose lease has ended. It is the same for all participants, or those that go on to the next
+// lease would be out of step.
+func (b *barriers) abandon(r *round) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if r.isPassed {
+		return nil
+	}
+	return errLeaseOver
 }
 
 // arrive returns the round to wait for; nil for an observer of a barrier that has been passed already.
@@ -195,7 +207,7 @@ func (b *barriers) review() {
 	defer b.mu.Unlock()
 	for _, bar := range b.named {
 		switch r := bar.round; {
-		case r == nil:
+		case r == nil, b.lease.Err() != nil:
 		case b.doomed(r):
 			b.fail(bar)
 		case len(r.waiting) > 0 && b.complete(bar):
@@ -253,7 +265,7 @@ func (b *barriers) returned(r *round, index int) (found result) {
 
 func (bar *barrier) pass() {
 	r := bar.round
-	bar.round = nil
+	bar.round, r.isPassed = nil, true
 	clear(bar.gaveUp)
 	if bar.passed++; bar.joined || r.observers > 0 {
 		bar.observed = bar.passed

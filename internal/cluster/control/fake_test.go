@@ -84,6 +84,8 @@ func simulate(t *testing.T, nodes int, test func(*testing.T, *cluster), options 
 	})
 }
 
+func (c *cluster) hub() *control.Hub { return c.Hub }
+
 // groups is an option of simulate that replaces its group.
 func groups(all ...lease.Group) func(*control.Config) {
 	return func(c *control.Config) { c.Groups = all }
@@ -162,7 +164,7 @@ func (r runner) Start(_ context.Context, l supervisor.Launch) (supervisor.Starte
 	n := r.node
 	p := &process{node: n, pid: int(n.pids.Add(1)), done: make(chan struct{})}
 	ours, theirs := net.Pipe()
-	p.testEnd, p.nodeEnd = wire.New(ours, n.cluster.Handler(n.index)), wire.New(theirs, p.answer)
+	p.testEnd, p.nodeEnd = wire.New(ours, control.Handler(n.cluster.hub, n.index)), wire.New(theirs, p.answer)
 	go p.testEnd.Serve()
 	go p.nodeEnd.Serve()
 	l.Spawned(p)

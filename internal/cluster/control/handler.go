@@ -10,17 +10,15 @@ import (
 	"github.com/distkit/dist/internal/cluster/wire"
 )
 
-// Handler returns the handler for the requests of one process of a node.
-func (h *Hub) Handler(node int) wire.Handler {
-	e := h.endpoints[node]
-	return (&handler{endpoint: e, barriers: h.barriers[e.group], say: h.config.Say, ended: h.ctx.Done()}).handle
+// Handler returns the handler for the requests of one process of a node. It passes each to the current hub, since the process of a
+// shared node outlasts several.
+func Handler(current func() *Hub, node int) wire.Handler {
+	return (&handler{hub: current, node: node}).handle
 }
 
 type handler struct {
-	endpoint *endpoint
-	barriers *barriers
-	say      func(node string, w nodeproto.Words) error
-	ended    <-chan struct{} // closed with the lease
+	hub  func() *Hub
+	node int
 
 	mu       sync.Mutex
 	arrivals map[uint64]arrival // by the ID that the process has chosen
@@ -39,6 +37,8 @@ func (h *handler) handle(ctx context.Context, method string, body []byte) ([]byt
 		return nil, h.log(body)
 	case nodeproto.MethodEmit:
 		return nil, h.emit(ctx, body)
+	case nodeproto.MethodTestName:
+		return []byte(h.hub().config.Test), nil
 	case nodeproto.MethodBarrier, nodeproto.MethodBarrierLeave:
 		r, err := wire.Unmarshal[nodeproto.BarrierRequest](body)
 		if err != nil {
@@ -58,10 +58,11 @@ func (h *handler) log(body []byte) error {
 	if err != nil {
 		return fmt.Errorf("decode an entry for the test's log: %w", err)
 	}
-	if h.say == nil {
+	hub := h.hub()
+	if hub.config.Say == nil {
 		return errors.New("the test takes no log entries from its nodes")
 	}
-	return h.say(h.endpoint.node.Name(), w)
+	return hub.config.Say(hub.endpoints[h.node].node.Name(), w)
 }
 
 func (h *handler) emit(ctx context.Context, body []byte) error {
@@ -69,10 +70,14 @@ func (h *handler) emit(ctx context.Context, body []byte) error {
 	if err != nil {
 		return fmt.Errorf("decode a value for the test: %w", err)
 	}
-	select {
-	case h.endpoint.emitted(value.Type) <- value.Body:
+	hub := h.hub()
+	if hub.isInterim { // nobody is going to read it, and a shared node has to go on
 		return nil
-	case <-h.ended: // nobody is going to read it, and a shared node has to go on
+	}
+	select {
+	case hub.endpoints[h.node].emitted(value.Type) <- value.Body:
+		return nil
+	case <-hub.ctx.Done(): // likewise
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -102,14 +107,25 @@ func (h *handler) arrive(ctx context.Context, r nodeproto.BarrierRequest) ([]byt
 		defer h.mu.Unlock()
 		delete(h.arrivals, r.ID)
 	}()
-	h.barriers.activity.begin(r.HasDeadline)
-	defer h.barriers.activity.end(r.HasDeadline)
+	hub := h.hub()
+	err := hub.awaitBarrier(a.ctx, h.node, r)
+	for err == errLeaseOver && r.OutlastsTest && h.hub() != hub {
+		hub = h.hub()
+		err = hub.awaitBarrier(a.ctx, h.node, r)
+	}
 	var answer nodeproto.BarrierAnswer
-	err := h.barriers.wait(a.ctx, h.endpoint.index, r.Name, h.endpoint.pendingStep(r.Step))
 	if e, ok := errors.AsType[*nodeproto.BarrierError](err); ok {
 		answer = nodeproto.BarrierAnswer{Failed: true, GaveUp: e.Err != nil, Arrived: e.Arrived, Missing: e.Missing}
 	} else if err != nil {
 		return nil, err
 	}
 	return wire.Marshal(answer)
+}
+
+// awaitBarrier waits at a barrier on behalf of a node.
+func (h *Hub) awaitBarrier(ctx context.Context, node int, r nodeproto.BarrierRequest) error {
+	h.activity.begin(r.HasDeadline)
+	defer h.activity.end(r.HasDeadline)
+	e := h.endpoints[node]
+	return h.barriers[e.group].wait(ctx, e.index, r.Name, e.pendingStep(r.Step))
 }

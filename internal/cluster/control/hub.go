@@ -28,6 +28,7 @@ import (
 // A Config describes one lease of a cluster with nodes of the test binary.
 type Config struct {
 	Who      string
+	Test     string // its name, for shared nodes
 	Groups   []lease.Group
 	Nodes    []*supervisor.Supervisor // of all groups, in order
 	Recorder *lease.Recorder
@@ -50,6 +51,7 @@ type Hub struct {
 	cancel    context.CancelFunc
 	activity  activity
 	witness   lease.Witness // of the lease
+	isInterim bool          // it stands between two leases of shared nodes
 	watching  atomic.Bool   // the timer that looks for long calls is armed
 	stuck     sync.Map      // the set of functions that have been reported to the test as still running
 }

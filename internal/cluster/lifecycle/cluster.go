@@ -164,7 +164,7 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 				}
 				identity := func() nodeproto.Identity { return c.peers.Load().identity(i, n) }
 				b := runner.NewBinary(n.Node, c.spec.Built[i], identity, c.spec.Warm, first, runner.Channel{
-					Handler: func() wire.Handler { return control.Following(c.hub.Load, place) },
+					Handler: func() wire.Handler { return control.Handler(c.hub.Load, place) },
 					Pending: func() []dump.Pending { return c.hub.Load().Pending(place) },
 					Retire:  func(ctx context.Context) bool { return c.hub.Load().Retire(ctx, place) },
 				})

@@ -38,6 +38,8 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	endsNodes := hub != nil && !t.shared
 	if t.cancel(); endsNodes {
 		c.retire(ctx, retired) // first: Close fails the barriers at which served functions wait
+	} else if hub != nil {
+		c.hub.Store(hub.Interim())
 	}
 	if hub != nil {
 		hub.Close()

@@ -55,7 +55,8 @@ func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
 	l.Calls = lease.NoCalls(l.Info.Nodes)
 	if hub := c.hub.Load(); hub != nil {
 		if c.spec.Request.TakesTurns() {
-			hub = hub.Successor(r.Who, r.Binary.Say)
+			defer hub.Close()
+			hub = hub.Successor(r)
 		}
 		hub.Open(t.witness)
 		c.hub.Store(hub)

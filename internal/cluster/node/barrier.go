@@ -26,7 +26,7 @@ func (l *Lease) Barrier(ctx context.Context, name string) error {
 
 func (l *Lease) meet(ctx context.Context, name string) error {
 	op := fmt.Sprintf("wait at barrier %q", name)
-	r := nodeproto.BarrierRequest{ID: arrivals.Add(1), Name: name}
+	r := nodeproto.BarrierRequest{ID: arrivals.Add(1), Name: name, OutlastsTest: l.id.Shared}
 	_, r.HasDeadline = ctx.Deadline()
 	if c, ok := ctx.Value(callKey{}).(*callContext); ok {
 		r.Step = c.step

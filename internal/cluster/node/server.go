@@ -105,7 +105,8 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 		return n.call(ctx, name, body)
 	}
 	if name, ok := strings.CutPrefix(method, nodeproto.MethodServe); ok {
-		f, l, err := begin(n.lease(), name)
+		l := n.lease()
+		f, err := begin(l, name)
 		if err == nil {
 			defer l.done()
 			err = l.serve(f, body)
@@ -214,16 +215,22 @@ func (n *nodeSide) lease() *Lease {
 }
 
 // leaseOfCalls is like lease. On a shared node, calls have a lease apart from that of the services, which ends with their test.
-func (n *nodeSide) leaseOfCalls() *Lease {
+func (n *nodeSide) leaseOfCalls(ctx context.Context) (*Lease, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.local == nil || !n.local.id.Shared {
-		return n.local
+		return n.local, nil
 	}
 	if n.turn == nil {
-		n.turn = newLease(n.local.id, n.conn)
+		test, err := n.conn.Call(ctx, nodeproto.MethodTestName, nil)
+		if err != nil {
+			return nil, fmt.Errorf("ask which test has the shared node: %w", err)
+		}
+		id := n.local.id
+		id.Test, id.Shared = string(test), false
+		n.turn = newLease(id, n.conn)
 	}
-	return n.turn
+	return n.turn, nil
 }
 
 // endTurn ends the lease of a shared node's calls, and returns what its cleanups panicked with.
@@ -240,22 +247,26 @@ func (n *nodeSide) endTurn() []string {
 }
 
 // begin counts a new call of a function. Unless it fails, the caller must call the lease's done method.
-func begin(l *Lease, name string) (*functions.Function, *Lease, error) {
+func begin(l *Lease, name string) (*functions.Function, error) {
 	f := functions.Named(name)
 	if f == nil {
 		// Both sides are the same binary, so the tables can differ only if a call of Register is conditional.
-		return nil, nil, fmt.Errorf("function %s is registered in the test process, but not on the node: call dist.Register in an init, unconditionally", name)
+		return nil, fmt.Errorf("function %s is registered in the test process, but not on the node: call dist.Register in an init, unconditionally", name)
 	}
 	if l == nil || !l.begin() {
-		return nil, nil, errEnded
+		return nil, errEnded
 	}
-	return f, l, nil
+	return f, nil
 }
 
 func (n *nodeSide) call(ctx context.Context, name string, body []byte) (out []byte, err error) {
 	name, joined, _ := strings.Cut(name, nodeproto.StepMark)
 	step, _ := strconv.ParseUint(joined, 10, 64)
-	f, l, err := begin(n.leaseOfCalls(), name)
+	l, err := n.leaseOfCalls(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f, err := begin(l, name)
 	if err != nil {
 		return nil, err
 	}

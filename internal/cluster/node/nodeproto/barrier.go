@@ -14,7 +14,8 @@ type BarrierRequest struct {
 	Name string
 	Step uint64 // the CallAll that the arriving call is part of; 0 if there is none
 
-	HasDeadline bool `cbor:",omitempty"` // the wait ends by itself
+	HasDeadline  bool `cbor:",omitempty"` // the wait ends by itself
+	OutlastsTest bool `cbor:",omitempty"` // a function that a shared node serves is waiting
 }
 
 // A BarrierAnswer says how the wait at a barrier ended.

@@ -43,6 +43,7 @@ const (
 	MethodBarrierLeave = "dist.barrier.leave" // BarrierRequest → nothing; it withdraws an arrival
 	MethodSay          = "dist.say"           // Words → nothing, once they are in the test's log
 	MethodEmit         = "dist.emit"          // Emission → nothing, once the test has buffered it
+	MethodTestName     = "dist.testname"      // nothing → the name of the test whose turn it is on a shared node
 )
 
 // ErrMisuse matches the error of a function that has asked its node for something that the test has not declared.
