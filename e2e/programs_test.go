@@ -201,6 +201,22 @@ func TestAttach(t *testing.T) {
 	e2e.NewRun(t, e2e.Programs, env, "-test.run=AttachedNoPort").Check(t, 1, `Cluster.Addrs\("raft"\): \[attach\.outside\] of distributed\.toml has no address for this port`)
 }
 
+func TestAddedFlagsReachAPrebuiltServer(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Parallel()
+	bin, err := e2e.SharedCommand("testdata/programs/server").Path()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	if err := os.Symlink(bin, filepath.Join(dir, "server")); err != nil {
+		t.Fatal(err)
+	}
+	r := e2e.NewRun(t, e2e.Programs, "", "-test.run=^TestFlagsOfPrebuilt$", "-test.v")
+	r.Cmd.Env = append(r.Cmd.Env, "PROGRAMS_BIN="+dir)
+	r.Check(t, 0, `PASS: TestFlagsOfPrebuilt`)
+}
+
 // TestEditProgram shows that a program is an input of the tests that use it, and
 // so is their directive.
 func TestEditProgram(t *testing.T) {

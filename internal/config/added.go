@@ -7,19 +7,13 @@ import (
 )
 
 // With returns the program with the arguments and the variables, each NAME=value, that a test adds. It returns p if there are none.
-func (p *Program) With(args, env []string) *Program {
+// isGo reports whether the program is written in Go, and is called only if that matters.
+func (p *Program) With(args, env []string, isGo func(*Program) bool) *Program {
 	if len(args)+len(env) == 0 {
 		return p
 	}
 	with := *p
-	at := len(p.Args)
-	switch {
-	case len(args) == 0 || !isFlag(args[0]):
-	case p.Package != "":
-		at = placeOfFlags(p.Args, args)
-	case endsWithDirectory(p.Args):
-		at--
-	}
+	at := p.placeOf(args, isGo)
 	with.Args = slices.Concat(p.Args[:at], args, p.Args[at:])
 	with.Env = make(map[string]string)
 	maps.Copy(with.Env, p.Env)
@@ -30,10 +24,34 @@ func (p *Program) With(args, env []string) *Program {
 	return &with
 }
 
+// placeOf returns the index in p.Args at which more arguments go.
+func (p *Program) placeOf(added []string, isGo func(*Program) bool) int {
+	last := len(p.Args)
+	if last == 0 || len(added) == 0 || !isFlag(added[0]) {
+		return last
+	}
+	if !isGo(p) {
+		if endsWithDirectory(p.Args) {
+			return last - 1
+		}
+		return last
+	}
+	if p.Package != "" {
+		return placeOfFlags(p.Args, added)
+	}
+	fixed := p.Command[1:]
+	all := slices.Concat(fixed, p.Args)
+	at := placeOfFlags(all, added) - len(fixed)
+	if at < 0 || slices.Contains(all, "--") { // after that, a command runs another program, which the flags are for
+		return last
+	}
+	return at
+}
+
 func isFlag(arg string) bool { return len(arg) > 1 && arg[0] == '-' }
 
 // endsWithDirectory reports whether the last argument is certainly an operand, and the node's directory. Nothing else is certain
-// about a command: its first arguments may be for an interpreter, and a flag may take two values.
+// about a program in another language: its first arguments may be for an interpreter, and a flag may take two values.
 func endsWithDirectory(args []string) bool {
 	n := len(args)
 	return n > 1 && args[n-1] == "{{.Dir}}" && isFlag(args[n-2]) && strings.Contains(args[n-2], "=")

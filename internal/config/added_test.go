@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+func isInGo(p *Program) bool { return p.Package != "" || slices.Contains(p.Command, "goserver") }
+
 func TestAddedFlagsComeBeforeOperands(t *testing.T) {
 	for _, want := range []string{
 		"-new",
@@ -23,12 +25,12 @@ func TestAddedFlagsComeBeforeOperands(t *testing.T) {
 		"-a=1 -new -- -b",
 	} {
 		args := slices.DeleteFunc(strings.Fields(want), func(arg string) bool { return arg == "-new" })
-		if got := strings.Join((&Program{Package: "./server", Args: args}).With([]string{"-new"}, nil).Args, " "); got != want {
+		if got := strings.Join((&Program{Package: "./server", Args: args}).With([]string{"-new"}, nil, isInGo).Args, " "); got != want {
 			t.Errorf("With(-new) of %q = %q, want %q", args, got, want)
 		}
 	}
 	p := &Program{Args: []string{"-a=1", "{{.Dir}}"}}
-	if got := p.With([]string{"more"}, nil).Args; !slices.Equal(got, []string{"-a=1", "{{.Dir}}", "more"}) {
+	if got := p.With([]string{"more"}, nil, isInGo).Args; !slices.Equal(got, []string{"-a=1", "{{.Dir}}", "more"}) {
 		t.Errorf("With(more) = %q, want the operand last", got)
 	}
 }
@@ -36,7 +38,7 @@ func TestAddedFlagsComeBeforeOperands(t *testing.T) {
 func TestAddedFlagOverridesOwn(t *testing.T) {
 	p := &Program{Package: "./server", Args: []string{"-dir", "{{.Dir}}"}}
 	for _, added := range [][]string{{"-dir", "other"}, {"-dir=other"}, {"--dir=other"}} {
-		if got := p.With(added, nil).Args; !slices.Equal(got[2:], added) {
+		if got := p.With(added, nil, isInGo).Args; !slices.Equal(got[2:], added) {
 			t.Errorf("With(%q) = %q, want them last", added, got)
 		}
 	}
@@ -52,8 +54,26 @@ func TestAddedFlagsOfACommand(t *testing.T) {
 		"-a=1 -new {{.Dir}}",
 	} {
 		args := slices.DeleteFunc(strings.Fields(want), func(arg string) bool { return arg == "-new" })
-		if got := strings.Join((&Program{Command: []string{"server"}, Args: args}).With([]string{"-new"}, nil).Args, " "); got != want {
+		if got := strings.Join((&Program{Command: []string{"server"}, Args: args}).With([]string{"-new"}, nil, isInGo).Args, " "); got != want {
 			t.Errorf("With(-new) of %q = %q, want %q", args, got, want)
+		}
+	}
+}
+
+func TestAddedFlagsOfACommandInGo(t *testing.T) {
+	for _, test := range []struct{ command, want string }{
+		{"goserver", "-id 1 -new {{.Dir}}"},
+		{"goserver", "-new {{.Dir}}"},
+		{"goserver serve", "-new {{.Dir}}"},
+		{"goserver -dir", "{{.Dir}} -new"},
+		{"goserver -config a.conf", "-new"},
+		{"goserver", "exec ./other -- -a=1 -new"},
+		{"goserver exec ./other --", "-a=1 -new"},
+	} {
+		args := slices.DeleteFunc(strings.Fields(test.want), func(arg string) bool { return arg == "-new" })
+		p := &Program{Command: strings.Fields(test.command), Args: args}
+		if got := strings.Join(p.With([]string{"-new"}, nil, isInGo).Args, " "); got != test.want {
+			t.Errorf("With(-new) of %s %q = %q, want %q", test.command, args, got, test.want)
 		}
 	}
 }

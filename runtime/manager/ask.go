@@ -56,7 +56,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	for i, g := range groups {
 		part := lease.Group{Name: g.Name, Nodes: sizes[i], Ports: g.Ports, Late: needs.Waiting(g, sizes[i]), Embedded: g.Embedded, Start: r.startTimeout(g.Program)}
 		if p := r.Config.Programs[g.Program]; p != nil {
-			part.Program, part.Ports = p.With(g.Args, g.Env), p.Ports
+			part.Program, part.Ports = p.With(g.Args, g.Env, gobuild.IsGo(a.Env)), p.Ports
 			part.Ready, part.Grace = r.Config.ReadyTimeout(p.Ready), r.Config.Grace(p.Stop)
 		}
 		a.Groups = append(a.Groups, part)
@@ -92,7 +92,7 @@ func (l *Lease) adapt(node int, p *config.Program) *config.Program {
 	groups, _ := groupsOf(l.Request.Requirement, l.Size())
 	for _, g := range groups {
 		if g.Name == l.Nodes[node].Group() {
-			return p.With(g.Args, g.Env)
+			return p.With(g.Args, g.Env, gobuild.IsGo(os.Environ()))
 		}
 	}
 	return p

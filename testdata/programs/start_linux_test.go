@@ -103,3 +103,12 @@ func TestStartTogether(t *testing.T) {
 func TestStartRefused(t *testing.T) {
 	dist.Require(t).Node(0).Start(t.Context(), dist.NoWait(), dist.Args("sleep 0.05; echo no such flag; exit 2"))
 }
+
+//dist:nodes=1 program=prebuilt
+func TestFlagsOfPrebuilt(t *testing.T) {
+	n := dist.Require(t, dist.Args("-name=required")).Node(0)
+	awaitLine(t, n, "required serves on")
+	n.Kill()
+	n.Start(t.Context(), dist.Args("-name=started"))
+	awaitLine(t, n, "started serves on")
+}

@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/fault/preempt"
+	"github.com/distkit/dist/internal/gobuild"
 )
 
 // A Program runs the program of a node's group.
@@ -63,7 +64,7 @@ func (r *Program) base() program.Spec {
 func (r *Program) spec() program.Spec {
 	spec := r.base()
 	if a := r.added.Load(); a != nil {
-		spec.Program = spec.Program.With(a.args, a.env)
+		spec.Program = spec.Program.With(a.args, a.env, gobuild.IsGo(r.node.Request.Env))
 	}
 	return spec
 }

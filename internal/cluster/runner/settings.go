@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/text/secret"
 )
 
@@ -19,7 +20,7 @@ func (r *Program) Configure(args, env []string) error {
 	secret.Learn(env...) // the test may be in another process
 	secret.LearnArguments(args...)
 	spec := r.base()
-	spec.Program = spec.Program.With(args, env)
+	spec.Program = spec.Program.With(args, env, gobuild.IsGo(r.node.Request.Env))
 	if err := spec.Check(); err != nil {
 		return fmt.Errorf("a template in dist.Args or dist.Env is wrong: %v", err) // not %w: its diagnosis would blame the configuration
 	}

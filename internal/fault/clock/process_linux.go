@@ -1,7 +1,6 @@
 package clock
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -12,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/fault/clock/vdso"
+	"github.com/distkit/dist/internal/sys/goexe"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/procfs"
 )
@@ -158,22 +158,12 @@ func readMemory(thread int, address uint64, size int) ([]byte, error) {
 	return b[:n], err
 }
 
-// runsGo reports whether a thread's executable has the section that Go's linker writes, and that
-// strip keeps.
+// runsGo reports whether a thread's executable is written in Go.
 func runsGo(thread int) bool {
 	exe, err := open(thread, "exe", os.O_RDONLY)
 	if err != nil {
 		return false
 	}
 	defer exe.Close()
-	read := func(offset, size uint64) []byte { // pads with zeros beyond the end of the file
-		b := make([]byte, min(size, 1<<16))
-		io.ReadFull(io.NewSectionReader(exe, int64(offset), int64(len(b))), b)
-		return b
-	}
-	const headerSize = 64 // of an ELF file header, and of a section header
-	e := binary.NativeEndian
-	file := read(0, headerSize)
-	names := read(e.Uint64(file[40:])+uint64(e.Uint16(file[62:]))*headerSize, headerSize)
-	return bytes.Contains(read(e.Uint64(names[24:]), e.Uint64(names[32:])), []byte(".go.buildinfo\x00"))
+	return goexe.Is(exe)
 }
