@@ -31,6 +31,7 @@ func TestLifecycle(t *testing.T) {
 		{"StartSettings", "", "", 0, nil},
 		{"StartAlone", "", "", 0, []string{`no node started`}},
 		{"StartRefused", "", "", 1, []string{`DIST-NODE-EXIT-UNNOTICED`, `no such flag`}},
+		{"StartCutOff", "", `DIST_ACCEPT_GAPS=["idle"]`, 0, nil},
 		{"StartTogether", "", "", 0, nil},
 		{"MoveRendersFiles", "", "", 0, nil},
 		{"Seeded", "disk", "", 0, nil},

@@ -36,6 +36,7 @@ func init() {
 			{Name: "TestStartSettings", Requirement: requirement.Requirement{Nodes: 1, Program: "settings"}},
 			{Name: "TestMoveRendersFiles", Requirement: requirement.Requirement{Nodes: 1, Program: "settings"}},
 			{Name: "TestStartAlone", Requirement: requirement.Requirement{Nodes: 2, Program: "settings", LateNodes: 2}},
+			{Name: "TestStartCutOff", Requirement: requirement.Requirement{Nodes: 4, Program: "settings"}, Faults: true},
 			{Name: "TestStartTogether", Requirement: requirement.Requirement{Nodes: 2, Program: "settings", LateNodes: 2}},
 			{Name: "TestStartRefused", Requirement: requirement.Requirement{Nodes: 1, Program: "script", LateNodes: 1}},
 			{Name: "TestFlagsOfPrebuilt", Requirement: requirement.Requirement{Nodes: 1, Program: "prebuilt"}},

@@ -82,6 +82,22 @@ func TestStartAlone(t *testing.T) {
 	}
 }
 
+//dist:nodes=4 program=settings
+func TestStartCutOff(t *testing.T) {
+	c := dist.Require(t)
+	n := c.Node(0)
+	if err := n.WriteFile(t.Context(), "alone", nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.Node(1).Pause()
+	c.Link(c.Node(3), n).Cut()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if err := n.Try().Restart(ctx); err == nil || !strings.Contains(err.Error(), "node-1 could not reach node-2,node-4:") {
+		t.Errorf("Restart = %v, want it to name the peers", err)
+	}
+}
+
 //dist:nodes=2 late=2 program=settings
 func TestStartTogether(t *testing.T) {
 	c := dist.Require(t)

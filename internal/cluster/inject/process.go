@@ -16,6 +16,8 @@ import (
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/simulated"
+	"github.com/distkit/dist/internal/text/nodeset"
+	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // processes executes the ops on a node's processes.
@@ -88,7 +90,29 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 		r.Anyway = true
 		return r, fault.Excused(err)
 	}
+	p.nameUnreachablePeers(c, err)
 	return r, excuse(c, err)
+}
+
+// nameUnreachablePeers adds to the diagnosis of a node that has not become ready the peers from which faults were keeping it.
+// The cluster's owner names those that are down.
+func (p processes) nameUnreachablePeers(c fault.Change, err error) {
+	d, ok := errors.AsType[*diagnostics.Diagnosis](err)
+	if !ok || d.Code != diagnostics.ProgramNotReady {
+		return
+	}
+	node, cut := c.Node(), c.Before.Links(fault.Held|fault.Broken)
+	var peers []string
+	for i, peer := range p.Info.Nodes {
+		state, _ := p.Look(i)
+		if i != node && (state.Paused || cut[fault.Target{From: node, To: i}] || cut[fault.Target{From: i, To: node}]) {
+			peers = append(peers, peer.Name)
+		}
+	}
+	if peers != nil {
+		d.Remedies = slices.Insert(d.Remedies, 0, fmt.Sprintf("%s could not reach %s: if it needs its peers to become ready, end the fault first, or pass dist.NoWait to Node.Start",
+			c.Op.Nodes[0], nodeset.Format(peers)))
+	}
 }
 
 func preemptOp(kind lease.Kind, e fault.Entry) lease.Op {
