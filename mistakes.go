@@ -1,6 +1,7 @@
 package dist
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -70,6 +71,14 @@ func runningTest() testing.TB {
 		return t
 	}
 	return nil
+}
+
+// testToStop returns the test whose FailNow the calling goroutine may call. That is the owner of a cluster, or one of its subtests.
+func testToStop(owner testing.TB) testing.TB {
+	if _, hasSubtests := owner.(*testing.T); hasSubtests {
+		return cmp.Or(runningTest(), owner)
+	}
+	return owner
 }
 
 // stopIfDoomed stops a test that would otherwise continue as if a failed fault had been injected. It does nothing

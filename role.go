@@ -71,6 +71,8 @@ func (r *Role) Wait(ctx context.Context, except ...*Node) (holder *Node) {
 		return err == nil
 	})
 	if timeout != nil {
+		t = testToStop(t)
+		t.Helper()
 		eventually.Fatal(t, timeout.Because("found no "+r.name, []blame.Check{{Calls: stack.OfUser(stack.Callers())}}).Text(fmt.Sprintf("dist: waited %s for the %s: %v", timeout.Within, r.name, err)))
 	}
 	return holder

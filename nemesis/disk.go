@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
+	"github.com/distkit/dist/internal/sys/sleep"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -65,7 +66,7 @@ func at(what, kind string, within int, v Victims) Fault {
 				switch {
 				case fired:
 					seen = int64(within)
-				case !n.Running() || hasEnded(s.Context): // the node did not have a whole round to reach the operation
+				case !n.Running() || sleep.HasEnded(s.Context): // the node did not have a whole round to reach the operation
 					return nil
 				default:
 					in.Logf(n.Name(), "%s did not reach file operation %d in this round: %s it now instead", n.Name(), args.At, what)

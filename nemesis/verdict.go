@@ -8,13 +8,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/private"
+	"github.com/distkit/dist/internal/sys/sleep"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -26,17 +26,10 @@ func (e faultError) Unwrap() error { return e.error }
 // unlessEnded wraps err in a faultError, unless the schedule has ended. Errors are expected after
 // that, and not every client wraps its context's error.
 func unlessEnded(ctx context.Context, err error) error {
-	if hasEnded(ctx) && !errors.As(err, new(*diagnostics.Diagnosis)) {
+	if sleep.HasEnded(ctx) && !errors.As(err, new(*diagnostics.Diagnosis)) {
 		return err
 	}
 	return faultError{err}
-}
-
-// hasEnded reports whether ctx is done or past its deadline. It does not rely on ctx's timer,
-// because a connection may time out just before the timer fires.
-func hasEnded(ctx context.Context) bool {
-	deadline, ok := ctx.Deadline()
-	return ctx.Err() != nil || ok && !time.Now().Before(deadline)
 }
 
 // call calls the During or After function. A function that just holds the fault until the deadline
@@ -63,7 +56,7 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 		return s.fail(fmt.Errorf("nemesis: no fault was injected before the schedule's context ended: %w", cmp.Or(err, ctx.Err())))
 	case s.stalled != nil && len(s.strikes) == 1:
 		return s.fail(fmt.Errorf("nemesis: the deadline expired before the first round completed: %w", s.stalled))
-	case err == nil, ctx.Err() == context.Canceled, hasEnded(ctx) && s.o.Rounds == 0: // the schedule ended as the test intended
+	case err == nil, ctx.Err() == context.Canceled, sleep.HasEnded(ctx) && s.o.Rounds == 0: // the schedule ended as the test intended
 	case s.site.dropsResult(): // otherwise the test handles the error: some tests end a schedule by returning one
 		s.fail(err)
 	}

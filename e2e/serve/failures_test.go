@@ -143,7 +143,9 @@ func TestSubject(t *testing.T) {
 		n.Kill()
 		ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 		defer cancel()
-		c.Role("leader", func(context.Context, *dist.Node) (bool, error) { return true, errors.New("no quorum") }).Wait(ctx)
+		leader := c.Role("leader", func(context.Context, *dist.Node) (bool, error) { return true, errors.New("no quorum") })
+		t.Run("wait", func(*testing.T) { leader.Wait(ctx) })
+		t.Log("the parent goes on")
 	case "Start":
 		unseen := dist.Nodes(2) // by distvet
 		n.Try().Start(ctx, unseen)
@@ -193,7 +195,7 @@ func TestFailures(t *testing.T) {
 		"error: ":                      `failures_test.go:\d+: dist: cannot run serve.fails on node-\d.*DIST-NODE-SERVE.*cause: +serve.fails: open the log of node-\d: permission denied`,
 		"twice: is deaf":               `already serves it with another argument[^\n]*\nFAIL`,
 		"Serve: binds any port":        `DIST-NODE-NOT-LISTENING.*the node listens on 127.0.0.1:`,
-		"role: ":                       `for the leader: no single node holds the role:\s+node-1: it is down\s+node-2: no quorum`,
+		"role: ":                       `for the leader: no single node holds the role:\s+node-1: it is down\s+node-2: no quorum.*the parent goes on`,
 		"Start: ":                      `Start: nodes=2 describes a cluster`,
 		"literal: ":                    `DIST-USE-CLOSURE`,
 		"Serve: panics":                `assignment to entry in nil map.*serve.misbehaves.*failures_test.go:\d+`,

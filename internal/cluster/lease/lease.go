@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/network"
 	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/failure/unattended"
+	"github.com/distkit/dist/internal/sys/sleep"
 )
 
 // An Owner leases clusters.
@@ -127,7 +128,7 @@ func (l *Lease) UntilHealthy(ctx context.Context, nodes []int) []error {
 			return errs
 		}
 		// An interrupted probe is less informative than the previous probe. It may time out just before ctx does.
-		if deadline, ok := ctx.Deadline(); last != nil && (ctx.Err() != nil || ok && !time.Now().Before(deadline)) {
+		if last != nil && sleep.HasEnded(ctx) {
 			<-ctx.Done()
 			return last
 		}

@@ -26,3 +26,10 @@ func UntilClosed(ctx context.Context, done <-chan struct{}, limit time.Duration)
 	}
 	return false
 }
+
+// HasEnded reports whether ctx is done or past its deadline. It does not rely on ctx's timer,
+// because a connection may time out just before the timer fires.
+func HasEnded(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ctx.Err() != nil || ok && !time.Now().Before(deadline)
+}

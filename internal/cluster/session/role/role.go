@@ -2,6 +2,7 @@
 package role
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
+	"github.com/distkit/dist/internal/sys/sleep"
 )
 
 const (
@@ -67,9 +69,11 @@ func Await(ctx context.Context, candidates []Candidate, once bool) (holder int, 
 		select {
 		case a := <-answers:
 			a.raise()
-			if latest[a.from] == nil || ctx.Err() == nil { // an interrupted question says less than the previous one
-				latest[a.from] = &a
+			if sleep.HasEnded(ctx) { // the question may have been interrupted, which is not a no
+				latest[a.from] = cmp.Or(latest[a.from], &a)
+				return 0, vacant(candidates, latest)
 			}
+			latest[a.from] = &a
 		case <-silent:
 			silent = nil
 		case <-ctx.Done():

@@ -92,3 +92,28 @@ func TestPanicReachesTheCaller(t *testing.T) {
 	}()
 	await(t, false, func(context.Context) (bool, error) { panic("broken") })
 }
+
+// A lagging context reports its deadline, but ends only later, as when its timer is the second to fire.
+type lagging struct {
+	context.Context
+	deadline time.Time
+}
+
+func (l lagging) Deadline() (time.Time, bool) { return l.deadline, true }
+
+func TestTimeoutAtTheDeadlineIsNotANo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 305 * time.Millisecond
+		ctx, cancel := context.WithTimeout(t.Context(), limit+time.Millisecond)
+		defer cancel()
+		deadline := time.Now().Add(limit)
+		timesOut := func(context.Context) (bool, error) {
+			<-time.After(time.Until(deadline))
+			return false, errors.New("i/o timeout")
+		}
+		candidates := []Candidate{{"node-1", yes}, {"node-2", changing(yes, limit-interval, timesOut)}}
+		if _, err := Await(lagging{ctx, deadline}, candidates, false); err == nil || !strings.Contains(err.Error(), "node-2: yes") {
+			t.Errorf("Await = %v, want an error with both holders", err)
+		}
+	})
+}
