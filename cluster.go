@@ -2,6 +2,7 @@ package dist
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -112,10 +113,14 @@ func (c *Cluster) Reused() bool {
 	return slices.ContainsFunc(c.nodes, func(n *Node) bool { return n.node.Used() })
 }
 
-// WaitHealthy waits until every node answers, or, if the nodes run a program,
-// until every node is ready. If ctx ends first, the error names the nodes that
-// do not answer or are not ready.
+// WaitHealthy waits until every node answers, or, if the nodes run a program or
+// were started with [NoWait], until every node is ready. If ctx ends first, the
+// error names the nodes that do not answer or are not ready. Late nodes count once
+// they have been started, and it is an error if none of the nodes has.
 func (c *Cluster) WaitHealthy(ctx context.Context) error {
+	if !slices.ContainsFunc(c.nodes, func(n *Node) bool { return n.node.State().HasStarted() }) {
+		return errors.New("wait until the nodes are healthy: all of them are late: call Start first")
+	}
 	return c.held.WaitHealthy(ctx, c.places())
 }
 

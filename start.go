@@ -40,7 +40,7 @@ func (c *Cluster) Start(ctx context.Context, opts ...Option) error {
 	}
 	down := slices.DeleteFunc(c.Nodes(), (*Node).Running)
 	if len(down) == 0 && len(opts) > 0 {
-		return c.refuse(errors.New("start nodes with options: all nodes are running: call Stop or Kill first"))
+		return c.refuse(errors.New("start nodes with options: all nodes are running: call Stop or Kill first, or add late=N to the directive"))
 	}
 	errs := make([]error, len(down))
 	private.Get(c).Concurrently(nodeset.Names(down), func(i int) {
@@ -51,7 +51,7 @@ func (c *Cluster) Start(ctx context.Context, opts ...Option) error {
 }
 
 // NoWait makes [Node.Start] return as soon as the node's process exists, for a node that cannot become ready yet.
-// To wait for it later, call [Cluster.WaitHealthy] for a program, or else [Node.Serve] again.
+// To wait for it later, call [Cluster.WaitHealthy].
 func NoWait() Option { return Option{noWait: true} }
 
 // settings converts the options of a start. It fails the test if they are not valid.

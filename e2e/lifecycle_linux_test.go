@@ -32,6 +32,7 @@ func TestLifecycle(t *testing.T) {
 		{"StartAlone", "", "", 0, []string{`no node started`}},
 		{"StartRefused", "", "", 1, []string{`DIST-NODE-EXIT-UNNOTICED`, `no such flag`}},
 		{"StartCutOff", "", `DIST_ACCEPT_GAPS=["idle"]`, 0, nil},
+		{"StartLosesNoFlag", "", "", 0, nil},
 		{"StartTogether", "", "", 0, nil},
 		{"MoveRendersFiles", "", "", 0, nil},
 		{"Seeded", "disk", "", 0, nil},

@@ -41,6 +41,8 @@ func init() {
 			{Name: "TestStopSignals", Requirement: requirement.Requirement{Nodes: 1, Reuse: true}},
 			{Name: "TestOlderHandler", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestSettingsHoldUntilTheNextStart", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, LateNodes: 1}},
+			{Name: "TestHealthyOnlyOnceItListens", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}, LateNodes: 1}},
+			{Name: "TestForgetsToStart", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, LateNodes: 2}},
 			{Name: "TestSignal", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}}},
 			{Name: "TestMove", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}}, Faults: true},
 			{Name: "TestSearchMoves", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"greet"}}, Faults: true, Disks: true},

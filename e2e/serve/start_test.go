@@ -77,10 +77,10 @@ func TestSettingsHoldUntilTheNextStart(t *testing.T) {
 	if !c.Node(0).Running() || n.Running() {
 		t.Fatal("late=1 has not kept exactly the last node down")
 	}
-	n.Start(ctx, dist.Env("GREETING=hello"))
-	wantGreeting(t, n, "hello+")
+	n.Start(ctx, dist.Env("GREETING=hello from {{.Name}}"))
+	wantGreeting(t, n, "hello from node-2+")
 	n.Restart(ctx)
-	wantGreeting(t, n, "hello++")
+	wantGreeting(t, n, "hello from node-2++")
 	if err := n.Try().Start(ctx); err == nil || !strings.Contains(err.Error(), "the node is running") {
 		t.Errorf("Start of a running node = %v", err)
 	}
@@ -88,11 +88,51 @@ func TestSettingsHoldUntilTheNextStart(t *testing.T) {
 	if err := n.Try().Start(ctx, dist.Args("-v")); err == nil || !strings.Contains(err.Error(), "dist.Serve") {
 		t.Errorf("Start with arguments = %v", err)
 	}
+	if err := n.Try().Start(ctx, dist.Env("GREETING={{.Unknown}}")); err == nil || !strings.Contains(err.Error(), "dist.Env is wrong") {
+		t.Errorf("Start with a wrong template = %v", err)
+	}
 	n.Start(ctx, dist.Env("GREETING=never"), dist.NoWait())
 	n.Kill()
 	c.Start(ctx)
 	wantGreeting(t, n, "+++")
 	wantGreeting(t, c.Node(0), "+")
+}
+
+//dist:nodes=1 late=1 ports=greet
+func TestHealthyOnlyOnceItListens(t *testing.T) {
+	c, ctx := dist.Require(t), t.Context()
+	c.Serve(ctx, greet)
+	if err := c.WaitHealthy(ctx); err == nil || !strings.Contains(err.Error(), "call Start") {
+		t.Errorf("WaitHealthy before any start = %v", err)
+	}
+	c.Start(ctx, dist.Env("GREETING=never"), dist.NoWait())
+	brief, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+	defer cancel()
+	if c.WaitHealthy(brief) == nil {
+		t.Error("a node is healthy whose server does not listen")
+	}
+	c.Node(0).Kill()
+	c.Start(ctx, dist.NoWait())
+	if err := c.WaitHealthy(ctx); err != nil {
+		t.Error(err)
+	}
+}
+
+//dist:nodes=2 late=2 ports=greet
+func TestForgetsToStart(t *testing.T) {
+	if os.Getenv(envSubject) != "late" {
+		t.Skip("TestServerThatNeverRanIsNoPass runs this one")
+	}
+	dist.Require(t).Serve(t.Context(), fails)
+}
+
+func TestServerThatNeverRanIsNoPass(t *testing.T) {
+	t.Parallel()
+	cmd := subject(t, "late")
+	cmd.Args = append(cmd.Args, "-test.run=^TestForgetsToStart$")
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "not checked: TestForgetsToStart: no node was started") {
+		t.Errorf("%v; want a failure for the gap:\n%s", err, out)
+	}
 }
 
 //dist:nodes=1 ports=greet

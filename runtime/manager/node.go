@@ -96,6 +96,9 @@ func (n *Node) look() lease.State {
 // 0 for a node that is no process of dist.
 func (n *Node) PID() int { return n.look().PID }
 
+// Serves reports whether the node has been given a function that it runs at each start.
+func (n *Node) Serves() bool { return n.lease.held.Calls.Serves(n.place) }
+
 // State returns what the node is doing.
 func (n *Node) State() lease.State { return n.look() }
 

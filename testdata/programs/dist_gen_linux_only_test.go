@@ -38,6 +38,7 @@ func init() {
 			{Name: "TestStartAlone", Requirement: requirement.Requirement{Nodes: 2, Program: "settings", LateNodes: 2}},
 			{Name: "TestStartCutOff", Requirement: requirement.Requirement{Nodes: 4, Program: "settings"}, Faults: true},
 			{Name: "TestStartTogether", Requirement: requirement.Requirement{Nodes: 2, Program: "settings", LateNodes: 2}},
+			{Name: "TestStartLosesNoFlag", Requirement: requirement.Requirement{Nodes: 1, Program: "script", LateNodes: 1}},
 			{Name: "TestStartRefused", Requirement: requirement.Requirement{Nodes: 1, Program: "script", LateNodes: 1}},
 			{Name: "TestFlagsOfPrebuilt", Requirement: requirement.Requirement{Nodes: 1, Program: "prebuilt"}},
 		},

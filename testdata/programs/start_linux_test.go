@@ -113,6 +113,14 @@ func TestStartTogether(t *testing.T) {
 	}
 }
 
+//dist:nodes=1 late=1 program=script
+func TestStartLosesNoFlag(t *testing.T) {
+	err := dist.Require(t).Node(0).Try().Start(t.Context(), dist.Args("echo ready", "--verbose"))
+	if err == nil || !strings.Contains(err.Error(), "never read --verbose") {
+		t.Errorf("Start = %v, want a refusal", err)
+	}
+}
+
 // The exit comes after the test has returned.
 //
 //dist:nodes=1 late=1 program=script

@@ -58,6 +58,12 @@ type State struct {
 	Failpoints []string `json:"failpoints,omitempty"` // the failpoints that are set: "beforeSave=panic"
 }
 
+// NotStarted is the Reason of a late node that has never had a process.
+const NotStarted = "it has not been started"
+
+// HasStarted reports whether the node has ever had a process. PID cannot tell, since a pod has none.
+func (s State) HasStarted() bool { return s.Reason != NotStarted }
+
 // A Report says what happened to the nodes during a lease.
 type Report struct {
 	Problems []Problem

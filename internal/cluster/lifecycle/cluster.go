@@ -149,9 +149,10 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 				err = clustererr.Prepare("give "+n.Name+" a disk", "", n.noDisk)
 			}
 			log, place := "", len(supervisors)
+			view := func() config.View { return c.peers.Load().view(i, n) }
 			if g.Program != nil {
 				log = filepath.Join(c.spec.Dir, n.Name+".log")
-				p, invalid := runner.NewProgram(n.Node, c.spec.Built[i], func() config.View { return c.peers.Load().view(i, n) }, log)
+				p, invalid := runner.NewProgram(n.Node, c.spec.Built[i], view, log)
 				if n.runner, g.programs = p, append(g.programs, p); err == nil {
 					err = invalid
 				}
@@ -163,9 +164,10 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 					first, reserved = reserved[0], reserved[1:]
 				}
 				identity := func() nodeproto.Identity { return c.peers.Load().identity(i, n) }
-				b := runner.NewBinary(n.Node, c.spec.Built[i], identity, c.spec.Warm, first, runner.Channel{
+				b := runner.NewBinary(n.Node, c.spec.Built[i], identity, view, c.spec.Warm, first, runner.Channel{
 					Handler: func() wire.Handler { return control.Handler(c.hub.Load, place) },
 					Pending: func() []dump.Pending { return c.hub.Load().Pending(place) },
+					Serves:  func() bool { return c.hub.Load().Serves(place) },
 					Retire:  func(ctx context.Context) bool { return c.hub.Load().Retire(ctx, place) },
 				})
 				n.runner, g.binaries = b, append(g.binaries, b)

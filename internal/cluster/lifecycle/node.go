@@ -44,7 +44,7 @@ func (n *node) supervise(r *lease.Recorder, w lease.Witness, log string) {
 
 func (n *node) state() lease.State {
 	traits := n.runner.Traits()
-	s := lease.State{As: traits.As, Failpoints: traits.Failpoints, Reason: "it has not been started"}
+	s := lease.State{As: traits.As, Failpoints: traits.Failpoints, Reason: lease.NotStarted}
 	p := n.supervisor.Current()
 	if p == nil {
 		return s

@@ -17,7 +17,7 @@ import (
 // startWith starts a node that is down with the operation's settings.
 func startWith(ctx context.Context, o *operation, c *supervisor.Control) error {
 	if c.Current().Running() {
-		return errors.New("the node is running: call Stop or Kill first, or Restart to keep its settings")
+		return errors.New("the node is running: call Stop or Kill first, add late=N to the directive, or call Restart to keep its settings")
 	}
 	if err := o.node.runner.Configure(o.Settings.Args, o.Settings.Env); err != nil {
 		return err

@@ -37,7 +37,11 @@ func (l *Lease) serve(f *functions.Function, argument []byte) error {
 	defer l.serving.Unlock()
 	if i := slices.IndexFunc(l.services, func(o *service) bool { return o.function == f }); i >= 0 && f.Name != nodeproto.FunctionEmbed {
 		if !f.SameArgument([]byte(l.services[i].argument), argument) {
-			return Misuse("the node already serves it with another argument: to change that, stop the node, call Serve, and restart it")
+			remedy := "to change that, stop the node, call Serve, and restart it"
+			if l.id.Shared {
+				remedy = "pass the same one in all tests that share the cluster, or remove shared from this one"
+			}
+			return Misuse("the node already serves it with another argument: " + remedy)
 		}
 		return nil
 	}

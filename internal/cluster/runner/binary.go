@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/control"
@@ -34,6 +35,7 @@ import (
 type Channel struct {
 	Handler func() wire.Handler        // returns the handler for a new process
 	Pending func() []dump.Pending      // returns the calls that have not returned
+	Serves  func() bool                // reports whether the node has services
 	Retire  func(context.Context) bool // reports whether the node has services, whose errors are ignored from now on
 }
 
@@ -41,8 +43,10 @@ type Channel struct {
 type Binary struct {
 	node       Node
 	identity   func() nodeproto.Identity // with the addresses of that moment
+	view       func() config.View        // for the templates in env
 	isDebugged bool
-	env        []string // what the test has added; only commands use it
+	env        []string    // what the test has added; only commands use it
+	unready    atomic.Bool // nobody has waited for the services of its process
 	pool       *warm.Pool
 	channel    Channel
 	debugger   debugger
@@ -61,10 +65,10 @@ type Binary struct {
 
 // NewBinary returns the runner of a node. instrumented, if not nil, is the build of the test binary that
 // it runs. reserved, if not nil, is a process for its first start.
-func NewBinary(n Node, instrumented *program.Executable, identity func() nodeproto.Identity, pool *warm.Pool, reserved *warm.Process, c Channel) *Binary {
+func NewBinary(n Node, instrumented *program.Executable, identity func() nodeproto.Identity, view func() config.View, pool *warm.Pool, reserved *warm.Process, c Channel) *Binary {
 	debug := n.Request.Binary.Debug
 	return &Binary{
-		node: n, identity: identity, isDebugged: slices.Contains(debug.Nodes, n.Name), pool: pool, channel: c, reserved: reserved, instrumented: instrumented,
+		node: n, identity: identity, view: view, isDebugged: slices.Contains(debug.Nodes, n.Name), pool: pool, channel: c, reserved: reserved, instrumented: instrumented,
 		debugger: debugger{node: n.Name, test: n.Request.Test, tell: debug.Tell, engine: n.Host.Engine},
 	}
 }
@@ -104,10 +108,14 @@ func historyOf(p *warm.Process) []string {
 // Start implements [Runner].
 func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Started, error) {
 	site := &r.node.Site
+	added, err := r.expand(r.env)
+	if err != nil {
+		return supervisor.Started{}, err
+	}
+	r.unready.Store(l.NoWait)
 	var extra []string
 	binary := ""
 	if r.instrumented != nil && !r.node.Group.Embedded {
-		var err error
 		if extra, err = r.preemption.begin(&r.node, nil, r.instrumented, []string{}); err != nil {
 			return supervisor.Started{}, err
 		}
@@ -120,7 +128,7 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 	spawn := func(log string) *warm.Process {
 		return r.pool.StartDedicated(e, engine.Spec{
 			Embedded: isEmbedded,
-			Env:      slices.Concat(site.Env(r.pool.Env()), extra, r.env), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
+			Env:      slices.Concat(site.Env(r.pool.Env()), extra, added), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
 			Launch: launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks(), Binary: binary},
 		}, r.node.Group.Start)
 	}
@@ -130,7 +138,7 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Sta
 	if r.reserved = nil; p == nil {
 		p = spawn(l.Log)
 	}
-	err := p.Assign(ctx, id, r.channel.Handler(), l.Spawned)
+	err = p.Assign(ctx, id, r.channel.Handler(), l.Spawned)
 	if err != nil && p.Ready() && ctx.Err() == nil { // it has died since it answered
 		r.pool.Return(p)
 		p = spawn(l.Log)
@@ -179,8 +187,15 @@ func (r *Binary) Assertions(context.Context) (all []antithesis.Assertion, err er
 
 // Probe implements [Runner].
 func (r *Binary) Probe(ctx context.Context, p *supervisor.Process) error {
-	_, err := p.Node.Conn().Call(ctx, nodeproto.MethodPing, nil)
-	return err
+	if !r.unready.Load() || !r.channel.Serves() {
+		_, err := p.Node.Conn().Call(ctx, nodeproto.MethodPing, nil)
+		return err
+	}
+	if _, err := p.Node.Conn().Call(ctx, nodeproto.MethodReady, nil); err != nil {
+		return fmt.Errorf("its served function is not listening yet: %w", err)
+	}
+	r.unready.Store(false)
+	return nil
 }
 
 // Exiting implements [Runner]. It returns false, because the control channel reveals an exit early enough.

@@ -3,7 +3,10 @@ package runner
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/text/secret"
 )
@@ -22,7 +25,7 @@ func (r *Program) Configure(args, env []string) error {
 	spec := r.base()
 	spec.Program = spec.Program.With(args, env, gobuild.IsGo(r.node.Request.Env))
 	if err := spec.Check(); err != nil {
-		return fmt.Errorf("a template in dist.Args or dist.Env is wrong: %v", err) // not %w: its diagnosis would blame the configuration
+		return wrongSettings(err)
 	}
 	r.added.Store(&added{args, env})
 	return nil
@@ -36,6 +39,27 @@ func (r *Binary) Configure(args, env []string) error {
 	case len(args) > 0:
 		return errors.New("a node of the test binary has no arguments: pass a value to dist.Serve while the node is down")
 	}
+	if _, err := r.expand(env); err != nil {
+		return wrongSettings(err)
+	}
 	r.env = env
 	return nil
 }
+
+// expand fills in the templates of some variables, each NAME=value.
+func (r *Binary) expand(env []string) (expanded []string, err error) {
+	if len(env) == 0 {
+		return nil, nil
+	}
+	x, err := (&config.Program{Name: r.node.Name}).With(nil, env, nil).Expand(r.view())
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(x.Env)) {
+		expanded = append(expanded, name+"="+x.Env[name])
+	}
+	return expanded, nil
+}
+
+// wrongSettings does not wrap err, because its diagnosis would blame the configuration.
+func wrongSettings(err error) error { return fmt.Errorf("dist.Args or dist.Env is wrong: %v", err) }

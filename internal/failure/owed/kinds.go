@@ -26,6 +26,11 @@ var (
 		Missed: "No fault [hits](fault-kinds.md#hits) anything. If an ordinary test has network faults, disk faults or failpoints, one of those has to hit. If a search breaks the links of nodes with ports, something has to use them.",
 		Remedy: "make the system work while a fault is active",
 	}
+	Unstarted = &Kind{
+		Name:   "unstarted",
+		Missed: "An ordinary test passes a function to `Serve`, but all of its nodes are late, and it starts none.",
+		Remedy: "call Start on a node or on the cluster, or make fewer nodes late",
+	}
 	Hit = &Kind{
 		Name:   "hit",
 		Missed: "A kind of fault that `Only` or `Also` names never hits.",
@@ -196,7 +201,7 @@ var (
 
 // Table has all kinds, in the order of docs/reference/gaps.md, whose table is generated from it.
 var Table = []*Kind{
-	Fault, Faultless, Idle, Hit, Bypass, Load,
+	Fault, Faultless, Idle, Unstarted, Hit, Bypass, Load,
 	Search, Plan, Known, Action, Outage, Disk, Link, Assertion,
 	Request, Size, Dial, Lease,
 	Server, Opaque, Worker, Redelivery, Commit, Rows, Conflict, ID, Order, Late,

@@ -113,10 +113,20 @@ func (s *Spec) expandAll(p *config.Program) (*config.Expanded, error) {
 	return x, nil
 }
 
-// Check returns what is wrong with the node's templates. It starts nothing.
+// Check returns what is wrong with the node's templates and arguments. It starts nothing.
 func (s *Spec) Check() error {
-	_, err := s.expandAll(s.Program)
-	return err
+	x, err := s.expandAll(s.Program)
+	if err != nil {
+		return err
+	}
+	if flag := lostInShell(slices.Concat(x.Command, x.Entrypoint, x.Args)); flag != "" {
+		return &engine.Error{Failure: diagnostics.Failure{
+			Phase: diagnostics.PhaseConfig, Code: diagnostics.ConfigInvalid, Op: "pass arguments to program " + s.Program.Name,
+			Node: s.node().Name, Name: s.Program.Name,
+			Err: fmt.Errorf(`its shell script would never read %s: write ["sh", "-c", 'exec SERVER "$@"', "sh"]`, flag),
+		}}
+	}
+	return nil
 }
 
 // env is the environment of the node and of its commands. A container has that of its image.

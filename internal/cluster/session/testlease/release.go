@@ -59,7 +59,7 @@ func (h *Held) release() {
 	var items owed.List
 	bypasses := simulated.TakeBypasses()
 	if !failed && !t.Skipped() && bypasses == nil { // they explain why a fault has hit nothing
-		items = session.OwedHits(ctx, h.Tenant)
+		items = append(session.OwedStart(h.Tenant), session.OwedHits(ctx, h.Tenant)...)
 	}
 	for _, bypass := range bypasses {
 		if failed { // which it may explain
