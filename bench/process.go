@@ -31,6 +31,8 @@ func (b *binary) environ(j inside.Job) ([]string, error) {
 	// machine, is no matter of how fast it is.
 	env := append(os.Environ(), "DIST_FALLBACK_RETRIES=0", "DIST_CLUSTER_MAX_NODES=256", "DIST_CI_MAX_NODES=256", "DIST_RESOURCES_MAX_NODES_ON_MACHINE=4096", inside.Env+"="+string(value))
 	env = append(env, "DIST_ARTIFACTS_DIR="+filepath.Join(b.temp, "artifacts")) // of lines that fail on purpose, and of runs that are interrupted
+	// The lines for Interleavings write by GET, which a sweep takes for a read. The function callStore says why.
+	env = append(env, `DIST_ACCEPT_GAPS=["conflict"]`)
 	if j.Unrecorded {
 		env = append(env, "DIST_ARTIFACTS_KEEP=never")
 	}
