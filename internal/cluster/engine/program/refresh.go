@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -37,8 +38,13 @@ func Refresh(ctx context.Context, e engine.Engine, s Spec, earlier config.View) 
 			continue
 		}
 		has, err := files.ReadFile(ctx, dir, name)
+		if errors.Is(err, fs.ErrNotExist) { // the test or the program has removed it
+			continue
+		} else if err != nil {
+			return fmt.Errorf("read %s, to give it the new addresses: %w", name, err)
+		}
 		merged := merge(string(has), before.Files[name], now.Files[name])
-		if err != nil || merged == string(has) { // it may have been removed
+		if merged == string(has) {
 			continue
 		}
 		if err := files.WriteFile(ctx, dir, name, []byte(merged), 0o600); err != nil {
