@@ -33,6 +33,8 @@ func TestLifecycle(t *testing.T) {
 		{"StartRefused", "", "", 1, []string{`DIST-NODE-EXIT-UNNOTICED`, `no such flag`}},
 		{"StartCutOff", "", `DIST_ACCEPT_GAPS=["idle"]`, 0, nil},
 		{"StartLosesNoFlag", "", "", 0, nil},
+		{"RestartAsLosesNoFlag", "", "", 0, nil},
+		{"ExitOnSignal", "", "", 1, []string{`the test had sent it SIGTERM`}},
 		{"StartTogether", "", "", 0, nil},
 		{"MoveRendersFiles", "", "", 0, nil},
 		{"Seeded", "disk", "", 0, nil},

@@ -13,11 +13,11 @@ func IsGo(env []string) func(*config.Program) bool {
 		if len(p.Command) == 0 {
 			return p.Package != ""
 		}
-		path, err := LookPath(p.Command[0], "", WithSearchPath(env, p.Path))
+		found, err := find(p, &Options{Env: env})
 		if err != nil {
 			return false // the start is going to report that
 		}
-		exe, err := os.Open(path)
+		exe, err := os.Open(found.Path)
 		if err != nil {
 			return false
 		}

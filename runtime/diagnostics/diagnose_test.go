@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/distkit/dist/internal/failure/crashlog"
 )
 
 // TestTable holds the table to what the rest of the package relies on.
@@ -313,6 +315,7 @@ func TestFirstRemedy(t *testing.T) {
 		{exits("no licence"), "fix the problem reported in the node's log"},
 		{exits(""), "look for os.Exit"},
 		{program(exits("no licence")), "fix the problem reported in the program's log"},
+		{Failure{Phase: PhaseCall, Exit: &Exit{Code: 1}, Log: []string{crashlog.Undelivered + "kv_test.go:9: stale"}}, "fix the failure that dist.T reported"},
 		{held(true), "close that listener"},
 		{held(false), "if that process is not needed: kill 7"},
 		{unready("127.0.0.1:80"), "make the program listen on 127.1.1.1:80, which dist probes: {{.Listen"},

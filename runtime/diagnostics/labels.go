@@ -32,6 +32,7 @@ var labels = map[string]string{
 	"pos":           "file-position",
 	"procs-more":    "higher-limit",
 	"recursion":     "log-line",
+	"reported":      "error",
 	"resolve":       "lookup-error",
 	"served":        "error",
 	"source":        "setting",

@@ -37,6 +37,7 @@ type logTail struct {
 	resolve    string // what was said about it
 	recursion  string // it was started by itself, and that by itself: how often
 	served     string // the function of Serve that has ended the node, and its error
+	reported   string // the failure of dist.T that no test has received
 	podEnd     string // why the pod is gone that the process was in
 	blocked    string // where its main goroutine was when it was asked to tell: "[select] in example.com/p.wait"
 	waits      bool   // that is in package initialization, waiting for something
@@ -89,6 +90,9 @@ func readLog(lines []string, exit *Exit) *logTail {
 		}
 		if _, what, ok := strings.Cut(line, crashlog.ServeFailed); ok {
 			l.served = what
+		}
+		if _, what, ok := strings.Cut(line, crashlog.Undelivered); ok {
+			l.reported = what
 		}
 		if why, ok := strings.CutPrefix(line, PodGone); ok {
 			l.podEnd = why

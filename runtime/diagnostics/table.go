@@ -411,12 +411,13 @@ var table = sync.OnceValue(func() []*row {
 			code:     NodeExit,
 			title:    "a node exited while it was in use",
 			problem:  "{node} exited ({exit})",
-			causes:   []string{"it crashed: {crash}", "it exited without a panic: os.Exit, log.Fatal, or main returned; its last message: {lastlog}", "it exited without a panic: os.Exit, log.Fatal, or main returned"},
+			causes:   []string{"dist.T reported a failure after its test: {reported}", "it crashed: {crash}", "it exited without a panic: os.Exit, log.Fatal, or main returned; its last message: {lastlog}", "it exited without a panic: os.Exit, log.Fatal, or main returned"},
 			explain:  "The node's process exited on its own while the test was still using it. Code under test that calls os.Exit or log.Fatal terminates the whole node, and so does runtime.Goexit in the last goroutine.",
 			evidence: "exit status, the last lines of the node's log",
 			remedies: always(
-				"look for os.Exit and log.Fatal in the code that ran on the node; return an error instead",
-				"if the node is supposed to exit, stop it from the test with Node.Stop or Node.Kill",
+				"look for os.Exit and log.Fatal in the code that ran on the node; return an error instead{if-not-reported}",
+				"if the node is supposed to exit, stop it from the test with Node.Stop or Node.Kill{if-not-reported}",
+				"fix the failure that dist.T reported{if-reported}",
 			),
 		}, {
 			code:     NodeSignal,

@@ -39,6 +39,8 @@ func init() {
 			{Name: "TestStartCutOff", Requirement: requirement.Requirement{Nodes: 4, Program: "settings"}, Faults: true},
 			{Name: "TestStartTogether", Requirement: requirement.Requirement{Nodes: 2, Program: "settings", LateNodes: 2}},
 			{Name: "TestStartLosesNoFlag", Requirement: requirement.Requirement{Nodes: 1, Program: "script", LateNodes: 1}},
+			{Name: "TestRestartAsLosesNoFlag", Requirement: requirement.Requirement{Nodes: 1, Program: "settings", LateNodes: 1}},
+			{Name: "TestExitOnSignal", Requirement: requirement.Requirement{Nodes: 1, Program: "settings"}},
 			{Name: "TestStartRefused", Requirement: requirement.Requirement{Nodes: 1, Program: "script", LateNodes: 1}},
 			{Name: "TestFlagsOfPrebuilt", Requirement: requirement.Requirement{Nodes: 1, Program: "prebuilt"}},
 		},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -119,6 +120,27 @@ func TestStartLosesNoFlag(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "never read --verbose") {
 		t.Errorf("Start = %v, want a refusal", err)
 	}
+}
+
+//dist:nodes=1 late=1 program=settings
+func TestRestartAsLosesNoFlag(t *testing.T) {
+	n := dist.Require(t).Node(0)
+	n.Start(t.Context(), dist.Args("--verbose"))
+	err := n.Try().RestartAs(t.Context(), "deaf")
+	if err == nil || !strings.Contains(err.Error(), "never read --verbose") || !n.Running() {
+		t.Errorf("RestartAs = %v, want a refusal that leaves the node running", err)
+	}
+}
+
+//dist:nodes=1 program=settings
+func TestExitOnSignal(t *testing.T) {
+	n := dist.Require(t).Node(0)
+	n.Signal(syscall.SIGTERM)
+	dist.Eventually(t, time.Minute, func(t testing.TB) {
+		if n.Running() {
+			t.Error("the node is still running")
+		}
+	})
 }
 
 // The exit comes after the test has returned.

@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/node/profile"
 	"github.com/distkit/dist/internal/cluster/wire"
+	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
 	"github.com/distkit/dist/internal/sys/inputs"
@@ -62,7 +63,7 @@ func Serve(c Parent) {
 	})
 	if n.stopped.Load() {
 		if lost := lostFailures(); lost != nil {
-			fmt.Fprintln(os.Stderr, "dist.T has reported a failure:", strings.Join(lost, "\n"))
+			fmt.Fprintln(os.Stderr, crashlog.Undelivered+strings.Join(lost, "\n"))
 			os.Exit(1)
 		}
 		os.Exit(0) // writes coverage; the race detector may turn it into 66

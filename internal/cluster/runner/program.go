@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,15 +20,13 @@ import (
 	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/fault/preempt"
-	"github.com/distkit/dist/internal/gobuild"
 )
 
 // A Program runs the program of a node's group.
 type Program struct {
 	node       Node
 	own        program.Spec
-	as         atomic.Pointer[program.Spec] // what it has been restarted as; nil: own
-	added      atomic.Pointer[added]        // nil: nothing
+	setup      atomic.Pointer[setup] // never nil
 	view       func() config.View
 	unready    atomic.Pointer[time.Time] // when its process was started, unless that has been seen to become ready
 	dir        directory
@@ -44,36 +43,38 @@ func NewProgram(n Node, built *program.Executable, view func() config.View, log 
 		Ready: n.Group.Ready, Grace: n.Group.Grace,
 		Addr: n.Site.Container, Host: n.Site.Namespace, Disk: n.Disk, Away: n.Site.Pod, Dial: n.Site.Dial,
 	}
-	return &Program{
+	r := &Program{
 		node: n, own: own, view: view, dir: directory{node: n}, failpoints: &Failpoints{node: n, spec: own},
 		assertions: assertions{node: n, output: n.Host.Assertions.Output()},
-	}, own.Check()
+	}
+	r.resetSetup()
+	return r, own.Check()
 }
 
 // base returns what the node runs now, without what the test has added at its start.
-func (r *Program) base() program.Spec {
-	spec := r.own
-	if as := r.as.Load(); as != nil {
-		spec = *as
-	}
+func (r *Program) base() program.Spec { return r.specAs(r.setup.Load().as) }
+
+// specAs returns a successor, or the node's own spec if that is nil, with the current addresses.
+func (r *Program) specAs(as *program.Spec) program.Spec {
+	spec := *cmp.Or(as, &r.own)
 	spec.View = r.view()
 	return spec
 }
 
 // spec returns what the node runs now.
 func (r *Program) spec() program.Spec {
-	spec := r.base()
-	if a := r.added.Load(); a != nil {
-		spec.Program = spec.Program.With(a.args, a.env, gobuild.IsGo(r.node.Request.Env))
-	}
+	s := r.setup.Load()
+	spec := r.specAs(s.as)
+	spec.Program = s.program
 	return spec
 }
 
 // Traits implements [Runner].
 func (r *Program) Traits() supervisor.Traits {
-	t := supervisor.Traits{Program: r.own.Program.Name, Failpoints: r.failpoints.list(), MayPanic: r.failpoints.mayPanic(), HasSettings: r.added.Load() != nil}
-	if as := r.as.Load(); as != nil {
-		t.Program, t.As = as.Program.Name, as.Program.Name
+	s := r.setup.Load()
+	t := supervisor.Traits{Program: r.own.Program.Name, Failpoints: r.failpoints.list(), MayPanic: r.failpoints.mayPanic(), HasSettings: s.hasSettings()}
+	if s.as != nil {
+		t.Program, t.As = s.program.Name, s.program.Name
 	}
 	return t
 }
@@ -217,11 +218,21 @@ func (r *Program) Successor(ctx context.Context, as lease.As) (func(context.Cont
 	}
 	spec := r.own
 	spec.Program, spec.Executable, spec.Ready, spec.Grace = as.Program, built, as.Ready, as.Grace
+	withSettings := func() (*setup, error) {
+		now := r.setup.Load()
+		return r.newSetup(&spec, now.args, now.env)
+	}
+	if _, err := withSettings(); err != nil { // the node keeps running
+		return nil, built.Inputs, err
+	}
 	return func(ctx context.Context, c *supervisor.Control) error {
-		before := r.as.Swap(&spec)
-		err := c.Start(ctx)
-		if err != nil { // a later Restart must start the program that ran before
-			r.as.Store(before)
+		next, err := withSettings() // again, because a Start may have come between
+		if err != nil {
+			return err
+		}
+		before := r.setup.Swap(next)
+		if err = c.Start(ctx); err != nil { // a later Restart must start the program that ran before
+			r.setup.Store(before)
 		}
 		return err
 	}, built.Inputs, nil
@@ -292,9 +303,9 @@ func (r *Program) Repair(ctx context.Context, c *supervisor.Control) error {
 	switch {
 	case c.ResetClock():
 		why = "stopped: a test had changed its clock"
-	case r.as.Load() != nil:
+	case r.setup.Load().as != nil:
 		why = "stopped: its cluster runs " + r.own.Program.Name
-	case r.added.Load() != nil:
+	case r.setup.Load().hasSettings():
 		why = "stopped: a test had started it with settings of its own"
 	case r.failpoints.list() != nil: // they may have changed the process's state, or left a part of it asleep
 		why = "stopped: a test had set failpoints"
@@ -314,15 +325,13 @@ func (r *Program) Repair(ctx context.Context, c *supervisor.Control) error {
 			}
 		}
 	}
-	r.as.Store(nil)
-	r.added.Store(nil)
+	r.resetSetup()
 	return c.Start(ctx)
 }
 
 // StartOver starts a node that is down with its own program, an empty directory and an empty log.
 func (r *Program) StartOver(ctx context.Context, c *supervisor.Control) error {
-	r.as.Store(nil)
-	r.added.Store(nil)
+	r.resetSetup()
 	r.dir.preparedFor = nil
 	c.ResetClock()
 	if err := os.Truncate(r.own.Log, 0); err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -6,28 +6,40 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/text/secret"
 )
 
-// added is what a test has added to the configuration of a node, at its latest start.
-type added struct{ args, env []string }
+// A setup is what a test has made a node of a program run. It is immutable.
+type setup struct {
+	as        *program.Spec   // what the node has been restarted as; nil: its own program
+	args, env []string        // what the test has added at the node's latest start
+	program   *config.Program // the result of both
+}
+
+func (s *setup) hasSettings() bool { return len(s.args)+len(s.env) > 0 }
+
+// newSetup returns a setup, or the reason why the node cannot start with it.
+func (r *Program) newSetup(as *program.Spec, args, env []string) (*setup, error) {
+	spec := r.specAs(as)
+	spec.Program = spec.Program.With(args, env, gobuild.IsGo(r.node.Request.Env))
+	return &setup{as, args, env, spec.Program}, spec.Check()
+}
+
+// resetSetup goes back to the program of the node's group.
+func (r *Program) resetSetup() { r.setup.Store(&setup{program: r.own.Program}) }
 
 // Configure implements [Runner].
 func (r *Program) Configure(args, env []string) error {
-	if len(args)+len(env) == 0 {
-		r.added.Store(nil)
-		return nil
-	}
 	secret.Learn(env...) // the test may be in another process
 	secret.LearnArguments(args...)
-	spec := r.base()
-	spec.Program = spec.Program.With(args, env, gobuild.IsGo(r.node.Request.Env))
-	if err := spec.Check(); err != nil {
+	next, err := r.newSetup(r.setup.Load().as, args, env)
+	if err != nil {
 		return wrongSettings(err)
 	}
-	r.added.Store(&added{args, env})
+	r.setup.Store(next)
 	return nil
 }
 

@@ -182,7 +182,12 @@ func (c *Control) Resume() error { return c.signal("resume ", (*Process).Resume)
 
 // Signal sends a signal by its name to the node's first process.
 func (c *Control) Signal(name string) error {
-	return c.signal("send "+name+" to ", func(p *Process) error { return p.Node.Interrupt(name) })
+	return c.signal("send "+name+" to ", func(p *Process) error {
+		p.mu.Lock()
+		p.sent = name
+		p.mu.Unlock()
+		return p.Node.Interrupt(name)
+	})
 }
 
 func (c *Control) signal(verb string, send func(*Process) error) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -68,11 +69,14 @@ func (n *node) watch(p *Process) {
 // so the log, the disk and the runner still describe this process.
 func (n *node) judge(p *Process) *Exit {
 	p.mu.Lock()
-	r := p.request
+	r, sent := p.request, p.sent
 	p.mu.Unlock()
 	traits := n.Runner.Traits()
 	e := &Exit{Node: n.Name, PID: p.Node.PID(), At: time.Now(), LogFile: p.Node.LogFile(), History: traits.History}
 	e.Status, e.Program = p.Node.Exit(), traits.Program
+	if sent != "" {
+		e.History = append(slices.Clip(e.History), "the test had sent it "+sent+": if it should exit on that signal, call Node.Wait")
+	}
 	if r != nil {
 		<-r.done
 		e.Request, e.Why, e.Shutdown = r.kind, r.why, r.shutdown

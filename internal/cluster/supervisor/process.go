@@ -22,6 +22,7 @@ type Process struct {
 
 	mu      sync.Mutex
 	request *request // the latest; nil if there is none
+	sent    string   // the latest signal of Control.Signal; "" if there is none
 }
 
 // A request is an attempt to end a process.

@@ -117,7 +117,7 @@ func Validate(r requirement.Requirement) error {
 		return fmt.Errorf("%s and %s=%s exclude each other: a program is a process of its own, so give it a group of its own", WordEmbedded, WordProgram, r.Program)
 	}
 	if r.Program == "" && len(r.Args)+len(r.Env) > 0 {
-		return fmt.Errorf("arguments and variables need a %s: nodes of the test binary have those of the test", WordProgram)
+		return fmt.Errorf("arguments and variables need a %s: nodes of the test binary have those of the test; to set a variable, call t.Setenv before Require, or pass dist.Env to Start", WordProgram)
 	}
 	return cmp.Or(CheckEnv(r.Env), checkMin(r), checkLate(r))
 }

@@ -11,6 +11,9 @@ import (
 // ServeFailed begins the last log line of a node whose function of dist.Serve has returned an error.
 const ServeFailed = "FATAL: error from the served function "
 
+// Undelivered begins the last words of a node on which dist.T has reported a failure that no test has received.
+const Undelivered = "dist.T has reported a failure: "
+
 // A level is the severity that a log line gives itself.
 type level int
 

@@ -2,6 +2,7 @@ package program
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/distkit/dist/internal/text/lazy"
@@ -19,16 +20,21 @@ func lostInShell(argv []string) string {
 	if len(argv) < 4 || !runsScript().MatchString(filepath.Base(argv[0])+" "+argv[1]) {
 		return ""
 	}
-	script := argv[2]
-	for i, arg := range argv[3:] {
-		isRead := readsArguments().MatchString(script)
-		if i == 0 { // it is the script's name, which "$@" lacks
-			isRead = readsName().MatchString(script)
-		}
-		if strings.HasPrefix(arg, "-") && strings.Trim(arg, "-") != "" && !isRead {
-			name, _, _ := strings.Cut(arg, "=") // the value may be a secret
-			return name
-		}
+	script, name, args := argv[2], argv[3], argv[4:] // "$@" lacks the script's name
+	var unread []string
+	if !readsName().MatchString(script) {
+		unread = append(unread, name)
 	}
-	return ""
+	if !readsArguments().MatchString(script) {
+		unread = append(unread, args...)
+	}
+	i := slices.IndexFunc(unread, isNamedFlag)
+	if i < 0 {
+		return ""
+	}
+	flag, _, _ := strings.Cut(unread[i], "=") // the value may be a secret
+	return flag
 }
+
+// isNamedFlag reports whether an argument is a flag other than "-" and "--", which people pass as a script's name.
+func isNamedFlag(arg string) bool { return strings.HasPrefix(arg, "-") && strings.Trim(arg, "-") != "" }
