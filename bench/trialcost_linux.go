@@ -28,11 +28,14 @@ type trialCost struct {
 
 var trialSummary = regexp.MustCompile(`1 trial, (\d+) operations? in`)
 
+// noAddedTrials accepts what one trial may not get to, for which the search would run another.
+const noAddedTrials = `DIST_ACCEPT_GAPS=["assertion", "disk", "hit", "idle", "link", "request"]`
+
 // trial simulates the trial of DIST_SEED. It leaves out the CPU time that a search spends only once, before its first trial.
 func (z zoo) trial(ctx context.Context, env ...string) (trialCost, error) {
 	test := func(flag string) *exec.Cmd {
 		cmd := z.command(ctx, z.test, flag)
-		cmd.Env = append(cmd.Env, "DIST_SIMULATE=on", "DIST_EXPLORE=")
+		cmd.Env = append(cmd.Env, "DIST_SIMULATE=on", "DIST_EXPLORE=", noAddedTrials)
 		cmd.Env = append(cmd.Env, env...)
 		return cmd
 	}
