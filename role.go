@@ -23,7 +23,7 @@ type Role struct {
 
 	mu     sync.Mutex
 	holder *Node // as last seen
-	pid    int   // of its process
+	life   int   // of its process
 }
 
 // Role returns a role among the nodes of the cluster or group. holds asks one node whether it has the role. It is called for several
@@ -114,9 +114,17 @@ func (r *Role) await(ctx context.Context, nodes []*Node, once bool) (*Node, erro
 	holder := nodes[i]
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if pid := holder.PID(); holder != r.holder || pid != r.pid {
-		r.holder, r.pid = holder, pid
-		holder.held.RecordRole(r.name, holder.node.Name())
+	if life := holder.node.State().Life; holder != r.holder || life != r.life {
+		r.holder, r.life = holder, life
+		holder.held.RecordRole(r.title(), holder.node.Name())
 	}
 	return holder, nil
+}
+
+// title tells the role from one of the same name in another group.
+func (r *Role) title() string {
+	if r.cluster.group == "" {
+		return r.name
+	}
+	return r.name + " of " + r.cluster.group
 }

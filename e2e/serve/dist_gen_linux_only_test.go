@@ -17,6 +17,9 @@ func init() {
 		Config:  "../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestSubject", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"http"}}, Faults: true, Disks: true},
+			{Name: "TestWaitLeavesOutANodeThatClaimsTheRole", Requirement: requirement.Requirement{Nodes: 2}},
+			{Name: "TestNemesisWaitsForTheHolderAndKeepsItsSettings", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, LateNodes: 1}},
+			{Name: "TestHoldsRoles", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "a", Nodes: 1}, {Name: "b", Nodes: 1}}}},
 			{Name: "TestRestarts", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 			{Name: "TestRestartsByReplace", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 			{Name: "TestRestartsBySearch", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}, Faults: true, Disks: true},
@@ -45,9 +48,11 @@ func init() {
 			{Name: "TestForgetsToStart", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}, LateNodes: 2}},
 			{Name: "TestSignal", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"greet"}}},
 			{Name: "TestMove", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"greet"}}, Faults: true},
+			{Name: "TestMoveNeedsPorts", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestSearchMoves", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"greet"}}, Faults: true, Disks: true},
 		},
 	})
+	runtime.Func("github.com/distkit/dist/e2e/serve.always", always)           // undefined? run: go generate
 	dist.RegisterFunc(beat)                                                    // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/e2e/serve.called", called)           // undefined? run: go generate
 	dist.RegisterFuncArg(configured)                                           // undefined? run: go generate

@@ -96,6 +96,9 @@ func TestSettingsHoldUntilTheNextStart(t *testing.T) {
 	c.Start(ctx)
 	wantGreeting(t, n, "+++")
 	wantGreeting(t, c.Node(0), "+")
+	if c.Try().Start(ctx, dist.Env("GREETING=lost")) == nil {
+		t.Error("Start has accepted settings that no node gets")
+	}
 }
 
 //dist:nodes=1 late=1 ports=greet
@@ -181,6 +184,14 @@ func TestMove(t *testing.T) {
 	}
 }
 
+//dist:nodes=1
+func TestMoveNeedsPorts(t *testing.T) {
+	n := dist.Require(t).Node(0)
+	if err := n.Try().Move(); err == nil || !strings.Contains(err.Error(), "no ports") || !n.Running() {
+		t.Errorf("Move = %v, want a refusal that leaves the node running", err)
+	}
+}
+
 //dist:nodes=3 ports=greet
 func TestSearchMoves(t *testing.T) {
 	testenv.NeedExtended(t)
@@ -196,7 +207,7 @@ func TestSearchMoves(t *testing.T) {
 			_, err := greetingAt(ctx, n.Addr("greet"))
 			return n.Index() == 0, err
 		})
-		t.Faults(c, explore.Only("move"), explore.Role("first", first.Find))
+		t.Faults(c, explore.Only("kill"), explore.Also("move"), explore.Role("first", first.Find))
 		for _, f := range c.Faults() {
 			if n := slices.IndexFunc(c.Nodes(), func(n *dist.Node) bool { return n.Name() == f.Nodes[0] }); f.Kind == "move" && c.Node(n).Addr("greet") == before[n] {
 				t.Errorf("%s has been moved, and has its old address", f.Nodes[0])

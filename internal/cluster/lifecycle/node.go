@@ -49,7 +49,7 @@ func (n *node) state() lease.State {
 	if p == nil {
 		return s
 	}
-	s.PID, s.From = p.Node.PID(), p.Node.LogFrom()
+	s.PID, s.From, s.Life = p.Node.PID(), p.Node.LogFrom(), p.Life
 	switch e := p.Exit(); {
 	case e == nil:
 		s.Up, s.Paused, s.Reason = true, p.Paused(), ""

@@ -109,7 +109,7 @@ func (c *Control) Launch(ctx context.Context, noWait bool) error {
 // Adopt makes a process the current one. The node must be down.
 func (c *Control) Adopt(process engine.Node) {
 	n := c.node
-	p := &Process{Node: process, damaged: c.damaged, exited: make(chan struct{}), detached: make(chan struct{})}
+	p := &Process{Node: process, Life: c.lives, damaged: c.damaged, exited: make(chan struct{}), detached: make(chan struct{})}
 	e := &entry{process: p}
 	n.newest.Store(&process)
 	n.last.Load().next.Store(e)

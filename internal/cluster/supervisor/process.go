@@ -11,6 +11,7 @@ import (
 // concurrent use. Only the supervisor and its Runner may signal Node.
 type Process struct {
 	Node engine.Node
+	Life int // how many processes the node has had before this one
 
 	damaged  bool          // it was started on damaged files
 	exited   chan struct{} // closed when exit is set
