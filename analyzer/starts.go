@@ -26,21 +26,26 @@ func (p *planPass) checkStart(call *ast.CallExpr) {
 	}
 }
 
-// checkSharedFaults reports the faults in the body of a test whose cluster is shared. A fault through Try is meant to fail.
+// checkSharedFaults reports the first fault in the body of a test whose cluster is shared. It leaves out those whose error the test
+// looks at, if the test calls Try: they are meant to fail.
 func (p *planPass) checkSharedFaults(test *function) {
 	tries := false
 	var faults []*ast.CallExpr
+	unchecked := make(map[ast.Expr]bool)
 	for n := range ast.Preorder(test.decl) {
-		if call, ok := n.(*ast.CallExpr); ok {
-			fn, _ := typeutil.Callee(p.pass.TypesInfo, call).(*types.Func)
+		switch n := n.(type) {
+		case *ast.ExprStmt:
+			unchecked[n.X] = true
+		case *ast.CallExpr:
+			fn, _ := typeutil.Callee(p.pass.TypesInfo, n).(*types.Func)
 			name := heldMethod(fn)
 			tries = tries || name == "Node.Try" || name == "Cluster.Try"
 			if slices.ContainsFunc(fault.Kinds, func(k fault.Kind) bool { return k.Hits != "" && slices.Contains(k.Methods, name) }) {
-				faults = append(faults, call)
+				faults = append(faults, n)
 			}
 		}
 	}
-	if faults != nil && !tries {
-		p.report(vet.SharedFault, faults[0], nil, "%s injects a fault, but other tests use its cluster: remove shared, or give the test a directive of its own", test.decl.Name.Name)
+	if i := slices.IndexFunc(faults, func(call *ast.CallExpr) bool { return !tries || unchecked[call] }); i >= 0 {
+		p.report(vet.SharedFault, faults[i], nil, "%s injects a fault, but other tests use its cluster: remove shared, or give the test a directive of its own", test.decl.Name.Name)
 	}
 }

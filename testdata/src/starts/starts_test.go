@@ -29,5 +29,16 @@ func TestSharedFault(t *testing.T) {
 
 //dist:nodes=3 shared
 func TestSharedRefuses(t *testing.T) {
-	dist.Require(t).Node(0).Try().Kill()
+	if dist.Require(t).Node(0).Try().Kill() == nil {
+		t.Error("a shared node was killed")
+	}
+}
+
+//dist:nodes=3 shared
+func TestSharedFaultBesideTry(t *testing.T) {
+	c := dist.Require(t)
+	if c.Node(0).Try().Kill() == nil {
+		t.Error("a shared node was killed")
+	}
+	c.Node(1).Kill() // want `TestSharedFaultBesideTry injects a fault`
 }
