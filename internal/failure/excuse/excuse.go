@@ -130,7 +130,7 @@ var (
 	}
 	ActionError = &Excuse{
 		Name: "action error", Forgives: "An error of an action or its undo, including a timeout",
-		Evidence: "The call does not count as a hit, and under `DIST_EXPLORE` each action has to succeed at least once. An undo has to succeed after the faults.",
+		Evidence: "The call does not count as a hit, and each action has to succeed at least once. An undo has to succeed after the faults.",
 		Noun:     "action", Outcome: "ended with an error",
 	}
 	UnansweredDequeue = &Excuse{
