@@ -13,12 +13,24 @@ var embedded = e2e.Tests("testdata/embedded")
 // The fixture checks each fault from the side of its victim.
 func TestEmbeddedNodes(t *testing.T) {
 	newProject(t, embedded).run(".", "DIST_SIMULATE=twice DIST_STRICT=all", 0,
-		`--- PASS: TestNothingCrossesAPartition/method `, `--- PASS: TestDeadInstanceAcknowledgesNothing`, `--- PASS: TestSearch`, `!not covered`)
+		`--- PASS: TestNothingCrossesAPartition/method `, `--- PASS: TestDeadInstanceAcknowledgesNothing`, `--- PASS: TestSearch`, `!not covered`,
+		`--- PASS: TestLateNodeWaitsForStart `, `--- PASS: TestStartRefusesSettings `, `--- PASS: TestSignalIsRefused `,
+		`--- PASS: TestMoveWithoutPortsIsRefused `, `--- PASS: TestMove `)
 }
 
 func TestEmbeddedNodesOnRealGo(t *testing.T) {
 	newProject(t, embedded).run(".", "DIST_SIMULATE=off", 0, `--- PASS: TestWithoutFaults`, `--- SKIP: TestRestart`, `--- SKIP: TestNemesis`, `--- SKIP: TestFaultInASubtest/isolated`,
 		`kill_test.go:\d+: dist: kill node-1: the faults of embedded nodes need a simulation`, `the test has embedded nodes, but DIST_SIMULATE is off`)
+}
+
+// A start, a signal and a move count as faults, so they skip the test before they can be refused.
+func TestStartsOfEmbeddedNodesOnRealGo(t *testing.T) {
+	newProject(t, embedded).run("^Test(LateNode|StartRefuses|SignalIsRefused|Move)", "DIST_SIMULATE=off", 0,
+		`--- SKIP: TestLateNodeWaitsForStart `, `--- SKIP: TestStartRefusesSettings `, `--- SKIP: TestSignalIsRefused `,
+		`--- SKIP: TestMoveWithoutPortsIsRefused `, `--- SKIP: TestMove `,
+		`start node-2: the faults of embedded nodes need a simulation`,
+		`send SIGHUP to node-1: the faults of embedded nodes need a simulation`,
+		`move node-2: the faults of embedded nodes need a simulation`)
 }
 
 func TestFlawedTestsOfEmbeddedNodes(t *testing.T) {

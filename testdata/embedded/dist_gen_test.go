@@ -45,8 +45,13 @@ func init() {
 			{Name: "TestClosureCallsOtherNodes", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestLinksOfUndeclaredPorts", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestBesideAProcess", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "member", Nodes: 1, Embedded: true}, {Name: "process", Nodes: 1, Ports: []string{"line"}}}}, Faults: true, Simulated: true},
+			{Name: "TestLateNodeWaitsForStart", Requirement: requirement.Requirement{Nodes: 3, LateNodes: 2, Embedded: true}, Simulated: true},
+			{Name: "TestStartRefusesSettings", Requirement: requirement.Requirement{Nodes: 1, LateNodes: 1, Embedded: true}, Simulated: true},
+			{Name: "TestSignalIsRefused", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
+			{Name: "TestMoveWithoutPortsIsRefused", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
+			{Name: "TestMove", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"line"}, Embedded: true}, Simulated: true},
 		},
-		Digest: "ef18fdd80ed6cb11",
+		Digest: "96c80c0fd6af5d59",
 	})
 	dist.RegisterFunc(serve) // undefined? run: go generate
 }
