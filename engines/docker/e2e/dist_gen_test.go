@@ -45,12 +45,13 @@ func init() {
 			{Name: "TestShared2", Requirement: requirement.Requirement{Nodes: 1, Program: "plain", Shared: true}},
 			{Name: "TestGroups", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "plain", Nodes: 1, Program: "plain"}, {Name: "follower", Nodes: 1, Program: "follower"}, {Name: "late", Nodes: 1, Program: "second", Late: true}}}},
 			{Name: "TestRestarts", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
+			{Name: "TestSettingsHoldUntilTheNextStart", Requirement: requirement.Requirement{Nodes: 2, Program: "second", LateNodes: 1}},
 			{Name: "TestFilesStayAsTheyAre", Requirement: requirement.Requirement{Nodes: 1, Program: "writer"}},
 			{Name: "TestExit", Requirement: requirement.Requirement{Nodes: 1, Program: "plain"}},
 			{Name: "TestEndsBesideOtherPorts", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "plain", Nodes: 1, Program: "plain"}, {Name: "app", Nodes: 1, Ports: []string{"api", "admin"}}}}},
 			{Name: "TestReplace", Requirement: requirement.Requirement{Nodes: 1, Program: "full"}},
 		},
-		Digest: "41b99572b86fb872",
+		Digest: "433a1c189ba99942",
 	})
 	runtime.Func("github.com/distkit/dist/engines/docker/e2e.serve", serve) // undefined? run: go generate
 }

@@ -198,6 +198,34 @@ func TestRestarts(t *testing.T) {
 	}
 }
 
+//dist:nodes=2 late=1 program=second
+func TestSettingsHoldUntilTheNextStart(t *testing.T) {
+	c, ctx := require(t), t.Context()
+	peer, n := c.Node(0), c.Node(1)
+	if !peer.Running() || n.Running() {
+		t.Fatal("late=1 has not kept exactly the last node down")
+	}
+	// The program's own argument has an address, which depends on the daemon.
+	check := func(when string, n *dist.Node, greeting string, added ...string) {
+		t.Helper()
+		args := strings.Fields(get(t, n, "/args"))
+		if len(args) == 0 || !strings.HasPrefix(args[0], "-listen=") || !slices.Equal(args[1:], added) {
+			t.Errorf("%s, %s has the arguments %q, want -listen and %q", when, n.Name(), args, added)
+		}
+		if got := get(t, n, "/env/GREETING"); got != greeting {
+			t.Errorf("%s, %s has GREETING=%q, want %q", when, n.Name(), got, greeting)
+		}
+	}
+	n.Start(ctx, dist.Args("join", "{{.Name}}"), dist.Env("GREETING=hello from {{.Name}}"))
+	check("after Start", n, "hello from node-2", "join", "node-2")
+	check("after the start of its peer", peer, "")
+	n.Restart(ctx)
+	check("after Restart", n, "hello from node-2", "join", "node-2")
+	n.Kill()
+	n.Start(ctx)
+	check("after a Start without settings", n, "")
+}
+
 // A program may write over its files, and so may its init commands.
 //
 //dist:nodes=1 program=writer
