@@ -2,6 +2,7 @@ package session
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -90,7 +91,7 @@ func Narrow(pattern, top string) string {
 			alternatives = append(alternatives, strings.Join(levels, "/"))
 		}
 	}
-	return strings.Join(alternatives, "|")
+	return strings.Join(slices.Compact(alternatives), "|")
 }
 
 // Underscored replaces each space in an expression with an underscore, as package testing does before it matches a name.

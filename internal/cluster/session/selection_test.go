@@ -45,6 +45,12 @@ func TestNarrowReadsSpacesAsUnderscores(t *testing.T) {
 	}
 }
 
+func TestNarrowNamesATestOnce(t *testing.T) {
+	if got, want := Narrow("Move|Refused", "TestMoveIsRefused"), "^TestMoveIsRefused$"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestForecast(t *testing.T) {
 	tests := []requirement.Test{
 		{Name: "TestA", Requirement: requirement.Requirement{Nodes: 3}},
