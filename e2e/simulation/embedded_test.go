@@ -20,7 +20,8 @@ func TestEmbeddedNodes(t *testing.T) {
 
 func TestEmbeddedNodesOnRealGo(t *testing.T) {
 	newProject(t, embedded).run(".", "DIST_SIMULATE=off", 0, `--- PASS: TestWithoutFaults`, `--- SKIP: TestRestart`, `--- SKIP: TestNemesis`, `--- SKIP: TestFaultInASubtest/isolated`,
-		`kill_test.go:\d+: dist: kill node-1: the faults of embedded nodes need a simulation`, `the test has embedded nodes, but DIST_SIMULATE is off`)
+		`kill_test.go:\d+: dist: kill node-1: the faults of embedded nodes need a simulation`, `the test has embedded nodes, but DIST_SIMULATE is off`,
+		`isolate member-1: the faults of embedded nodes need a simulation`, `\nPASS\n`)
 }
 
 // A start, a signal and a move count as faults, so they skip the test before they can be refused.

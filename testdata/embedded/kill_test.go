@@ -241,7 +241,15 @@ func TestDisk(t *testing.T) {
 	}
 }
 
+// skipOnRealGo is for a test that cannot get as far as the fault that would skip it.
+func skipOnRealGo(t *testing.T, why string) {
+	if os.Getenv("DIST_SIMULATE") == "off" {
+		t.Skip("on real Go, " + why)
+	}
+}
+
 func TestExitEndsOnlyItsNode(t *testing.T) {
+	skipOnRealGo(t, "the exit would end the test binary")
 	_, a, b, third := startAll(t)
 	a.Every(time.Second, func() { fmt.Println("last words"); os.Exit(0) })
 	if exit, err := a.Wait(t.Context()); !exit.Success() || err != nil {

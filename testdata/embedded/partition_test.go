@@ -75,6 +75,7 @@ func crosses(s send, to *member, line string) bool {
 }
 
 func TestNothingCrossesAPartition(t *testing.T) {
+	skipOnRealGo(t, "it would wait for a minute before its faults")
 	for _, w := range ways {
 		t.Run(w.name, func(t *testing.T) {
 			connections = sync.Pool{}

@@ -160,7 +160,7 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 				var first *warm.Process
 				if n.Late { // the test learns the name now, and the directory is created only on demand
 					log = c.spec.Dir + "." + n.Name + ".log"
-				} else if len(reserved) > 0 && n.Site.Plain() {
+				} else if len(reserved) > 0 && n.Site.Plain() && !n.Group.Embedded {
 					first, reserved = reserved[0], reserved[1:]
 				}
 				identity := func() nodeproto.Identity { return c.peers.Load().identity(i, n) }
