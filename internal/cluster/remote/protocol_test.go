@@ -42,6 +42,7 @@ var protocols = map[int]string{
 	18: "daa9867f718759f6", // the environment of an offer
 	19: "fdeb2144dc2cd7ca", // noticed problems, recovered panics in every lease, pass_env as a plain list, and secrets to mask
 	20: "5590afdef978b668", // starts with settings, moves, signals, and a number of late nodes
+	21: "fa3fe53418ca8341", // the life of a node
 }
 
 func TestProtocol(t *testing.T) {
