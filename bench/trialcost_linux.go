@@ -28,8 +28,8 @@ type trialCost struct {
 
 var trialSummary = regexp.MustCompile(`1 trial, (\d+) operations? in`)
 
-// noAddedTrials accepts what one trial may not get to, for which the search would run another.
-const noAddedTrials = `DIST_ACCEPT_GAPS=["assertion", "disk", "hit", "idle", "link", "request"]`
+// noAddedTrials accepts what one trial may not get to, for which the search would run another. It replaces the package's own list.
+const noAddedTrials = `DIST_ACCEPT_GAPS=["assertion", "disk", "faultless", "hit", "idle", "link", "request"]`
 
 // trial simulates the trial of DIST_SEED. It leaves out the CPU time that a search spends only once, before its first trial.
 func (z zoo) trial(ctx context.Context, env ...string) (trialCost, error) {
