@@ -175,6 +175,7 @@ type replicated struct {
 }
 
 func (r replicated) Add(ctx context.Context, element string) error {
+	ctx = context.WithoutCancel(ctx) // a timeout between the two writes would leave the nodes apart for good
 	if err := r.backup.Add(ctx, element); err != nil {
 		return err
 	}
