@@ -31,7 +31,7 @@ func TestNemesisWaitsForTheHolderAndKeepsItsSettings(t *testing.T) {
 	c.Serve(ctx, greet)
 	n := c.Node(1)
 	n.Start(ctx, dist.Env("GREETING=hello"))
-	const election = 3 // questions to the winner, of which one Find asks one
+	const election = 3 // the winner says no this often, so the first Find fails
 	var asked atomic.Int32
 	leader := c.Role("leader", func(_ context.Context, candidate *dist.Node) (bool, error) {
 		return candidate == n && asked.Add(1) > election, nil
