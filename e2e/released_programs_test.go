@@ -26,19 +26,11 @@ import (
 // userModule is the module path that the bootstraps in programs.txtar name.
 const userModule = "example.com/user"
 
-// failsOnPurpose has the tests of programs.txtar that need an upgrade step of CHANGELOG.md, with what they have to print.
-var failsOnPurpose = map[string]string{
-	"TestLost": `the test got this exit as an error`, // it ends a node by a call, and does not wait for the exit
-}
-
 // The programs of the latest release's manual work in a user's module, with the bootstraps of that release.
 func TestReleasedPrograms(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	archive := txtar.Parse([]byte(readReleased(t, latest+"programs.txtar")))
-	// The order service dials the preset redis by its address, which no longer lets a client in. This is the changelog's remedy.
-	remedy := txtar.File{Name: "guide/orders/distributed.toml", Data: []byte("[program.redis]\nlike = 'redis'\nargs = ['--requirepass', '']\n")}
-	archive.Files = append(archive.Files, remedy)
 	dir := writeUserModule(t, archive)
 	inModule := func(r *e2e.Run) *e2e.Run {
 		r.Cmd.Dir = dir
@@ -59,14 +51,12 @@ func TestReleasedPrograms(t *testing.T) {
 	}
 	for _, pkg := range slices.Sorted(maps.Keys(tests)) {
 		t.Run(pkg, func(t *testing.T) {
-			want, status := []string{`!--- SKIP`}, 0
+			want := []string{`!--- SKIP`}
 			var skipped []string
 			for _, test := range tests[pkg] {
 				if lack := lackOf(test); lack != "" {
 					t.Run(test, func(t *testing.T) { t.Skip(lack) })
 					skipped = append(skipped, test)
-				} else if why, ok := failsOnPurpose[test]; ok {
-					want, status = append(want, `(?m)^--- FAIL: `+test+` `, why), 1
 				} else {
 					want = append(want, `(?m)^--- PASS: `+test+` `)
 				}
@@ -78,13 +68,10 @@ func TestReleasedPrograms(t *testing.T) {
 			if err := errors.Join(os.Chmod(filepath.Dir(r.Tmp), 0o711), os.Chmod(r.Tmp, 0o711)); err != nil {
 				t.Fatal(err)
 			}
-			r.Check(t, status, want...)
+			r.Check(t, 0, want...)
 		})
 	}
 	t.Run("bootstraps are current", func(t *testing.T) {
-		if err := os.Remove(filepath.Join(dir, remedy.Name)); err != nil { // a bootstrap names its configuration
-			t.Fatal(err)
-		}
 		inModule(e2e.NewRun(t, e2e.Distgen, "", "-diff", "./...")).Check(t, 0)
 		tool, err := distvet.Path()
 		if err != nil {

@@ -33,7 +33,7 @@ import (
 )
 
 // latest is the folder of the release whose programs, flags and variables have to keep working.
-const latest = "6a951742/"
+const latest = "fffb06d7/"
 
 // distvet is built only for the tests of released files.
 var distvet = e2e.Command("cmd/distvet")
@@ -132,6 +132,9 @@ func TestReleasedSimulatedPlans(t *testing.T) {
 		"cbb45583/search/testdata/dist/TestPause/b64ce485.json",
 		"6a951742/search/testdata/dist/TestRareCode/832f1d8c.json",
 		"6a951742/search/testdata/dist/TestKnown/832f1d8c.json",
+		"fffb06d7/search/testdata/dist/TestEmbedded/f91c69d8.json",
+		"fffb06d7/search/testdata/dist/TestKnown/f91c69d8.json",
+		"fffb06d7/search/testdata/dist/TestMove/8932a969.json",
 	} {
 		text := readReleased(t, name)
 		plan, err := faultplan.Parse(name, []byte(text))
@@ -298,7 +301,7 @@ func TestReleasedFiles(t *testing.T) {
 	same(strings.Replace(text, `"version": 1`, `"version": 3`, 1), json.RawMessage(plan.Format()))
 
 	plans, err := fs.Glob(os.DirFS(released("")), "*/search/testdata/dist/*/*.json")
-	if err != nil || len(plans) != 20 {
+	if err != nil || len(plans) != 23 {
 		t.Fatalf("plans %q, %v", plans, err)
 	}
 	for _, name := range plans {

@@ -22,6 +22,9 @@ var (
 // releasedStorms has plans of version 5 too, from the first release with storms and InProcess.
 var releasedStorms = e2e.Tests("testdata/released/cbb45583/search")
 
+// releasedEmbedded has the plans of the first release with embedded nodes and moves.
+var releasedEmbedded = e2e.Tests("testdata/released/fffb06d7/search")
+
 const noShrink = "DIST_EXPLORE_SHRINK=0 "
 
 // newReleasedProject returns a project with copies of a release's plans, because a replay may rewrite a plan to shrink it.
@@ -180,6 +183,31 @@ func TestReleasedPlansOfVersion6(t *testing.T) {
 		p := newReleasedProject(t, releasedV6)
 		p.run(plan, simulated+"DIST_STRICT=1", 0, `--- SKIP: `+plan, `a crash in requeue loses the job`)
 		p.run(plan, fixed, 0, `--- PASS: `+plan, hit)
+		// The mark does not cover another check of the same function.
+		p.run(plan, simulated+noShrink+"OTHER=1", 1, `--- FAIL: `+plan, `the index is corrupt`)
+	})
+}
+
+// The plans of fffb06d7 have faults of embedded nodes, and a move.
+func TestReleasedPlansWithEmbeddedNodes(t *testing.T) {
+	t.Parallel()
+	const simulated = "DIST_SIMULATE=on "
+	const fixed = simulated + "FIXED=1 DIST_STRICT=all" // so a step that hits nothing fails the replay
+	for _, c := range []struct{ name, plan, failure string }{
+		{"embedded", "TestEmbedded/f91c69d8", `the value is lost`},
+		{"move", "TestMove/8932a969", `a node advertises its old address`}, // a kill would not cause this
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			p := newReleasedProject(t, releasedEmbedded)
+			p.run(c.plan, simulated+noShrink, 1, `--- FAIL: `+c.plan, c.failure)
+			p.run(c.plan, fixed, 0, `--- PASS: `+c.plan)
+		})
+	}
+	t.Run("known", func(t *testing.T) {
+		const plan = "TestKnown/f91c69d8"
+		p := newReleasedProject(t, releasedEmbedded)
+		p.run(plan, simulated+"DIST_STRICT=1", 0, `--- SKIP: `+plan, `put does not sync`)
+		p.run(plan, fixed, 0, `--- PASS: `+plan)
 		// The mark does not cover another check of the same function.
 		p.run(plan, simulated+noShrink+"OTHER=1", 1, `--- FAIL: `+plan, `the index is corrupt`)
 	})

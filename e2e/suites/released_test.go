@@ -6,10 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"golang.org/x/tools/txtar"
 
+	"github.com/distkit/dist/internal/sim/suite"
 	"github.com/distkit/dist/internal/testenv"
 )
 
@@ -92,4 +95,59 @@ func TestReleasedKnownFailures(t *testing.T) {
 	r.expect("TestDeposits", fateKnown, `known: .*a deposit is lost`)
 	r.expect("TestFlush", fateKnown, `known: .*the flush has not ended`)
 	r.expect("TestTool", fateKnown+", real Go", `known: .*the tool has failed`)
+}
+
+// The file that distkit simulate -accept wrote in fffb06d7 still covers its failures, and no others. That release read the failures of
+// tests with nodes from their logs, so their entries have no seed, name a file instead of a function, and never say flaky.
+func TestReleasedKnownFailuresWithNodes(t *testing.T) {
+	s := newReleasedShop(t, "fffb06d7/known.txtar")
+	repository, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	gomod, gosum, err := testenv.Module("example.com/known", repository)
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeFile(t, filepath.Join(s.dir, "go.mod"), gomod)
+	writeFile(t, filepath.Join(s.dir, "go.sum"), gosum)
+	writeFile(t, filepath.Join(s.dir, "known.toml"), readFile(t, released+"fffb06d7/known.toml"))
+	env := "DIST_ARTIFACTS_DIR='" + t.TempDir() + "'"
+	const flags = "-count=20 -known=known.toml ./..."
+
+	// These look only at the verdict and at the test's own message, and not at where the test has run.
+	expectKnown := func(r jsonRun, test, message string) {
+		t.Helper()
+		hasMessage := func(g *suite.Group) bool { return strings.Contains(g.Text, message) }
+		if r.actions[test] != "pass" || !slices.ContainsFunc(groupsOf(test, r.summary.Known), hasMessage) {
+			fate, said := r.fateOf(test)
+			t.Errorf("%s: got %q, want a pass with the known failure %q\n%s", test, fate, message, said)
+		}
+	}
+	expectFailure := func(r jsonRun, test, message string) {
+		t.Helper()
+		if fate, said := r.fateOf(test); r.actions[test] != "fail" || !strings.Contains(said, message) {
+			t.Errorf("%s: got %q, want a failure with %q\n%s", test, fate, message, said)
+		}
+	}
+	withNodes := map[string]string{
+		"TestProcessFlaky":   "the backoff is zero",
+		"TestProcessAlways":  "a node has voted twice in one term",
+		"TestEmbeddedFlaky":  "the vote is split",
+		"TestEmbeddedAlways": "the value is lost",
+	}
+
+	r := s.runJSON(env, flags, 0)
+	expectKnown(r, "TestDeposits", "a deposit is lost")
+	expectKnown(r, "TestPrices", "has no price")
+	expectKnown(r, "TestTool", "the tool has failed")
+	for test, message := range withNodes {
+		expectKnown(r, test, message)
+	}
+
+	r = s.runJSON(env+" OTHER=1", "-known=known.toml ./...", 1)
+	expectFailure(r, "TestPrices", "the apple has no price")
+	for test := range withNodes {
+		expectFailure(r, test, "the index is corrupt")
+	}
 }
