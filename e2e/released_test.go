@@ -96,6 +96,16 @@ func TestReleasedPlans(t *testing.T) {
 	})
 }
 
+// A test of 6a951742 has an action called "move", which became a kind of step afterwards. Its plan and its option Only still mean the action.
+func TestReleasedActionNamedLikeKind(t *testing.T) {
+	testenv.NeedExtended(t)
+	t.Parallel()
+	search := e2e.Tests("testdata/released/6a951742/actions")
+	replayReleased(t, search, replayEnv, "TestMove/aa4fb088", `hits: action move 3\n`, `the shard is lost`)
+	// The node has no ports, so a search that tried to move it would fail.
+	e2e.NewRun(t, search, "FIXED=1 DIST_STRICT=all", "-test.run=TestMove/search", "-test.v").Check(t, 0, `--- PASS: TestMove/search`)
+}
+
 // The plans of 9bd9a933 have version 3, whose choices and identities quote statements.
 func TestReleasedPlansWithStatements(t *testing.T) {
 	testenv.NeedExtended(t)

@@ -20,6 +20,7 @@ func init() {
 			{Name: "TestMisuseIsNoFinding", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 			{Name: "TestRecoveredPanics", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"http"}}},
 			{Name: "TestHungActionIsNamed", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
+			{Name: "TestActionAndKindHaveTheirOwnHits", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"peer"}}, Faults: true, Disks: true},
 			{Name: "TestOnlyAnnouncedExitsAreNoCrashes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestAnnouncedExitOverlapsTheUndo", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestActionMistakes", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},

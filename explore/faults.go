@@ -112,23 +112,23 @@ func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	if err := o.check(); err != nil {
 		t.trial.Refuse("explore: Faults: %v", err)
 	}
-	t.trial.Faults(t, c, harness.FaultOptions{Functions: o.functions(c), Lease: o.lease, Kinds: o.kinds(), Named: slices.Concat(o.only, o.also)})
+	t.trial.Faults(t, c, harness.FaultOptions{Functions: o.functions(c), Lease: o.lease, Kinds: o.kinds(), Named: o.namedKinds()})
 }
 
 // check returns an error if the options are invalid regardless of the cluster.
 func (o *options) check() error {
 	known := append(faultplan.Kinds(), fault.DiskReorder)
-	named := slices.Concat(o.only, o.also)
+	named := o.namedKinds()
 	for _, kind := range o.without {
 		switch {
-		case kind == fault.Action, o.actions[kind] != nil:
+		case kind == fault.Action, o.actions[kind] != nil && !slices.Contains(known, kind):
 			return fmt.Errorf("Without(%q): actions are always drawn: remove the option Action instead", kind)
 		case slices.Contains(named, kind):
 			return fmt.Errorf("Without(%q): Only or Also asks for that kind: remove it from one of them", kind)
 		}
 	}
 	for _, kind := range slices.Concat(named, o.without) {
-		if !slices.Contains(known, kind) && o.actions[kind] == nil && o.err == nil {
+		if !slices.Contains(known, kind) && o.err == nil {
 			return fmt.Errorf("unknown kind of fault %q: use one of %s", kind, strings.Join(known, ", "))
 		}
 	}
@@ -138,9 +138,15 @@ func (o *options) check() error {
 	return o.err
 }
 
+// namedKinds returns the kinds of fault that Only and Also ask for. There, the name of an action means that action, even if a kind
+// has the name too. Otherwise a release that adds a kind would inject it into tests that have never asked for it.
+func (o *options) namedKinds() []string {
+	return slices.DeleteFunc(slices.Concat(o.only, o.also), func(name string) bool { return o.actions[name] != nil })
+}
+
 // kinds returns the kinds of fault to draw. It omits actions, which are always drawn.
 func (o *options) kinds() []string {
-	kinds := slices.Concat(o.only, o.also)
+	kinds := o.namedKinds()
 	for _, k := range fault.Kinds {
 		isLeftOut := slices.ContainsFunc(o.without, func(name string) bool { return leavesOut(name, &k) })
 		if o.only == nil && k.Drawn == fault.ByDefault && !isLeftOut {
@@ -150,7 +156,7 @@ func (o *options) kinds() []string {
 	losesPower := slices.Contains(kinds, fault.PowerOff) || slices.Contains(kinds, fault.PowerOffAt)
 	slices.Sort(kinds)
 	return slices.DeleteFunc(slices.Compact(kinds), func(name string) bool {
-		return name == fault.Action || o.actions[name] != nil || name == fault.DiskReorder && !losesPower
+		return name == fault.Action || name == fault.DiskReorder && !losesPower
 	})
 }
 

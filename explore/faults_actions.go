@@ -12,8 +12,11 @@ import (
 
 // Action adds an operator's action to the search, such as compacting a log, transferring leadership, or
 // upgrading a node. It is a step like any fault: it targets a random node, overlaps with faults and
-// preemptions, and is saved, shrunk and counted. The name is one word, and must not be a kind of fault.
-// [Only] does not exclude actions.
+// preemptions, and is saved, shrunk and counted. [Only] does not exclude actions.
+//
+// The name is one word. The oldest kinds of fault, such as "kill" and "pause", are refused as names, but no release
+// reserves another. If a kind has the same name, as "move" does, then [Only] and [Also] mean the action by it,
+// [Without] means the kind, and the summary counts the action as "action move".
 //
 // f receives the node as [dist.Node.Try] returns it, and a context that expires after ten seconds, or later
 // if the system is slow. An error means that the outcome is unknown: it does not fail the trial, and the

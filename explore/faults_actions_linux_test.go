@@ -36,6 +36,16 @@ func TestHungActionIsNamed(t *testing.T) {
 	}
 }
 
+//dist:nodes=1 ports=peer
+func TestActionAndKindHaveTheirOwnHits(t *testing.T) {
+	t.Parallel()
+	const steps = `{"kind":"action","action":"move","nodes":["node-1"],"rounds":3}, {"kind":"move","nodes":["node-1"],"healed":true}`
+	o := replaySteps(t, steps, func(t *T) { t.Faults(dist.Require(t), Started(idle), Action("move", idle)) })
+	if o.Verdict != judge.Passed || o.Hits["action move"] != 3 || o.Hits["move"] != 1 {
+		t.Errorf("got %v with the hits %v, want 3 of the action and 1 of the kind:\n%s", o.Verdict, o.Hits, o.Log)
+	}
+}
+
 func resign(context.Context) error {
 	os.Exit(1)
 	return nil

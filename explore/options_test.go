@@ -65,6 +65,34 @@ func TestWithoutPartitions(t *testing.T) {
 	}
 }
 
+// An action does not change which faults a test gets, whatever kind has its name.
+func TestActionNamedLikeKind(t *testing.T) {
+	nop := func(context.Context, *dist.Node) error { return nil }
+	move, late := Action("move", nop), Action("late-message", nop)
+	defaults := new(options).kinds()
+	for name, test := range map[string]struct {
+		opts         []Option
+		kinds, named []string
+	}{
+		"alone":             {[]Option{move}, defaults, nil},
+		"in Only":           {[]Option{move, Only("kill", "move")}, []string{"kill"}, []string{"kill"}},
+		"all of Only":       {[]Option{Only("move"), move}, nil, nil},
+		"in Also":           {[]Option{move, Also("move")}, defaults, nil},
+		"only the kind":     {[]Option{Only("move")}, []string{"move"}, []string{"move"}},
+		"a default":         {[]Option{late}, defaults, nil},
+		"a default in Also": {[]Option{late, Also("late-message")}, defaults, nil},
+		"in Without":        {[]Option{late, Without("late-message")}, (&options{without: []string{"late-message"}}).kinds(), nil},
+	} {
+		o := collect(forFaults, test.opts)
+		if err := o.check(); err != nil || !slices.Equal(o.kinds(), test.kinds) || !slices.Equal(o.namedKinds(), test.named) {
+			t.Errorf("%s: got %v, of which %v have to hit, and %v; want %v and %v", name, o.kinds(), o.namedKinds(), err, test.kinds, test.named)
+		}
+	}
+	if o := collect(forFaults, []Option{Action("compact", nop), Without("compact")}); o.check() == nil {
+		t.Error("Without accepts the name of an action that is not a kind")
+	}
+}
+
 func TestNamedWayHasToApply(t *testing.T) {
 	applies := func(way string) bool { return way != "deadlock" }
 	for want, opts := range map[string][]Option{

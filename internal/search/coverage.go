@@ -26,7 +26,7 @@ func (c *coverage) cover(o Outcome) {
 	r := o.Result
 	c.Add(Totals{Operations: r.Operations, Outage: r.Outage, Hits: r.Hits, Points: r.Points[point.Anywhere], Owed: c.admit(owedBy(o)), Sometimes: r.Sometimes, Reached: r.Reached})
 	for _, action := range r.Space.Actions {
-		c.offered.set(action)
+		c.offered.set(faultplan.ActionKey(action))
 	}
 	for _, step := range r.Plan.Steps {
 		if step.Kind == faultplan.Wait {

@@ -25,7 +25,7 @@ func owedBy(o Outcome) owed.List {
 // owedActions returns the items for the actions of a trial. A trial that draws its steps tries each on the healed cluster too.
 func owedActions(r trial.Result) (items owed.List) {
 	for _, action := range r.Space.Actions {
-		items = append(items, owed.Action.Item(action, r.Hits[action] > 0, owed.Chance, "never called"))
+		items = append(items, owed.Action.Item(action, r.Hits[faultplan.ActionKey(action)] > 0, owed.Chance, "never called"))
 	}
 	for i, step := range r.Steps {
 		if step.Failed != "" {

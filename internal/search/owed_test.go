@@ -45,6 +45,8 @@ func TestEvidenceOfSeries(t *testing.T) {
 	owing := func(r trial.Result, items ...owed.Item) trial.Result {
 		return edited(r, func(r *trial.Result) { r.Owed = items })
 	}
+	moved, movedByAction := stepped(faultplan.Step{Kind: "move"}, 1), stepped(faultplan.Step{Kind: "action", Action: "move"}, 1)
+	moved.Space.Actions, movedByAction.Space.Actions = []string{"move"}, []string{"move"}
 	broken, cutMisses := owed.Request.Unmet("Put", owed.Always, "404"), owed.Hit.Unmet("cut", owed.Chance, "never hit")
 	secondMisses := edited(hit, func(r *trial.Result) { r.Steps = []trial.Step{{}, {Missed: "never fired"}} })
 	secondMisses.Plan.Steps = []faultplan.Step{kill, late}
@@ -70,6 +72,8 @@ func TestEvidenceOfSeries(t *testing.T) {
 		"an action is not called":  {results{offered}, Goal{}, "action:compact (chance)"},
 		"an action never works":    {results{offered, refused}, Goal{}, "action:compact (always)"},
 		"an action works once":     {results{refused, acted, refused}, Goal{}, ""},
+		"only its namesake hits":   {results{moved}, Goal{}, "action:move (chance)"},
+		"an action has a namesake": {results{movedByAction}, Goal{}, ""},
 		"an assertion":             {results{edited(hit, func(r *trial.Result) { r.Sometimes = map[string]bool{"a": true, "b": false} })}, Goal{}, "assertion:b (chance)"},
 		"some starve":              {results{hit, starved}, Goal{}, ""},
 		"most starve":              {results{hit, starved, starved}, Goal{}, "load (chance)"},

@@ -73,7 +73,7 @@ func (r *Random) Observe(s trial.Spec, o Outcome) {
 	r.points = point.Sum(r.points, o.Points)
 	r.themes.charge(s.Plan.Seed, o.Result)
 	for _, action := range o.Space.Actions {
-		if o.Hits[action] > 0 && !slices.Contains(r.proven, action) {
+		if o.Hits[faultplan.ActionKey(action)] > 0 && !slices.Contains(r.proven, action) {
 			r.proven = append(r.proven, action)
 		}
 	}

@@ -88,7 +88,7 @@ func ExpectExit(ctx context.Context, node string) error {
 // that it causes can be replayed.
 func (x *Executor) prove(action string, clients bool) {
 	for _, node := range x.Targets {
-		if x.Report().Hits[action] > 0 || x.decided() {
+		if x.Report().Hits[faultplan.ActionKey(action)] > 0 || x.decided() {
 			return
 		}
 		s := faultplan.Step{Healed: true, Kind: fault.Action, Action: action, Nodes: []faultplan.Target{faultplan.Target(node)}}
@@ -139,7 +139,7 @@ func (x *Executor) act(s *step, nodes []string) {
 		}
 		x.settle()
 	}
-	x.journal.hit(s.Action, hits)
+	x.journal.hit(s.Name(), hits)
 	switch {
 	case hits > 0:
 	case failure != nil:

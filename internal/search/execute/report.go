@@ -21,7 +21,7 @@ type Report struct {
 	Steps   []faultplan.Step // ready for a replay: with the file patterns and the sites that were chosen for them
 	Results []trial.Step     // one for each step
 	Reached int              // how many steps were reached; later steps did not even wait for their triggers
-	Hits    map[string]int64 // for each action that had a step: the number of calls that succeeded
+	Hits    map[string]int64 // by faultplan.ActionKey, for each action that had a step: the number of calls that succeeded
 	Points  point.Table      // the points that drawn steps have passed and hit
 	Outage  time.Duration    // the longest outage
 	Excuses []excuse.Use

@@ -12,15 +12,33 @@ import (
 // actionName is compiled on first use: most programs that link this package have no action.
 var actionName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\pN_.-]+$`) })
 
+// reservedNames are the kinds of step that existed when actions were introduced, so no test has ever had an action with such a name.
+// The list never grows: users may have given any other word to an action, and a new kind has to share its name with them.
+var reservedNames = []string{
+	"action", "bandwidth", "clock-heal", "clock-rate", "clock-step", "cut", "delay",
+	"disk-fail", "disk-full", "disk-heal", "disk-reorder", "disk-slow", "failpoint", "flip-bits", "heal", "isolate",
+	"kill", "kill-at", "loss", "partition", "pause", "power-off", "power-off-at", "preempt",
+	"release", "replace", "reset", "restart", "restart-as", "resume", "sever", "stop", "truncate",
+}
+
 // CheckAction returns an error if name is not a valid name for an action.
 func CheckAction(name string) error {
 	if !actionName().MatchString(name) {
 		return fmt.Errorf(`%q is not a name for an action: write one word, such as "transfer"`, name)
 	}
-	if fault.Lookup(name) != nil {
+	if slices.Contains(reservedNames, name) {
 		return fmt.Errorf("an action cannot be called %q, which is a kind of step: choose another name", name)
 	}
 	return nil
+}
+
+// ActionKey returns the name under which the hits of an action are counted and shown, beside those of the kinds of step. If a kind
+// has the same name, the key is two words, which no kind and no other action is.
+func ActionKey(name string) string {
+	if name == Wait || fault.Lookup(name) != nil {
+		return fault.Action + " " + name
+	}
+	return name
 }
 
 // action returns a step with one of the test's actions.

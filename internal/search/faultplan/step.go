@@ -1,7 +1,6 @@
 package faultplan
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -190,8 +189,13 @@ func TakesAway(kind string) bool {
 	return slices.Contains(crashes, kind) || slices.Contains(cutOffs, kind) || fault.LifeOf(kind).Armed
 }
 
-// Name returns the name of the step's action, or else its kind.
-func (s Step) Name() string { return cmp.Or(s.Action, s.Kind) }
+// Name returns the key of the step's hits: the [ActionKey] of its action, or else its kind.
+func (s Step) Name() string {
+	if s.Action != "" {
+		return ActionKey(s.Action)
+	}
+	return s.Kind
+}
 
 // Simpler returns valid steps that each differ from s in one respect, the greatest simplification first. Repeated simplification
 // terminates.
