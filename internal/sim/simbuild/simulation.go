@@ -358,21 +358,14 @@ func markForEdits(b *gobuild.Builder, pkg, key string, matches func(pattern stri
 	b.Options.Flags.Args = append(b.Options.Flags.Args, "-gcflags="+pkg+"="+own+" -dist-simulate="+key)
 }
 
-// markForEmbedding has toolexec add the calls by which a method runs as the node that owns its receiver. dist itself has no such
-// methods, and is compiled once for all simulations.
+// markForEmbedding has toolexec add the calls by which a method runs as the node that owns its receiver.
 func (l *linking) markForEmbedding(key string) {
-	b, seen := l.Builder, make(map[string]bool)
-	for _, p := range l.ofTests {
-		if path := p.Path(); p.Module != nil && !p.IsDist() && !isOfDist().MatchString(path) && !seen[path] {
-			seen[path] = true
-			own := goflags.ForPackage(b.Options.Flags.Args, "gcflags", func(pattern string) bool { return b.Matches(pattern, &p) })
-			b.Options.Flags.Args = append(b.Options.Flags.Args, "-gcflags="+path+"="+own+" -dist-embed="+key)
-		}
+	b := l.Builder
+	for _, p := range embeddable(l.ofTests) {
+		own := goflags.ForPackage(b.Options.Flags.Args, "gcflags", func(pattern string) bool { return b.Matches(pattern, p) })
+		b.Options.Flags.Args = append(b.Options.Flags.Args, "-gcflags="+p.Path()+"="+own+" -dist-embed="+key)
 	}
 }
-
-// isOfDist matches the libraries that package explore imports. None of them has a server.
-var isOfDist = lazy.Regexp(`^(golang\.org/x/sys|github\.com/(fxamacker/cbor|x448/float16|pelletier/go-toml|anishathalye/porcupine|hanwen/go-fuse))(/|$)`)
 
 // editToolchain builds toolexec and the linker, and adds the flags that use them.
 func editToolchain(ctx context.Context, b *gobuild.Builder, env *gobuild.GoEnv, module map[string][]byte) error {
