@@ -75,12 +75,13 @@ func checkSimulable(f gobuild.Flags) error {
 }
 
 // withDebugInfo returns flags with which the linker keeps the debug information, or else leaves it out unless the user wants it. The
-// compiler would spend a tenth of its time on that.
+// compiler would spend a tenth of its time on that. Both builds have [inliningFlags], so a debugger runs the code that has failed.
 func withDebugInfo(args []string, keep bool) []string {
 	if keep {
-		return append(args, "-ldflags="+goflags.Value(args, "ldflags")+" -s=false -w=false")
+		return slices.Concat(inliningFlags(""), args, []string{"-ldflags=" + goflags.Value(args, "ldflags") + " -s=false -w=false"})
 	}
-	return append([]string{"-ldflags=-s -w", "-gcflags=all=-dwarf=false"}, args...)
+	const noDWARF = "-dwarf=false"
+	return slices.Concat([]string{"-ldflags=-s -w", "-gcflags=all=" + noDWARF}, inliningFlags(noDWARF), args)
 }
 
 func (s Simulation) key() []string {
