@@ -85,8 +85,11 @@ func serveNext() {
 	r := job.Receipt{CPU: cpu - savedCPU, Memory: memory, IsCostly: hotMemory() > growth}
 	receipt := r.Encode()
 	syscall.Write(syscall.Stdin, receipt[:]) // if that fails, so does the next read
-	if r.IsCostly || !canRestore() || hasMapped() {
+	if r.IsCostly || !canRestore() {
 		retire()
+	}
+	if hasMapped() {
+		Kernel.FS.DropMappings()
 	}
 	restore()
 }

@@ -35,6 +35,7 @@ type FS struct {
 	inodes      uint64          // how many the simulation has created
 	anonymous   uint64          // how many of NewAnonymous
 	realNumbers map[uint64]bool // see realNumber
+	mirrors     []*mirror       // those that are open
 	mapped      uintptr         // how many bytes have ever been mapped; see firstAddress
 }
 

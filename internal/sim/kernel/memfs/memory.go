@@ -81,6 +81,14 @@ func (fs *FS) nextAddress() uintptr { return firstAddress + fs.mapped }
 // HasMapped reports whether any process has ever mapped memory.
 func (fs *FS) HasMapped() bool { return fs.mapped > 0 }
 
+// DropMappings removes the real mappings of all processes, and closes their descriptors. The FS cannot be used afterwards.
+func (fs *FS) DropMappings() {
+	syscall.RawSyscall(syscall.SYS_MUNMAP, firstAddress, fs.mapped, 0)
+	for _, m := range fs.mirrors {
+		syscall.Close(m.fd)
+	}
+}
+
 // find returns the index of the first mapping that ends after an address.
 func (mem *Memory) find(addr uintptr) int {
 	return sort.Search(len(mem.mappings), func(i int) bool { return mem.mappings[i].End > addr })

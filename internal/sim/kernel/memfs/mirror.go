@@ -61,7 +61,7 @@ func (n *Inode) openMirror() *mirror {
 			m.write(page[:], i*pageSize)
 		}
 		m.truncate(n.size)
-		n.mirror = m
+		n.mirror, n.fs.mirrors = m, append(n.fs.mirrors, m)
 	}
 	return n.mirror
 }
@@ -84,6 +84,7 @@ func (m *mapping) detach() {
 	n.mirror.mappings = slices.DeleteFunc(n.mirror.mappings, func(other *mapping) bool { return other == m })
 	if len(n.mirror.mappings) == 0 {
 		n.mirror.do(func() error { return syscall.Close(n.mirror.fd) })
+		n.fs.mirrors = slices.DeleteFunc(n.fs.mirrors, func(other *mirror) bool { return other == n.mirror })
 		n.mirror = nil
 	}
 }
