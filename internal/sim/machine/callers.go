@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/sim/kernel/yield"
 )
 
 // This file answers the runtime's questions about an operation, by the functions that lie between it and the user's code.
@@ -124,8 +125,6 @@ type caller struct {
 	pc     uintptr
 	user   *stack.Frame // the innermost; may be nil
 	traits traits       // of the frames below that
-
-	outermost stack.Frame // of those; zero if there are none
 }
 
 // knownCallers is a cache. A map would draw its seed from the numbers of the process that happens to create it.
@@ -152,14 +151,76 @@ func knownCaller(pc uintptr) *caller {
 }
 
 func callerAt(pc uintptr) caller {
-	c := caller{pc: pc}
-	for _, f := range framesAt(pc) {
-		t, isUser := traitsOf(f)
-		if isUser {
-			c.user = &f
-			break
-		}
-		c.traits, c.outermost = c.traits|t, f
+	const hasUser = 1 << 7
+	found := remember(pc, 0, func() (found uint8) {
+		visitFrames(pc, func(function, file string, _ int) {
+			if found&hasUser == 0 {
+				t, isUser := traitsOf(stack.Frame{Function: function, File: file})
+				if found |= uint8(t); isUser {
+					found |= hasUser
+				}
+			}
+		})
+		return found
+	})
+	c := caller{pc: pc, traits: traits(found &^ hasUser)}
+	if found&hasUser != 0 {
+		frames := framesAt(pc)
+		c.user = &frames[slices.IndexFunc(frames, isUserFrame)]
 	}
 	return c
+}
+
+func isUserFrame(f stack.Frame) bool {
+	_, isUser := traitsOf(f)
+	return isUser
+}
+
+// calleeOf returns the outermost frame below the user's code; zero if there is none. Only the last caller may have that code.
+func calleeOf(callers []uintptr) (callee stack.Frame) {
+	for _, pc := range slices.Backward(callers) {
+		frames := framesAt(pc)
+		if i := slices.IndexFunc(frames, isUserFrame); i >= 0 {
+			frames = frames[:i]
+		}
+		if len(frames) > 0 {
+			return frames[len(frames)-1]
+		}
+	}
+	return callee
+}
+
+// roleAt implements yield.Chooser.RoleAt.
+func roleAt(pc uintptr) yield.Role {
+	return yield.Role(remember(pc, 1, func() uint8 {
+		var r yield.Role
+		visitFrames(pc, func(function, file string, _ int) { r = r.Within(stack.Frame{Function: function, File: file}) })
+		return uint8(r)
+	}))
+}
+
+// remember returns the result of compute, or the one that an earlier trial of this process had for the same return address and kind,
+// which is 0 or 1. A trial must not be able to tell which, even by the addresses of its heap. So compute must not allocate.
+func remember(pc uintptr, kind uint64, compute func() uint8) uint8 {
+	growStack(false)
+	known, key := memo(), uint64(pc)<<1|kind
+	if known == nil {
+		return compute()
+	}
+	entry := &known[key*0x9e3779b97f4a7c15>>32%uint64(len(known))]
+	if *entry>>8 != key {
+		*entry = key<<8 | uint64(compute())
+	}
+	return uint8(*entry)
+}
+
+// growStack makes room for the compute of remember, whether or not that is called. With false it does not touch its large frame.
+//
+//go:noinline
+func growStack(isUsed bool) int {
+	if !isUsed {
+		return 0
+	}
+	var room [3 << 10 / 8]uintptr
+	return fastCallers(room[:])
 }

@@ -2,11 +2,7 @@
 
 package machine
 
-import (
-	"cmp"
-
-	"github.com/distkit/dist/internal/sim/kernel/dice"
-)
+import "github.com/distkit/dist/internal/sim/kernel/dice"
 
 // This file tells the runtime which stream of random numbers a line of a plain test has.
 
@@ -32,11 +28,12 @@ func newDice() {
 func streamAt(kind dice.Kind, callers []uintptr) *uint64 {
 	var between traits
 	var last caller
-	hash, callee := uint64(kind)+1, ""
-	for _, pc := range callers {
-		callee, last = cmp.Or(last.outermost.Function, callee), *knownCaller(pc)
+	hash := uint64(kind) + 1
+	for i, pc := range callers {
+		last = *knownCaller(pc)
 		hash, between = (hash+uint64(pc))*0x9e3779b97f4a7c15, between|last.traits
 		if last.user != nil {
+			callers = callers[:i+1]
 			break
 		}
 	}
@@ -44,9 +41,9 @@ func streamAt(kind dice.Kind, callers []uintptr) *uint64 {
 	switch {
 	case known.hash == hash:
 	case last.user != nil:
-		known.stream = trialDice.Stream(kind, *last.user, cmp.Or(last.outermost.Function, callee), between&(seedless|own) == 0)
+		known.stream = trialDice.Stream(kind, *last.user, calleeOf(callers).Function, between&(seedless|own) == 0)
 	default: // a goroutine of the standard library
-		known.stream = trialDice.Stream(kind, knownCaller(callers[min(2, len(callers)-1)]).outermost, "", false)
+		known.stream = trialDice.Stream(kind, calleeOf(callers[min(2, len(callers)-1):][:1]), "", false)
 	}
 	known.hash = hash
 	return known.stream

@@ -3,7 +3,6 @@
 package machine
 
 import (
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -70,7 +69,7 @@ func positionOf(g *goroutine) position {
 	hash := hashOf(g.creator, g.callers)
 	at, ok := positions[hash]
 	if !ok {
-		at = locate(expand(g.callers), framesAt(g.creator))
+		at = locate(framesOf(g.callers), framesAt(g.creator))
 		positions[hash] = at
 	}
 	return at
@@ -83,16 +82,6 @@ func hashOf(creator uintptr, callers []uintptr) uint64 {
 		hash = hash*0x9e3779b97f4a7c15 + uint64(pc)
 	}
 	return hash
-}
-
-func expand(callers []uintptr) (all []stack.Frame) {
-	frames := runtime.CallersFrames(callers)
-	for more := len(callers) > 0; more; {
-		var f runtime.Frame
-		f, more = frames.Next()
-		all = append(all, stack.Frame{Function: f.Function, File: f.File, Line: f.Line})
-	}
-	return all
 }
 
 // connections has prefixes of the functions that hold a lock for as long as a read or a write blocks.

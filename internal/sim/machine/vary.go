@@ -21,6 +21,7 @@ func Vary(odds vary.Odds, sites []string) {
 	defer enter()()
 	Kernel.Queue.Vary(odds)
 	chooser = yield.New(Kernel.Queue, odds[vary.Yield], sites, framesAt)
+	chooser.RoleAt = roleAt
 	chooser.NoPauses, chooser.InLoggers = slices.Contains(Job.Without, vary.Pause), hasDetector()
 	if slices.Contains(Job.Without, vary.SplitWrite) {
 		Kernel.Net.WholeWrites = vary.SmallWrite
@@ -77,7 +78,7 @@ func dropsItem(o *yield.Offer) (drops bool) {
 
 func framesAt(pc uintptr) (frames []stack.Frame) {
 	visitFrames(pc, func(function, file string, line int) {
-		frames = append(frames, stack.Frame{Function: function, File: file, Line: line})
+		frames = append(frames, stack.Frame{Function: printedName(function), File: file, Line: line})
 	})
 	return frames
 }

@@ -9,12 +9,12 @@ import (
 
 // This file finds the user's call that an operation belongs to.
 
-// A role is what a function means for the operations below it.
-type role int
+// A Role is what a function means for the operations below it.
+type Role uint8
 
 const (
 	// A primitive is a part of the operation.
-	primitive role = iota
+	primitive Role = iota
 	// A conduit passes on its caller's I/O. Its own locks and maps are presumed correct.
 	conduit
 	// Nothing yields below an opaque function. It belongs to dist, which is not under test; or to a logger, so that a new log
@@ -25,7 +25,7 @@ const (
 
 // roles has prefixes of function names. The first match counts.
 var roles = []struct {
-	role     role
+	role     Role
 	prefixes []string
 }{
 	{opaque, []string{
@@ -53,13 +53,23 @@ var loggers = []string{"log.", "log/slog.", "testing.(*common).Log", "testing.(*
 // hookPackage is what instrumented code calls.
 const hookPackage = "distkit/preempt/hook"
 
-func roleOf(f stack.Frame) role {
+// Within returns the role of some frames that have the role r, together with the frame that calls them. It allocates nothing, and so
+// takes all that is neither dist nor the standard library for the user's code.
+func (r Role) Within(f stack.Frame) Role {
+	if r >= opaque {
+		return r
+	}
+	return max(r, roleOf(f, func(f stack.Frame) bool { return !f.IsOwn() }))
+}
+
+// roleOf returns the role of a frame. isUser decides unless roles lists the function, or it is one of the standard library.
+func roleOf(f stack.Frame, isUser func(stack.Frame) bool) Role {
 	for _, r := range roles {
 		if slices.ContainsFunc(r.prefixes, func(prefix string) bool { return strings.HasPrefix(f.Function, prefix) }) {
 			return r.role
 		}
 	}
-	if f.IsStandard() || !f.IsUser() {
+	if f.IsStandard() || !isUser(f) {
 		return opaque
 	}
 	return user
@@ -110,7 +120,14 @@ func (c *Chooser) callerAt(pc uintptr) *caller {
 			return known
 		}
 	}
-	added := newCaller(pc, c.expand(pc), c.InLoggers)
+	r := user
+	if c.RoleAt != nil && !c.InLoggers {
+		r = c.RoleAt(pc)
+	}
+	added := &caller{pc: pc, isOpaque: r == opaque, isOnlyForIO: r == conduit}
+	if r == user {
+		added = newCaller(pc, c.expand(pc), c.InLoggers)
+	}
 	added.next = *first
 	*first = added
 	return added
@@ -122,7 +139,7 @@ func newCaller(pc uintptr, frames []stack.Frame, inLoggers bool) *caller {
 		if inLoggers && slices.ContainsFunc(loggers, func(prefix string) bool { return strings.HasPrefix(f.Function, prefix) }) {
 			continue
 		}
-		switch roleOf(f) {
+		switch roleOf(f, stack.Frame.IsUser) {
 		case conduit:
 			c.isOnlyForIO = true
 		case opaque:

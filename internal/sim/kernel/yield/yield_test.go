@@ -55,6 +55,20 @@ func TestOnlyTheUsersCodeYields(t *testing.T) {
 		if got := yields(c, o); got != test.want {
 			t.Errorf("%s: yields: %t", test.callers, got)
 		}
+		c, _ = newOffer(test.callers)
+		c.RoleAt = func(pc uintptr) Role { return primitive.Within(c.expand(pc)[0]) }
+		if got := yields(c, o); got != test.want {
+			t.Errorf("%s: yields with RoleAt: %t", test.callers, got)
+		}
+	}
+}
+
+// A restored process remembers roles, and has to have the same heap as a new one.
+func TestWithinAllocatesNothing(t *testing.T) {
+	for _, function := range []string{"sync.(*Mutex).Lock", "unique.Make[go.shape.int]", "github.com/distkit/dist/internal/cluster/wire.New", "main.put"} {
+		if n := testing.AllocsPerRun(1, func() { primitive.Within(stack.Frame{Function: function}) }); n > 0 {
+			t.Errorf("%s: %v allocations", function, n)
+		}
 	}
 }
 
@@ -67,7 +81,7 @@ func TestNoStandardPackageCountsAsTheUsers(t *testing.T) {
 	unimportable := []string{"arena", "builtin", "cmd", "simd", "testdata"} // at least without an experiment
 	for _, root := range roots {
 		isPackage := root.IsDir() && !slices.Contains(unimportable, root.Name())
-		if isPackage && roleOf(stack.Frame{Function: root.Name() + "/p.F"}) == user {
+		if isPackage && roleOf(stack.Frame{Function: root.Name() + "/p.F"}, stack.Frame.IsUser) == user {
 			t.Errorf("add %s to standardRoots in package stack", root.Name())
 		}
 	}
