@@ -27,7 +27,7 @@ type baseline struct {
 // newBaseline takes a snapshot of this process.
 func newBaseline() *baseline {
 	b := &baseline{goroutines: make(map[string]bool), sockets: make(map[string]bool), children: make(map[string]bool)}
-	for _, g := range stack.Goroutines() {
+	for _, g := range outline() {
 		b.goroutines[g.ID] = true
 	}
 	for _, inode := range sockets() {

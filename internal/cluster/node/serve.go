@@ -130,7 +130,7 @@ func (s *service) state() (stack.Goroutine, bool) {
 	if s.hasReturned() {
 		return stack.Goroutine{}, false
 	}
-	return stack.Find(s.goroutine)
+	return findGoroutine(s.goroutine)
 }
 
 // trace returns the stack of the function without dist's frames; "" if it has returned.

@@ -24,7 +24,7 @@ type serviceContext struct {
 	l *Lease
 }
 
-func (c serviceContext) Done() <-chan struct{} { return c.l.Context().Done() }
+func (c serviceContext) Done() <-chan struct{} { return willClose(c.l.Context().Done()) }
 func (c serviceContext) Err() error            { return c.l.Context().Err() }
 
 // retire makes the node ignore the errors of services from now on. A service that is already failing still makes the process
@@ -114,7 +114,7 @@ func (s *service) mayReturn() bool {
 
 // busyGoroutines returns the IDs of the goroutines that are not blocked.
 func busyGoroutines() (ids []string) {
-	for _, g := range stack.Goroutines() {
+	for _, g := range outline() {
 		if isBusy(g) {
 			ids = append(ids, g.ID)
 		}

@@ -14,7 +14,7 @@ import (
 
 // isNotified reports whether anything in this process has ever called signal.Notify.
 func isNotified() bool {
-	return slices.ContainsFunc(stack.Goroutines(), func(g stack.Goroutine) bool {
+	return slices.ContainsFunc(outline(), func(g stack.Goroutine) bool {
 		return strings.HasPrefix(g.Creator.Function, "os/signal.Notify")
 	})
 }

@@ -20,6 +20,7 @@ type goroutine struct {
 	callers  []uintptr
 	creator  uintptr
 	isLeaked bool // known only in withLeaks
+	willWake bool // it has certainly not leaked
 	id       uint64
 }
 
@@ -39,6 +40,7 @@ type userGoroutine struct {
 	state    string
 	waited   time.Duration
 	isLeaked bool
+	willWake bool
 	id       uint64
 }
 
@@ -48,14 +50,14 @@ func (g userGoroutine) waitsForLock() bool {
 
 // mayLeak reports whether the collector could prove that the goroutine has leaked.
 func (g userGoroutine) mayLeak() bool {
-	return !g.isExempt && (strings.HasPrefix(g.state, "sync.") || strings.HasPrefix(g.state, "chan ") || g.state == "select")
+	return !g.isExempt && !g.willWake && (strings.HasPrefix(g.state, "sync.") || strings.HasPrefix(g.state, "chan ") || g.state == "select")
 }
 
 func userGoroutines(processes ...*kernel.Process) (all []userGoroutine) {
 	for _, p := range processes {
 		visitGoroutines(bodyOf(p).handle, func(g *goroutine) {
 			if at := positionOf(g); at.frame.Function != "" {
-				all = append(all, userGoroutine{at, p, strings.TrimSuffix(g.state, " (durable)"), g.waited, g.isLeaked, g.id})
+				all = append(all, userGoroutine{at, p, strings.TrimSuffix(g.state, " (durable)"), g.waited, g.isLeaked, g.willWake, g.id})
 			}
 		})
 	}
