@@ -58,6 +58,8 @@ type budget struct {
 	step  time.Duration // the longest between two checks
 	turns uint64
 	cpu   time.Duration
+
+	skips bool // it leaves out the checks before which nothing can have run
 }
 
 var (
@@ -71,7 +73,7 @@ const settlingTime = time.Minute
 
 // settling returns the budget that every trial gets, which is a fraction of its own cost.
 func settling() budget {
-	return budget{time: settlingTime, step: 100 * time.Millisecond, turns: 1000 + turns()/10, cpu: 50*time.Millisecond + CPU()/5}
+	return budget{time: settlingTime, step: 100 * time.Millisecond, turns: 1000 + turns()/10, cpu: 50*time.Millisecond + CPU()/5, skips: true}
 }
 
 func turns() uint64 {
@@ -153,8 +155,12 @@ func (b budget) spend(isUseful func() bool) (canGoOn bool) {
 		if turns() > lastTurn || CPU() > lastCPU {
 			break
 		}
+		wait := step
+		if b.skips && step == b.step {
+			wait = max(min(timeToWork(), end-now()).Truncate(step), step)
+		}
 		select {
-		case <-time.After(step):
+		case <-time.After(wait):
 			lastTurn++ // this goroutine's own
 		case <-exits:
 			return false
