@@ -151,7 +151,8 @@ func (d *Disk) trigger(c *Caller, r request) (fired bool) {
 	var counting []int
 	for _, f := range d.faults {
 		isElsewhere := f.Point != "" && !d.memo.Selects(f.Point, r.point) // selects would say so too, but slowly
-		if f.At == 0 || isElsewhere || !d.selects(f, r) {
+		anywhere := f
+		if anywhere.Point = ""; f.At == 0 || isElsewhere || !d.selects(anywhere, r) {
 			continue
 		}
 		if d.hits[f.ID]+1 == f.At { // the operation does not happen, so no other trigger counts it

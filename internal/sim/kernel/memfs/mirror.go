@@ -58,7 +58,9 @@ func (n *Inode) openMirror() *mirror {
 			return nil
 		})
 		for i, page := range n.pages {
-			m.write(page[:], i*pageSize)
+			if *page != [pageSize]byte{} { // a hole reads the same, and writeBack skips it
+				m.write(page[:], i*pageSize)
+			}
 		}
 		m.truncate(n.size)
 		n.mirror, n.fs.mirrors = m, append(n.fs.mirrors, m)
