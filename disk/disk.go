@@ -4,5 +4,3 @@
 // distgen adds a blank import of it to the bootstrap of each package whose tests inject disk faults.
 // Other test binaries do without it, so their nodes start sooner.
 package disk
-
-import _ "github.com/distkit/dist/internal/cluster/disk/fusefs" // registers the process that serves a disk

@@ -30,7 +30,6 @@ import (
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel"
 	"github.com/distkit/dist/internal/sim/machine"
-	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -91,7 +90,7 @@ func (s *simulator) Executable(p *config.Program) *program.Executable {
 		return &program.Executable{Executable: gobuild.Executable{Path: machine.Job.Args[0]}}
 	}
 	endIfPlain()
-	name := simbuild.LinkName(p)
+	name := support.LinkName(p)
 	if !machine.IsLinked(name) || support.Program(p) != nil {
 		machine.Finish(job.Report{Needs: p.Name})
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
+	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/text/lazy"
@@ -39,10 +39,8 @@ type Simulation struct {
 	Debug      bool              // keep the debug information, which makes the linker much slower
 }
 
-// LinkName returns the name under which a program is linked into a simulation. The linker and the instrumenter know its prefix.
-func LinkName(p *config.Program) string {
-	return fmt.Sprintf("distsim_%.4x", sha256.Sum256([]byte(p.Package)))
-}
+// LinkName is [support.LinkName].
+func LinkName(p *config.Program) string { return support.LinkName(p) }
 
 // NotSimulable is the error for code or flags that need real processes.
 type NotSimulable string
@@ -290,7 +288,7 @@ func (l *linking) addProgram(ctx context.Context, p *config.Program, tests *gobu
 	if own := goflags.Recorded("DefaultGODEBUG"); main.DefaultGODEBUG != own { // go list leaves out that of tests
 		return "", NotSimulable(fmt.Sprintf("program %s has GODEBUG=%q and the tests have %q, but one binary has one default: give both the same //go:debug lines", p.Name, main.DefaultGODEBUG, own))
 	}
-	dir, importPath, err := l.place(LinkName(p), main, tests)
+	dir, importPath, err := l.place(support.LinkName(p), main, tests)
 	if err != nil {
 		return "", err
 	}

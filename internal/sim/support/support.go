@@ -2,6 +2,7 @@
 package support
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"go/version"
 	"slices"
@@ -46,4 +47,9 @@ func Program(p *config.Program) error {
 		return nil
 	}
 	return fmt.Errorf("program %s cannot be simulated, because it %s", p.Name, problem)
+}
+
+// LinkName returns the name under which a program is linked into a simulation. The linker and the instrumenter know its prefix.
+func LinkName(p *config.Program) string {
+	return fmt.Sprintf("distsim_%.4x", sha256.Sum256([]byte(p.Package)))
 }
