@@ -88,11 +88,13 @@ func (b *Builder) FromSource(ctx context.Context) (*Executable, error) {
 		run = b.runVersion
 	}
 	x := &Executable{}
-	if err = b.ResolveFlags(ctx); err == nil {
+	err = b.ResolveFlags(ctx)
+	ofFlags := b.flagInputs() // before a Variant adds flags, which follow from the other inputs
+	if err == nil {
 		x, err = run(ctx)
 	}
 	if x != nil {
-		x.Inputs = slices.Concat(x.Inputs, b.flagInputs())
+		x.Inputs = slices.Concat(x.Inputs, ofFlags)
 	}
 	if err != nil && ctx.Err() != nil {
 		return x, ctx.Err()
