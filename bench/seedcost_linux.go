@@ -135,7 +135,7 @@ func measureSeedWithoutNodes(u *unchanged) sample {
 			return u.run(program, "simulate", "-real=false", fmt.Sprint("-count=", count), ".").cpu
 		}
 		cpu(1) // which builds the simulation
-		return (cpu(1+count) - cpu(1)) / (count * search.PlainTrials)
+		return (cpu(1+count) - cpu(1)) / (count * search.UsualTrials)
 	}
 	return sample{ours: perSeed("distkit"), floor: perSeed(u.buildRelease(twoLoopsRelease))}
 }

@@ -330,7 +330,7 @@ func TestVariablesWithoutEffect(t *testing.T) {
 
 func TestRunSettings(t *testing.T) {
 	s := newSubject(t)
-	s.run("passes", exitFail, `DIST_EXPLORE=5 is not.*SHRINK=-1s is not.*PARALLEL=0 is not.*DIST_SEED=x.*FAIL\n`,
+	s.run("passes", exitFail, `DIST_EXPLORE=5 is not.*DIST_SEED=x.*PARALLEL=0 is not.*SHRINK=-1s is not.*FAIL\n`,
 		"DIST_EXPLORE=5", "DIST_EXPLORE_SHRINK=-1s", "DIST_EXPLORE_PARALLEL=0", "DIST_SEED=x")
 	s.run("hangs", exitFail, `-timeout leaves only.*no trial reached a verdict.*\nFAIL\n`, "DIST_EXPLORE=1h", "-test.timeout=2s")
 

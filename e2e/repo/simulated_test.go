@@ -12,7 +12,7 @@ import (
 
 // A user's first simulated build compiles all that these packages import, so they must not import what no trial can run.
 func TestSimulationLeavesOutWhatCannotRun(t *testing.T) {
-	roots := []string{".", "./disk", "./internal/sim/guest"}
+	roots := []string{".", "./disk", "./explore"}
 	forbidden := []string{
 		module + "internal/cluster/disk/fusefs",
 		module + "internal/search/campaign",

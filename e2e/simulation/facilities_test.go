@@ -40,7 +40,7 @@ func TestFakedFacilitiesAreNamed(t *testing.T) {
 	} {
 		p.run("TestFacility", "DIST_SEED=1 DIST_STRICT=1 WAY="+way, 0, want...)
 	}
-	p.run("TestFacility", "DIST_SEED=1 WAY=collects", 1, onReal+`garbage collection`, `panic: not closed`) // only a real run shows it
+	p.run("TestFacility", "DIST_SEED=1 WAY=collects", 2, onReal+`garbage collection`, `panic: not closed`) // only a real run shows it
 	p.run("TestFacility", "DIST_SEED=1 WAY=profile", 1, `unsupported: a CPU profile`, `facilities_test.go:\d+`, `DIST_SIMULATE=off runs`)
 	p.run("TestFacility", "DIST_SEED=1 WAY=fails", 1, `not simulated: the count of allocations, `+asker,
 		`not simulated: memory statistics, asked for by the test at library.go`, `SetGCPercent, `+asker, `LockOSThread, `+asker, `GOMAXPROCS on the scheduler, `+asker)
@@ -49,7 +49,7 @@ func TestFakedFacilitiesAreNamed(t *testing.T) {
 func TestUnvaried(t *testing.T) {
 	p := newProject(t, searches)
 	const unvaried = `any other seed would run alike`
-	p.run("TestFacility", "NO_CLOCK=1 WAY=plain", 0, `(?s)(`+unvaried+`.*){5}`)
+	p.run("TestFacility", "NO_CLOCK=1 WAY=plain", 0, unvaried, `1 trial in`)
 	p.run("TestFacility", "DIST_SEED=1 WAY=plain", 0, `of virtual time`, `!`+unvaried)
 	for _, way := range []string{
 		"goroutine", "parallel", "timer", "sleep", "clock", "rand", "crypto", "urandom", "maphash", "pool", "tempdir", "directory", "pipe",

@@ -15,7 +15,7 @@ import (
 
 var (
 	verdictLine   = regexp.MustCompile(`--- \w+: \S+`)
-	replayCommand = regexp.MustCompile(`replay: (DIST_SEED=\d+) go test -v -run '(.*)' `)
+	replayCommand = regexp.MustCompile(`replay: (DIST_SEED=\d+(?: DIST_\S+)*) go test -v -run '(.*)' `)
 )
 
 func TestOrdinaryTestHasTheSameNamesInBothModes(t *testing.T) {
@@ -28,12 +28,12 @@ func TestOrdinaryTestHasTheSameNamesInBothModes(t *testing.T) {
 		}
 	}
 	p.run("TestSubtests/last|TestSubtests/two", "WAY=fail", 1, `--- FAIL: TestSubtests/last`, `--- PASS: TestSubtests/two_words`, `only the first seed passes`,
-		`after 2 seeds`, `-run '\^TestSubtests\$/last\|\^TestSubtests\$/two'`)
+		`!/simulation/artifacts`, `after 2 seeds`, `-run '\^TestSubtests\$/last\|\^TestSubtests\$/two'`)
 }
 
 func TestOrdinaryTestsThatPass(t *testing.T) {
 	p := newProject(t, searches)
-	p.run("TestNemesis", "DIST_SIMULATE=twice DIST_STRICT=1", 0, `nemesis: DIST_SEED=1\n`, `5 trials`, `!no fault was injected`)
+	p.run("TestNemesis", "DIST_SIMULATE=twice DIST_STRICT=1", 0, `nemesis: DIST_SEED=\d+\n`, `5 trials`, `!no fault was injected`)
 	p.run("TestAnHour", "DIST_SEED=7", 0, `1 trial in`, `DIST_SEED=7: 1h0m\S+ of virtual time`)
 	p.run("TestAnHour", "DIST_SIMULATE=off DIST_STRICT=1", 0, `--- SKIP`, `!not covered`)
 	p.run("TestWay", "WAY=skip", 0, `--- SKIP`, `not today`)
@@ -73,14 +73,14 @@ func TestUnusedVariationsAreNotSuspected(t *testing.T) {
 func TestOrdinaryTestsThatFail(t *testing.T) {
 	t.Parallel()
 	for way, want := range map[string][]string{
-		"yield":    {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all .*DIST_SEED=\d+ DIST_SEED_SHRUNK=`, `report: `, `!/simulation/artifacts`},
-		"date":     {`failed 0 of 3 times\s+the two modes differ`, `the simulated date is`},
+		"yield":    {`it needs a goroutine that yields`, `yielded at vary_test.go:\d+`, `debug:  DIST_DEBUG=all .*DIST_SEED=\d+ .*DIST_SEED_SHRUNK=`, `report: `, `!/simulation/artifacts`},
+		"date":     {`it passes on real Go, so the two modes differ`, `the simulated date is`},
 		"gap":      {`not checked: .*with any of 25 seeds.*\[idle\]`, `!real processes`},
-		"panic":    {`panic: in the test`, `on real processes it failed 3 of 3 times`},
-		"exit":     {`ended with exit status 0 during TestWay`},
+		"panic":    {`panic: in the test`, `it fails on real Go too`},
+		"exit":     {`unexpected call to os.Exit\(0\) during test`},
 		"hang":     {`the test hangs.* within \dh.*\s+it is at ordinary_test.go:\d+`, `simulation.tick sleeps at`, `report: `},
 		"sweep":    {`cannot be simulated`, `a sweep needs real processes`},
-		"synctest": {`DIST-USE-SYNCTEST`, `simulated, with fingerprint`, `on real processes it failed 3 of 3 times`},
+		"synctest": {`DIST-USE-SYNCTEST`, `simulated, with fingerprint`, `it fails on real Go too`},
 	} {
 		t.Run(way, func(t *testing.T) {
 			p := newProject(t, searches)
@@ -121,7 +121,7 @@ func TestTimeoutShowsTheLineOfOrdinaryTest(t *testing.T) {
 
 func TestRareFailureOfOrdinaryTestRepeats(t *testing.T) {
 	p := newProject(t, searches)
-	found := p.run("TestWay", p.passingSeed("TestWay", "WAY=rare")+" WAY=rare DIST_EXPLORE=10m", 1, `one seed in fifty`, `it needs no yield or other variation`, replayCommand.String(), fingerprint.String())
+	found := p.run("TestWay", p.passingSeed("TestWay", "WAY=rare")+" WAY=rare DIST_EXPLORE=10m", 1, `one seed in fifty`, `it needs certain random numbers at ordinary_test.go`, replayCommand.String(), fingerprint.String())
 	command := replayCommand.FindStringSubmatch(found)
 	for range 3 {
 		p.run(command[2], "WAY=rare "+command[1], 1, `after 1 seed`, fingerprint.FindString(found))

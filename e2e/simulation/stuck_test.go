@@ -47,7 +47,7 @@ func TestStuckGoroutinesAreShownWithoutVerbose(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	wantText(t, out, `dist: TestStuck: leaked: .*; replay: DIST_SEED=1 go test`, `!DIST_SEED=[^1]`)
+	wantText(t, out, `dist: TestStuck: leaked: .*; replay: `+firstSeed+` go test`, `!DIST_SEED=(4|39[^4])`)
 	reports, _ := filepath.Glob(filepath.Join(p.dir, "report-*.json"))
 	if len(reports) != 1 {
 		t.Fatalf("reports for distkit test: %q, want one", reports)
@@ -56,9 +56,15 @@ func TestStuckGoroutinesAreShownWithoutVerbose(t *testing.T) {
 	wantText(t, summary, `TestStuck: leaked: `)
 }
 
+// firstSeed is the one with which go test begins.
+const firstSeed = "DIST_SEED=3940649673949185"
+
+func TestCrashAfterTheTestFailsIt(t *testing.T) {
+	newProject(t, searches).run(ordinaryStuck, "DIST_SEED=1 WHERE=test WAY=panic", 1, `panic: too late`, `after the test had returned`)
+}
+
 func TestRunningOnChangesNoVerdict(t *testing.T) {
 	p := newProject(t, searches)
-	p.run(ordinaryStuck, "DIST_SEED=1 WHERE=test WAY=panic", 0, `leaked: simulation.askWithTimeout`, `!too late`)
 	p.run(ordinaryStuck, "DIST_SEED=1 WHERE=test WAY=unsupported", 0, `!unsupported`)
 	p.run(ordinaryStuck, "DIST_SEED=1 WHERE=test WAY=throw", 0, `!unsupported`)
 }
@@ -67,7 +73,7 @@ func TestLeaksFailOnRequest(t *testing.T) {
 	p := newProject(t, searches)
 	const env = "DIST_SIMULATION_LEAKS=true WHERE=node "
 	p.run(ordinaryStuck, env+"WAY=idle DIST_SEED=1", 0)
-	p.run(ordinaryStuck, env+"WAY=leak", 1, `the test fails with DIST_SEED=1, after 1 seed:\s+leaked on node-1`, `replay: DIST_SEED=1`, `!two modes differ`, `!may not repeat`)
+	p.run(ordinaryStuck, env+"WAY=leak", 1, `the test fails with `+firstSeed+`, after 1 seed:\s+leaked on node-1`, `replay: `+firstSeed, `!two modes differ`, `!may not repeat`)
 	p.run(searchStuck, env+"WAY=deadlock", 1, `found a failure.*\s+probably deadlocked on node-1: .*audit.*\s+probably deadlocked`, `go test replays it from now on`)
 	p.run(searchStuck+"/^[0-9a-f]+$", env+"WAY=deadlock", 1, `the saved plan fails, after 1 try`)
 }

@@ -22,7 +22,6 @@ import (
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sim/server"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/internal/testenv/e2e"
@@ -169,22 +168,20 @@ func TestNextRunRemovesTheDirectoryOfAKilledOne(t *testing.T) {
 }
 
 // buildSuite calls sim.BuildSuite as distkit simulate does, and returns the packages by the last elements of their paths.
-func (s shop) buildSuite(suite simbuild.Suite, env []string, flags ...string) map[string]sim.Package {
+func (s shop) buildSuite(suite simbuild.Suite, env []string, flags ...string) map[string]*sim.Package {
 	s.t.Helper()
 	suite.Simulator, suite.Machine, suite.Dir = internal.Simulator(), internal.Machine, s.t.TempDir()
 	if suite.Patterns == nil {
 		suite.Patterns = []string{"./..."}
 	}
 	options := gobuild.Options{Dir: s.dir, Env: append(s.command("").Env, env...), Flags: gobuild.Flags{Args: flags}}
-	servers := server.NewPool(2)
-	s.t.Cleanup(servers.Close)
-	built, err := sim.BuildSuite(s.t.Context(), suite, options, servers)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	packages := make(map[string]sim.Package)
-	for _, p := range built {
+	packages := make(map[string]*sim.Package)
+	isCached := func(p *sim.Package) bool {
 		packages[path.Base(p.Path)] = p
+		return suite.IsCached != nil && suite.IsCached(p.SuitePackage)
+	}
+	if err := sim.BuildSuite(s.t.Context(), sim.Suite{Suite: suite, IsCached: isCached, OnBuilt: func(*sim.Package) {}}, options); err != nil {
+		s.t.Fatal(err)
 	}
 	return packages
 }
@@ -343,13 +340,16 @@ func TestRejectionsAgreeWithGoTest(t *testing.T) {
 }
 
 // newDistModule returns a module that requires this checkout of dist.
-func newDistModule(t *testing.T) shop {
-	s := newModule(t, "withdist")
+func newDistModule(t *testing.T) shop { return newModuleWithDist(t, "withdist") }
+
+// newModuleWithDist is newModule for an archive without go.mod, whose module requires this checkout.
+func newModuleWithDist(t *testing.T, name string) shop {
+	s := newModule(t, name)
 	repository, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	gomod, gosum, err := testenv.Module("example.com/withdist", repository)
+	gomod, gosum, err := testenv.Module("example.com/"+name, repository)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -359,13 +359,12 @@ func newDistModule(t *testing.T) shop {
 }
 
 // checkSimulated checks that a trial can list the tests of a package that imports dist.
-func (s shop) checkSimulated(p sim.Package) {
+func (s shop) checkSimulated(p *sim.Package) {
 	s.t.Helper()
 	if !p.UsesDist || p.Err != nil || p.Key == "" {
 		s.t.Fatalf("got %+v", *p.SuitePackage)
 	}
-	test := sim.Test{Config: &config.Config{}}
-	names, _, err := p.List(s.t.Context(), test, sim.Launch{Dir: p.Dir})
+	names, _, err := p.List(s.t.Context(), sim.Test{Config: &config.Config{}, Launch: sim.Launch{Dir: p.Dir}})
 	if err != nil || !slices.Contains(names, "TestPlain") {
 		s.t.Errorf("%s lists %q: %v", p.Path, names, err)
 	}

@@ -12,13 +12,16 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/server"
 	"github.com/distkit/dist/internal/sim/simbuild"
 )
 
@@ -34,24 +37,37 @@ func TestRestoredProcessIsLikeANewOneUnderTheDetector(t *testing.T) {
 }
 
 func compareRestored(t *testing.T, buildFlags ...string) {
-	s := newModule(t, "restored")
-	p := s.buildSuite(simbuild.Suite{Patterns: []string{"."}}, nil, buildFlags...)["restored"]
-	for _, name := range p.Tests {
-		test := sim.Test{ID: scope.ID{Name: name, Path: name, Top: name}, Config: &config.Config{Simulation: config.Simulation{Date: time.Unix(2e9, 0)}}}
-		simulator := p.Simulator(test, sim.Launch{Dir: p.Dir, Args: sim.Selection{}.Args(name)})
+	p := newModule(t, "restored").buildSuite(simbuild.Suite{Patterns: []string{"."}}, nil, buildFlags...)["restored"]
+	compareTests(t, p, p.Tests, func(name string) bool { return name == "TestEnds" || name == "TestRace" && buildFlags != nil })
+}
+
+func TestRestoredProcessIsLikeANewOneWithNodes(t *testing.T) {
+	p := newTable(t).buildSuite(simbuild.Suite{Patterns: []string{"."}}, nil)["table"]
+	compareTests(t, p, []string{"TestOrderProcess", "TestSplitProcess", "TestOrderEmbedded", "TestSplitEmbedded"}, func(string) bool { return true })
+}
+
+// compareTests runs each seed of some tests in a new process and in a restored one.
+func compareTests(t *testing.T, p *sim.Package, tests []string, mayFail func(test string) bool) {
+	servers := server.NewPool(2)
+	defer servers.Close()
+	for _, name := range tests {
+		simulator := p.Simulator(sim.Test{
+			ID: scope.ID{Name: name, Path: name, Top: name}, Launch: sim.Launch{Dir: p.Dir, Args: sim.Selection{}.Args(name)},
+			Date: time.Unix(2e9, 0), Servers: servers, Config: new(config.Config), IsEmbedded: strings.HasSuffix(name, "Embedded"),
+		})
 		outcomes, restored := make(map[string]bool), 0
 		for n := range *restoredSeeds {
 			seed := sim.WithDice(uint64(n))
 			if n%2 == 1 {
 				seed = sim.SharedSeed(uint64(n/200), n%200)
 			}
-			trial := sim.NewPlainTrial(seed, nil, nil)
-			anew, err := simulator.RunPlain(t.Context(), trial)
+			spec := sim.SpecOf(seed, nil, nil)
+			anew, err := simulator.RunTests(t.Context(), spec)
 			if err != nil {
 				t.Fatal(err)
 			}
-			trial.MayRestore = true
-			again, err := simulator.RunPlain(t.Context(), trial)
+			spec.MayRestore = true
+			again, err := simulator.RunTests(t.Context(), spec)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -65,7 +81,7 @@ func compareRestored(t *testing.T, buildFlags ...string) {
 			if outcomes[outcomeOf(anew)] = true; again.Service.IsRestored() {
 				restored++
 			}
-			if mayFail := name == "TestEnds" || name == "TestRace" && buildFlags != nil; anew.Stop != nil || anew.Failures != nil && !mayFail {
+			if anew.Unsupported != nil || anew.Failures != nil && !mayFail(name) {
 				t.Fatalf("%s with the seed %d: %s", name, seed, outcomeOf(anew))
 			}
 		}
@@ -76,15 +92,15 @@ func compareRestored(t *testing.T, buildFlags ...string) {
 }
 
 // outcomeOf returns all of a run that has to repeat.
-func outcomeOf(run sim.PlainRun) string {
-	text := fmt.Sprintf("fingerprint %s, length %v, stop %v\n", run.Facts.Fingerprint, run.Facts.Length, run.Stop)
+func outcomeOf(run trial.Result) string {
+	text := fmt.Sprintf("fingerprint %s, length %v, stop %v\n", run.Simulation.Fingerprint, run.Simulation.Length, run.Unsupported)
 	for _, f := range run.Failures {
 		text += fmt.Sprintln(f.Test, f.Origin(), f.Gist())
 	}
 	if run.Failures != nil { // whose stacks have addresses
 		return text
 	}
-	for log := range run.Log.All() {
+	for log := range run.Transcript.All() {
 		for _, a := range log.Acts {
 			text += a.Line
 		}

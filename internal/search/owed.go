@@ -94,7 +94,7 @@ func (t *Totals) Items() owed.List {
 		items = append(items, owed.Assertion.Item(assertion, held, owed.Chance, "never held"))
 	}
 	items = append(items, owed.Faultless.Item("", len(t.Hits) > 0, owed.Always, "no trial has injected a fault"))
-	if passes >= PlainTrials { // so many trials do not all miss by chance
+	if passes >= UsualTrials { // so many trials do not all miss by chance
 		return noChance(t.Owed.With(items...), owed.Idle)
 	}
 	return t.Owed.With(items...)
@@ -127,8 +127,6 @@ func (t *Tally) Due() owed.List {
 	switch {
 	case t.goal.Tries > 0:
 		return t.dueOfReplay()
-	case t.Earliest.Ordinary != nil: // each trial has accounted for itself
-		return t.owedVerdicts()
 	case t.Earliest.IsSimulated() && t.fruitless == t.patience(): // the same seeds would miss again
 		return noChance(t.Items(), owed.Hit)
 	}

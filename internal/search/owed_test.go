@@ -65,7 +65,6 @@ func TestEvidenceOfSeries(t *testing.T) {
 		"hits are not counted":     {results{stepped(kill, -1)}, Goal{}, ""},
 		"clients rest":             {results{edited(hit, func(r *trial.Result) { r.Operations = 9 })}, Goal{}, "idle:clients (chance)"},
 		"no fault":                 {results{{Operations: 9}}, Goal{}, "faultless (always)"},
-		"an ordinary test":         {results{{Ordinary: new(trial.Ordinary)}}, Goal{}, ""},
 		"a default never hits":     {results{hit, stepped(late, 0)}, Goal{}, ""},
 		"a named fault never hits": {results{owing(hit, cutMisses)}, Goal{}, "hit:cut (chance)"},
 		"it hits later":            {results{owing(hit, cutMisses), stepped(faultplan.Step{Kind: "cut"}, 1)}, Goal{}, ""},

@@ -25,12 +25,12 @@ type Random struct {
 	points     point.Table // replaced but never modified, since running trials share it
 }
 
-// PlainTrials is the number of simulated trials of a plain go test. Together they cost about as much as a real one.
-const PlainTrials = 5
+// UsualTrials is the number of simulated trials that go test runs by default. Together they cost about as much as a real one.
+const UsualTrials = 5
 
-// plainSeeds are the seeds of a plain go test. Between them they vary every kind of package vary, and a test that has passed with
+// usualSeeds are the seeds of those trials. Between them they vary every kind of package vary, and a test that has passed with
 // them keeps doing so.
-var plainSeeds = [PlainTrials]uint64{1, 168395486637038, 25082735643233, 201354938662082, 86142751280626}
+var usualSeeds = [UsualTrials]uint64{1, 168395486637038, 25082735643233, 201354938662082, 86142751280626}
 
 // maxPatterns bounds the memory of a search whose file patterns never recur.
 const maxPatterns = 1000
@@ -38,8 +38,8 @@ const maxPatterns = 1000
 // NewRandom returns a Random whose first trial has the given seed. The seeds of the other trials are derived from it.
 func NewRandom(seed uint64) *Random {
 	r := &Random{next: []uint64{seed}, seeds: rand.New(rand.NewPCG(seed, 1)), themes: newRota(), fileMisses: make(map[string]int)}
-	if seed == plainSeeds[0] {
-		r.next = plainSeeds[:]
+	if seed == usualSeeds[0] {
+		r.next = usualSeeds[:]
 	}
 	return r
 }
@@ -47,10 +47,10 @@ func NewRandom(seed uint64) *Random {
 // NewSeed turns random bits into a valid seed, small enough for tools that read JSON numbers as floats.
 func NewSeed(bits uint64) uint64 { return bits>>16 + 1 }
 
-// PlainSeed returns the first seed of a plain go test, in a repetition of -count that is numbered from 0.
-func PlainSeed(repetition int) uint64 {
+// UsualSeed returns the seed with which go test begins by default, in a repetition of -count that is numbered from 0.
+func UsualSeed(repetition int) uint64 {
 	if repetition == 0 {
-		return plainSeeds[0]
+		return usualSeeds[0]
 	}
 	return NewSeed(rand.New(rand.NewPCG(uint64(repetition), 2)).Uint64())
 }

@@ -42,12 +42,12 @@ func newRota() rota {
 	return r
 }
 
-// assign returns the seed of the next trial, with a theme. The trials of a plain go test keep their seeds, so that they do not
+// assign returns the seed of the next trial, with a theme. The usual trials of go test keep their seeds, so that they do not
 // depend on each other.
 func (r *rota) assign(seed uint64) uint64 {
 	r.started++
 	theme := r.only
-	if theme == nil && r.started > PlainTrials {
+	if theme == nil && r.started > UsualTrials {
 		theme = r.due()
 	}
 	if theme == nil {

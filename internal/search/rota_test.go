@@ -65,9 +65,9 @@ func TestThemesOfAPlainTest(t *testing.T) {
 		{spaceWith(fault.Kill, fault.FlipBits, fault.Preempt), []string{"ordinary", "damage", "races"}},
 		{spaceWith(fault.LateMessage), []string{"messages"}},
 	} {
-		r := NewRandom(PlainSeed(0))
+		r := NewRandom(UsualSeed(0))
 		var got []string
-		for range PlainTrials {
+		for range UsualTrials {
 			spec, _ := r.Next()
 			r.Observe(spec, Outcome{Result: trial.Result{Space: c.space}})
 			if name := faultplan.ThemeOf(spec.Plan.Seed, c.space).Name; !slices.Contains(got, name) {

@@ -8,7 +8,7 @@ import (
 
 // How many added trials in a row may bring no evidence.
 const (
-	realPatience      = PlainTrials - 1
+	realPatience      = UsualTrials - 1
 	simulatedPatience = 20
 )
 

@@ -15,9 +15,6 @@ import (
 
 // Details returns Coverage, followed by the details that only this series knows.
 func (t *Tally) Details() string {
-	if t.Earliest.Ordinary != nil { // its own log has its faults
-		return t.excuseLines(excuse.CutOff)
-	}
 	totals, uncalled := t.Totals, slices.DeleteFunc(t.offered.names(true), func(action string) bool { return t.planned[action] })
 	if t.goal.Tries > 0 { // the saved plan already shows both
 		totals.Outage, uncalled = 0, nil

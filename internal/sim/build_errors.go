@@ -85,8 +85,7 @@ func isCompileError(err error) bool {
 
 // brokenProgram returns the diagnosis of a program that does not compile for real processes either, or nil. A test with
 // simulate=only would never build it for those, and would be skipped.
-func brokenProgram(ctx context.Context, what simbuild.Simulation) error {
-	options := buildOptions(what)
+func brokenProgram(ctx context.Context, what simbuild.Simulation, options gobuild.Options) error {
 	options.Dir = what.ConfigDir
 	for _, p := range what.Programs {
 		if _, err := gobuild.Build(ctx, p, options); errors.As(err, new(blame.BuildError)) && isCompileError(err) {

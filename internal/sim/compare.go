@@ -17,10 +17,10 @@ import (
 func (s *Simulator) compare(ctx context.Context, j job.Job, first job.Report, artifacts string) string {
 	j.Verbose, j.Discard = true, true
 	j.FindStuck = false // which must make no difference
-	j.Follow = artifacts != ""
+	j.Follow, j.MayRestore = artifacts != "", false
 	second, err := s.execute(ctx, j)
 	switch {
-	case ctx.Err() != nil, second.Ordinary != nil && second.Ordinary.IsCutOff:
+	case ctx.Err() != nil, second.Tests != nil && second.Tests.IsCutOff:
 		return "there was no time for a second run"
 	case err != nil:
 		return "a second run did not finish: " + err.Error()
@@ -31,6 +31,15 @@ func (s *Simulator) compare(ctx context.Context, j job.Job, first job.Report, ar
 		return ""
 	}
 	return fmt.Sprintf("a second run had the fingerprint %s; %s", second.Facts.Fingerprint, firstDifference(first.Trace, second.Trace))
+}
+
+// checkRepeats is compare for Test.Twice. The second run records, which must make no difference.
+func (s *Simulator) checkRepeats(ctx context.Context, j job.Job, first job.Report, artifacts string) error {
+	j.Records = true
+	if diverged := s.compare(ctx, j, first, artifacts); diverged != "" {
+		return fmt.Errorf("the trial with the fingerprint %s does not repeat: %s", first.Facts.Fingerprint, diverged)
+	}
+	return nil
 }
 
 // firstDifference shows the first effects in which two traces differ.

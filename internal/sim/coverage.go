@@ -18,18 +18,18 @@ import (
 
 // This file adds the coverage of trials to that of the test binary. The names of the files are those of package internal/coverage.
 
-// MaxCovered is how many trials of a test count. Each leaves a file of counters.
-const MaxCovered = 1000
+// maxCovered is how many trials of a test count. Each leaves a file of counters.
+const maxCovered = 1000
 
 // counterFiles numbers the files of this process.
 var counterFiles atomic.Int64
 
 // saveCoverage writes the coverage of a trial to where go test reads it and, if the binary has programs, to where distkit test does.
 func (s *Simulator) saveCoverage(b *binary, c *job.Coverage) error {
-	if c == nil || s.test.CoverDir == "" || s.covered.Add(1) > MaxCovered {
+	if c == nil || s.test.CoverDir == "" || s.counts().covered.Add(1) > maxCovered {
 		return nil
 	}
-	own, err := s.coverHash()
+	own, err := s.pkg.coverHash()
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ var ownCoverHash = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	defer os.RemoveAll(dir)
-	output, err := runSelf(context.Background(), []string{"-test.run=^$"}, "GOCOVERDIR="+dir, envExit+"=1")
+	output, err := RunSelf(context.Background(), []string{"-test.run=^$"}, "GOCOVERDIR="+dir, envExit+"=1")
 	if err != nil {
 		return "", fmt.Errorf("ask the test binary for its coverage metadata: %w\n%s", err, output)
 	}

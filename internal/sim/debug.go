@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/search/trial"
-	"github.com/distkit/dist/internal/sim/job"
 )
 
 const debugInstructions = `the trial with the fingerprint %s is stopped under Delve, with all its nodes. Connect, set breakpoints, and continue:
@@ -25,19 +24,19 @@ to stop on one node only: break FILE:LINE if runtime.simNode == "node-2"`
 // Debug repeats a trial under Delve, and returns when the user has quit that. tell shows how to connect, and whether the run was the
 // same. It fails if Delve is missing or cannot start, or when ctx ends.
 func (s *Simulator) Debug(ctx context.Context, r trial.Result, tell func(string)) error {
-	return s.debug(ctx, s.newJob(*r.Repeat), r.Simulation.Fingerprint, tell)
-}
-
-func (s *Simulator) debug(ctx context.Context, j job.Job, fingerprint string, tell func(string)) error {
 	dlv, err := exec.LookPath("dlv")
 	if err != nil {
 		return errors.New("dlv is not in PATH: go install github.com/go-delve/delve/cmd/dlv@latest")
 	}
-	b, err := s.link(ctx)
+	j, _, err := s.executeAtTurnover(ctx, s.newJob(*r.Repeat)) // for the date that it has had
 	if err != nil {
 		return err
 	}
-	root, err := s.tempRoot()
+	b, err := s.binary(ctx)
+	if err != nil {
+		return err
+	}
+	root, err := s.pkg.tempRoot()
 	if err != nil {
 		return err
 	}
@@ -56,7 +55,7 @@ func (s *Simulator) debug(ctx context.Context, j job.Job, fingerprint string, te
 	}
 	cmd := exec.CommandContext(ctx, dlv, "exec", b.path, "--headless", "--api-version=2", "--listen=127.0.0.1:0", "-r", "stdin:"+input, "-r", "stdout:"+output)
 	cmd.Env = append(b.env(j), "XDG_CONFIG_HOME="+dir, "DIST_DEBUG=all") // see simIsDebugged in the runtime
-	err = serveDelve(cmd, func(addr string) { tell(fmt.Sprintf(debugInstructions, fingerprint, addr)) })
+	err = serveDelve(cmd, func(addr string) { tell(fmt.Sprintf(debugInstructions, r.Simulation.Fingerprint, addr)) })
 	if ctx.Err() != nil {
 		return fmt.Errorf("stay in Delve: %w: pass -timeout=0", context.Cause(ctx))
 	}

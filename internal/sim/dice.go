@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/sim/kernel/dice"
 )
 
-// This file finds the random numbers that a failure of plain tests needs: see package dice.
+// This file finds the random numbers that a failure of test functions needs: see package dice.
 
 const (
 	// diceCPU is the time after which no further trial is begun for that.
@@ -34,7 +34,7 @@ func neededDice(ctx context.Context, j job.Job, left []dice.Die, run jobRunner) 
 		if spent += report.CPU; spent > diceCPU {
 			cancel()
 		}
-		return !fails && report.Ordinary != nil && report.Problem == ""
+		return !fails && report.Tests != nil && report.Problem == ""
 	}
 	tries := rerolls
 	if len(*j.Singles) > 0 {
@@ -59,12 +59,10 @@ func rerolled(j job.Job, salt uint64, some []dice.Die) job.Job {
 	for _, d := range some {
 		reroll.Dice = append(reroll.Dice, d.ID)
 	}
-	j.Plain = new(*j.Plain)
-	j.Plain.Reroll = reroll
+	j.Reroll = reroll
 	if slices.ContainsFunc(reroll.Dice, dice.ID.IsOfSetUp) { // which no other trial shares now
 		j.SetUp, j.MayRestore = new(*j.SetUp), false
-		j.SetUp.Plain = new(*j.SetUp.Plain)
-		j.SetUp.Plain.Reroll = reroll
+		j.SetUp.Reroll = reroll
 	}
 	return j
 }

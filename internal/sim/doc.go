@@ -1,5 +1,5 @@
-// Package sim runs trials in a deterministic simulation: those of a search, or one for each seed of an ordinary test.
-// A [Simulator] is one more trial.Runner: the harness, the executor, the supervisors and the judge are those of real trials.
+// Package sim runs trials in a deterministic simulation: those of explore.Run, and those of test functions, with nodes or without.
+// For the former, a [Simulator] is one more trial.Runner: the harness, the executor, the supervisors and the judge are those of real trials.
 //
 //	search ── job.Job ──► the test binary, built again with an edited runtime, one OS process for each trial
 //	                        machine   boots it, and passes system calls to the kernel

@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/source"
-	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/shrink"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
@@ -25,11 +23,6 @@ const (
 	spareCPU, slowdown = 10 * time.Second, 20
 )
 
-// shrunkPlan returns the plan of a shrunk trial. Its job needs the yields too.
-func shrunkPlan(seed uint64, to vary.Shrunk) faultplan.Plan {
-	return faultplan.Plan{Seed: seed, Schedule: to.Schedule, Vary: to.Odds.ForYields(to.Yields)}
-}
-
 // A jobRunner runs a job, and reports whether it has had the failure in question, and which that is.
 type jobRunner func(context.Context, job.Job) (_ job.Report, _ cause.Failure, fails bool)
 
@@ -42,7 +35,7 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 		return nil
 	}
 	// It may take seconds to be sure of a hang among tickers. But once that is known, a test that stays blocked for a while will do.
-	if o := first.Ordinary; o != nil && o.Hang != nil && o.Hang.After > 2*o.Hang.Since+10*time.Minute && first.CPU > 100*time.Millisecond {
+	if o := first.Tests; o != nil && o.Hang != nil && o.Hang.After > 2*o.Hang.Since+10*time.Minute && first.CPU > 100*time.Millisecond {
 		j.HangsAt = 2*o.Hang.Since + 10*time.Minute
 	}
 	j.MaxCPU = min(spareCPU+slowdown*first.CPU, job.MaxCPU)
@@ -61,7 +54,7 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 		}
 		yields, isMinimal = shrink.Singles(limited, yields, failsWith)
 		yields = shrink.Stalls(limited, yields, failsWith)
-		if j.Ordinary && isMinimal {
+		if !j.IsSearch() && isMinimal {
 			delay = shrink.Delay(limited, yields, failsWith)
 		}
 		j.Singles = &yields
@@ -73,8 +66,8 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 		return nil
 	}
 	c := &cause.Cause{Record: last.Record, Failure: failure, Yields: yields, Yielded: last.Facts.Yielded, IsMinimal: isMinimal, Delay: delay, Source: source.Lines}
-	if last.Plain != nil && isMinimal && first.CPU < diceCPU {
-		c.Dice = neededDice(ctx, j, last.Plain.Dice, run)
+	if j.ListsDice && isMinimal && first.CPU < diceCPU {
+		c.Dice = neededDice(ctx, j, last.Dice, run)
 	}
 	if saves && recorded.Records {
 		const name = "events.txt"
@@ -85,29 +78,15 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 	return c
 }
 
-// Explain implements campaign.Simulator.
-func (s *Simulator) Explain(ctx context.Context, spec trial.Spec, as judge.Judgment, saves bool) *cause.Cause {
-	return s.explain(ctx, s.newJob(spec), saves, func(ctx context.Context, j job.Job) (job.Report, cause.Failure, bool) {
-		r, report, err := s.result(ctx, j)
-		again := judge.Trial(r, spec.Known)
-		return report, cause.Failure{ShowsBothSides: as.Failure.IsDataRace()}, err == nil && again.Verdict == judge.Failed && again.Resembles(as)
-	})
-}
-
-// ExplainPlain is like Explain, for a failure in a trial of plain tests.
-func (s *Simulator) ExplainPlain(ctx context.Context, t PlainTrial, f Failure, saves bool) *cause.Cause {
-	j := s.plainJob(t)
-	j.Plain.ListsDice = true
+// Explain shrinks a failed trial to single yields, and records it. With saves, all its events go into a file. find returns the failure
+// in question, if a result has it. Explain returns nil if that does not repeat, or ctx ends first.
+func (s *Simulator) Explain(ctx context.Context, spec trial.Spec, find func(trial.Result) (trial.Failure, bool), saves bool) *cause.Cause {
+	j := s.newJob(spec)
+	j.ListsDice = j.HasDice
 	return s.explain(ctx, j, saves, func(ctx context.Context, j job.Job) (job.Report, cause.Failure, bool) {
-		run, report, err := s.runPlain(ctx, j)
-		for _, again := range run.Failures {
-			if f.How.IsHang() && again.How.IsHang() { // a shorter wait cannot tell them apart
-				again.How = f.How
-			}
-			if err == nil && (again.Is(f) || again.Test == "" && again.Origin() == f.Origin()) {
-				return report, cause.Failure{Test: again.Test, At: again.At, ShowsBothSides: f.How == Race}, true
-			}
-		}
-		return report, cause.Failure{}, false
+		r, report, err := s.result(ctx, &j)
+		f, fails := find(r)
+		isComplete := err == nil || r.Unsupported != nil // test functions may fail before they meet a limit
+		return report, cause.Failure{Test: f.Test, At: f.At, ShowsBothSides: f.IsDataRace() || f.How == trial.Race}, fails && isComplete
 	})
 }

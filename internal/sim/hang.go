@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/sim/job"
 )
 
-// This file words the hang of an ordinary test.
+// This file words the hang of test functions.
 
 // describeHang returns the text of the failure.
 func describeHang(h *job.Hang) string {

@@ -39,7 +39,7 @@ func (s *Simulator) Inevitable(ctx context.Context, failed trial.Result, as judg
 			j.Fork = &job.Fork{At: at, Seed: seed}
 			wg.Go(func() {
 				var r trial.Result
-				r, _, errs[i] = s.result(ctx, j)
+				r, _, errs[i] = s.result(ctx, &j)
 				if again := judge.Trial(r, failed.Repeat.Known); again.Verdict == judge.Failed && again.Resembles(as) {
 					failures.Add(1)
 				}

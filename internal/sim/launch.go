@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/cluster/session"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/workdir"
@@ -14,7 +15,7 @@ import (
 
 // This file says how the simulated test binary starts.
 
-// A Launch is how go test would start a test binary, to run one test.
+// A Launch is how go test would start a test binary.
 type Launch struct {
 	Dir       string
 	Args, Env []string // Args lacks the name of the binary
@@ -50,41 +51,19 @@ func (s Selection) Only(top string) (pattern string, flags []string) {
 	return cmp.Or(session.Narrow(s.Run, top), rerun.Pattern(top)), flags
 }
 
-// Args returns the first arguments of a test binary that runs one ordinary test.
+// Args returns the first arguments of a test binary that runs one test function.
 func (s Selection) Args(top string) []string {
 	pattern, flags := s.Only(top)
 	return append([]string{transcript.Flag, "-test.run=" + pattern}, flags...)
 }
 
-func ownSelection() Selection { return Selection{testflag.Value("run"), testflag.Value("skip")} }
-
-// ownLaunch returns the launch for a test of this process.
-func ownLaunch(t Test) Launch {
-	l := Launch{Dir: workdir.Start(), Env: rerun.Env()}
-	if t.Ordinary {
-		l.Args = append(ownSelection().Args(t.ID.Top), testflag.Given(isForOrdinaryTest)...)
-	} else {
-		test, flags := t.ID.Selector()
-		l.Args = slices.Concat([]string{"-test.run=" + rerun.Pattern(test)}, testflag.Given(isForTrial), flags)
-	}
-	return l
+// searchLaunch returns the launch for a call of explore.Run in this process.
+func searchLaunch(id scope.ID) Launch {
+	test, flags := id.Selector()
+	args := slices.Concat([]string{"-test.run=" + rerun.Pattern(test)}, testflag.Given(IsForTrial), flags)
+	return Launch{Dir: workdir.Start(), Args: args, Env: rerun.Env()}
 }
 
-// Command returns the go test command that selects the same ordinary test of this process, with the same subtests and flags.
-func (s *Simulator) Command() rerun.Command {
-	c := rerun.Test(s.test.ID.Top)
-	c.Pattern, c.Select = ownSelection().Only(s.test.ID.Top)
-	c.Select = append(c.Select, testflag.Given(isForSubtests)...)
-	return c
-}
-
-// isForTrial accepts -test.short and the package's own flags. The other flags of test frameworks select tests and shape their output,
-// and must not change a run.
-func isForTrial(name string) bool { return name == "test.short" || testflag.IsOwn(name) }
-
-// isForOrdinaryTest also accepts the flags for subtests and specs, which are a part of such a run.
-func isForOrdinaryTest(name string) bool { return isForTrial(name) || isForSubtests(name) }
-
-func isForSubtests(name string) bool {
-	return strings.HasPrefix(name, "ginkgo.") || slices.Contains([]string{"test.parallel", "test.fullpath"}, name)
-}
+// IsForTrial accepts -test.short and the package's own flags. The other flags of test frameworks select tests and shape their output,
+// and must not change a run of a search.
+func IsForTrial(name string) bool { return name == "test.short" || testflag.IsOwn(name) }

@@ -11,8 +11,10 @@ import (
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/lazy"
+	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -20,7 +22,7 @@ import (
 
 // RealFailures returns the failures in a run of the tests of some directory. It returns nil only if the package has not failed, or has
 // not been built.
-func RealFailures(ran *transcript.Package, dir string) []Failure {
+func RealFailures(ran *transcript.Package, dir string) []trial.Failure {
 	if ran.Verdict != transcript.Fail || ran.IsNotBuilt {
 		return nil
 	}
@@ -32,20 +34,26 @@ func RealFailures(ran *transcript.Package, dir string) []Failure {
 	hasRace := all != nil
 	for t := range root.All() {
 		own := checksOf(t, dir)
-		isCrashed := slices.ContainsFunc(ends, func(end Failure) bool { return end.Test == t.Name })
+		isCrashed := slices.ContainsFunc(ends, func(end trial.Failure) bool { return end.Test == t.Name })
 		if own == nil && t.Verdict == transcript.Fail && t.FirstFailure() == t && !isCrashed {
-			own = []Failure{silentFailure(t)}
+			own = []trial.Failure{silentFailure(t)}
 		}
-		all = append(all, slices.DeleteFunc(own, func(f Failure) bool { return hasRace && f.Message == blamedForRace })...)
+		all = append(all, slices.DeleteFunc(own, func(f trial.Failure) bool { return hasRace && f.Message == blamedForRace })...)
 	}
 	if all = append(all, ends...); all == nil {
 		text := oneLine(ran.Output)
-		all = []Failure{{How: MainExit, Text: "TestMain fails", Message: text, Released: finding.Gist(text)}}
+		all = []trial.Failure{{How: trial.MainExit, Text: "TestMain fails", Message: text, Meaning: released(finding.Gist(text))}}
 	}
 	for i := range all {
 		all[i].IsReal = true
 	}
+	identify(all)
 	return all
+}
+
+// released returns the meaning of a failure that had a gist in release 6a951742. Files of known failures still have that.
+func released(gist string) trial.Meaning {
+	return trial.Meaning{Identity: finding.Identity{Released: gist}}
 }
 
 // blamedForRace is what package testing says of each test that runs during a data race.
@@ -53,9 +61,9 @@ const blamedForRace = "race detected during execution of test"
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
-func racesIn(test, output string) (all []Failure) {
+func racesIn(test, output string) (all []trial.Failure) {
 	for _, r := range datarace.Parse(output) {
-		all = append(all, Failure{Test: test, How: Race, Text: r.String(), Callers: r.Sites(), Released: finding.DataRace(r.Sites()).Signature})
+		all = append(all, trial.Failure{Test: test, How: trial.Race, Text: r.String(), Callers: r.Sites(), Meaning: released(finding.DataRace(r.Sites()).Signature)})
 	}
 	return all
 }
@@ -67,7 +75,7 @@ var (
 
 // checksOf returns the failed checks of a test itself. Real Go does not tell which messages have failed a test, so it has all but those
 // that the source shows to come from t.Log.
-func checksOf(t *transcript.Test, dir string) (all []Failure) {
+func checksOf(t *transcript.Test, dir string) (all []trial.Failure) {
 	if t.Verdict != transcript.Fail {
 		return nil
 	}
@@ -79,14 +87,14 @@ func checksOf(t *transcript.Test, dir string) (all []Failure) {
 		}
 		if !isLog(at) {
 			first, _, _ := strings.Cut(m[3], "\n")
-			message := messageOf(m[3])
-			all = append(all, Failure{
-				Test: t.Name, How: Check, Text: at.Place() + ": " + message, Message: message, Callers: []stack.Frame{at},
-				Released: finding.Gist(first),
+			message := testify.Summary(m[3])
+			all = append(all, trial.Failure{
+				Test: t.Name, How: trial.Check, Text: at.Place() + ": " + message, Message: message, Callers: []stack.Frame{at},
+				Meaning: released(finding.Gist(first)),
 			})
 		}
 	}
-	for _, spec := range ginkgoFailures(Failure{Test: t.Name}, output, "") {
+	for _, spec := range ginkgoFailures(trial.Failure{Test: t.Name}, output, "") {
 		spec.Released = filepath.Base(spec.Callers[0].File) + " " + spec.Gist()
 		all = append(all, spec)
 	}
@@ -104,8 +112,8 @@ func isLog(at stack.Frame) bool {
 }
 
 // silentFailure returns the failure of a test that has no failed check. What an Example has printed tells one from another.
-func silentFailure(t *transcript.Test) Failure {
-	f := Failure{Test: t.Name, How: Check, Text: t.Name + " failed", Released: finding.Gist(oneLine(t.Output()))}
+func silentFailure(t *transcript.Test) trial.Failure {
+	f := trial.Failure{Test: t.Name, How: trial.Check, Text: t.Name + " failed", Meaning: released(finding.Gist(oneLine(t.Output())))}
 	if strings.HasPrefix(t.Name, "Example") {
 		f.Message = oneLine(t.Output())
 	}
@@ -113,29 +121,29 @@ func silentFailure(t *transcript.Test) Failure {
 }
 
 // endOf returns what has ended the process before its tests; nil if nothing has. A timeout is a failure of each test that was running.
-func endOf(ran *transcript.Package) (all []Failure) {
+func endOf(ran *transcript.Package) (all []trial.Failure) {
 	if ran.HasEnded {
 		return nil
 	}
 	running := ran.Root().Innermost((*transcript.Test).IsRunning)
 	end := crashOf(ran, running)
 	if !strings.HasPrefix(end.Message, "panic: test timed out after ") {
-		return []Failure{end}
+		return []trial.Failure{end}
 	}
-	end.How, end.Text, end.Message, end.Callers = Hang, end.Message, "", nil
+	end.How, end.Text, end.Message, end.Callers = trial.Hang, end.Message, "", nil
 	for _, t := range running {
 		end.Test = t.Name
 		all = append(all, end)
 	}
 	if all == nil {
-		return []Failure{end}
+		return []trial.Failure{end}
 	}
 	return all
 }
 
 // crashOf returns the panic or the exit with which a process has ended, while some tests were running.
-func crashOf(ran *transcript.Package, running []*transcript.Test) Failure {
-	end := Failure{IsFatal: true}
+func crashOf(ran *transcript.Package, running []*transcript.Test) trial.Failure {
+	end := trial.Failure{IsFatal: true}
 	last := &transcript.Test{}
 	if running != nil {
 		last = running[0]
@@ -152,7 +160,7 @@ func crashOf(ran *transcript.Package, running []*transcript.Test) Failure {
 	}
 	if end.How == "" {
 		lines := strings.Split(strings.TrimSpace(cmp.Or(last.Output(), ran.Output)), "\n")
-		end.How, end.Message = Exit, strings.TrimSpace(lines[len(lines)-1])
+		end.How, end.Message = trial.Exited, strings.TrimSpace(lines[len(lines)-1])
 		end.Text, end.Released = "the test binary ended: "+excerpt.FirstLine(end.Message), finding.Gist(oneLine(cmp.Or(last.Output(), ran.Output)))
 	}
 	end.Test = last.Name
@@ -160,9 +168,9 @@ func crashOf(ran *transcript.Package, running []*transcript.Test) Failure {
 }
 
 // panicOf returns the first panic in some output. Only its innermost function counts: the others depend on who got there first.
-func panicOf(output string) (f Failure, ok bool) {
+func panicOf(output string) (f trial.Failure, ok bool) {
 	message, frames := firstPanic(output)
-	f = Failure{How: Panic, Text: message, Message: message, IsFatal: true, Released: finding.Gist(message)}
+	f = trial.Failure{How: trial.Panic, Text: message, Message: message, IsFatal: true, Meaning: released(finding.Gist(message))}
 	if len(frames) > 0 {
 		f.Text, f.Callers = frames[0].Place()+": "+message, frames[:1]
 	}

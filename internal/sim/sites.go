@@ -22,7 +22,7 @@ func (s *Simulator) Sites(ctx context.Context, p faultplan.Plan) []string {
 		return nil
 	}
 	s.execute(ctx, s.newJob(trial.Spec{Plan: p, Replay: true, Discard: true})) // links the programs that only a trial names
-	b, err := s.link(ctx)
+	b, err := s.binary(ctx)
 	if err != nil {
 		return nil
 	}

@@ -9,20 +9,21 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/failure/datarace"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
-	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/text/ginkgo"
+	"github.com/distkit/dist/internal/text/lazy"
+	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // This file finds the failures in a trial of test functions, with nodes or without.
 
-// testOutput is what such a trial has printed and reported. One with nodes has no Observed, since its session notes the failed checks.
+// testOutput is what such a trial has printed and reported.
 type testOutput struct {
-	job.OrdinaryRun
-	job.Observed
+	job.Tests
 	Races       []datarace.Report
 	text        string
 	log         *transcript.Test
@@ -31,11 +32,32 @@ type testOutput struct {
 	hasLingered bool
 }
 
-func (s *Simulator) outputOf(run job.OrdinaryRun) testOutput {
-	o := testOutput{OrdinaryRun: run, text: string(run.Output), cutFraming: capture.FramingOf(s.goVersion)}
-	o.log = transcript.Parse("", o.text, o.cutFraming)
+// newTestOutput takes a report, the version of Go that has built its binary, and the directory of its artifacts, or "".
+func newTestOutput(r job.Report, goVersion, artifacts string) testOutput {
+	o := testOutput{Tests: *r.Tests, Races: r.Races, text: string(r.Tests.Output), cutFraming: capture.FramingOf(goVersion), length: r.Facts.Length}
+	text := relocate(o.text, o.Artifacts, artifacts)
+	if artifacts == "" && strings.Contains(text, job.ArtifactsDir) {
+		text = artifactsLine().ReplaceAllString(text, "")
+	}
+	o.log = transcript.Parse("", text, o.cutFraming)
 	return o
 }
+
+// artifactsLine matches the lines that name artifacts which have stayed in the simulation.
+var artifactsLine = lazy.Regexp(`(?m)^.*(dist: artifacts:| dist\.artifacts) ` + job.ArtifactsDir + `/.*\n`)
+
+// identify gives some failures of test functions what tells them from others even after unrelated edits. It reads the source.
+func identify(all []trial.Failure) {
+	for i := range all {
+		f := &all[i]
+		f.Message = validText(f.Message)
+		id := finding.Identify(string(f.How), f.Gist(), f.Callers)
+		f.Kind, f.Signature, f.Code = finding.Assertion, id.Signature, id.Code
+	}
+}
+
+// validText replaces each byte that is not UTF-8, as go test -json does. A file of known failures could not have it.
+func validText(text string) string { return strings.Map(func(r rune) rune { return r }, text) }
 
 // selectsNothing reports whether -run or -skip has left out all subtests.
 func (o testOutput) selectsNothing() bool {
@@ -58,9 +80,9 @@ func (o testOutput) isBlamedForRace(f job.Failure) bool {
 }
 
 // checks returns the data races, and the failures that the tests have reported to package testing.
-func (o testOutput) checks() (all []Failure) {
+func (o testOutput) checks() (all []trial.Failure) {
 	for _, r := range o.Races {
-		race := Failure{Test: r.Test, How: Race, Text: r.String(), Callers: r.Sites(), At: o.length}
+		race := trial.Failure{Test: r.Test, How: trial.Race, Text: r.String(), Callers: r.Sites(), At: o.length}
 		if i := slices.IndexFunc(o.Failures, o.isBlamedForRace); race.Test == "" && i >= 0 { // TestMain has started its goroutine
 			race.Test = o.Failures[i].Test
 		}
@@ -71,17 +93,18 @@ func (o testOutput) checks() (all []Failure) {
 	for _, f := range slices.DeleteFunc(slices.Clone(o.Failures), o.isBlamedForRace) {
 		text := transcript.LastMessage(o.text[:min(f.Printed, len(o.text))], o.cutFraming)
 		_, message, _ := strings.Cut(text, ": ")
-		next := Failure{
-			Test: f.Test, How: Check, At: f.At, Callers: userFrames(f.Callers),
-			Text: trial.Failure{Text: cmp.Or(text, f.Test+" failed")}.Line(), Message: messageOf(message), // the log has the rest
+		next := trial.Failure{
+			Test: f.Test, How: trial.Check, At: f.At, Callers: userFrames(f.Callers),
+			Text: trial.Failure{Text: cmp.Or(text, f.Test+" failed")}.Line(), Message: testify.Summary(message), // the log has the rest
 		}
+		next.Detail = f.Finding
 		if i := slices.IndexFunc(f.Callers, stack.Frame.IsPanic); i > 0 {
 			if strings.HasPrefix(f.Callers[i-1].Function, "testing.") { // which lets the panic go on
 				continue
 			}
-			next.How = Panic // a framework has recovered from it
+			next.How = trial.Panic // a framework has recovered from it
 		}
-		isRepeat := slices.ContainsFunc(all, func(old Failure) bool { // as FailNow after Error
+		isRepeat := slices.ContainsFunc(all, func(old trial.Failure) bool { // as FailNow after Error
 			return old.Is(next) && (text == "" || old.Text == next.Text)
 		})
 		switch specs := ginkgoFailures(next, o.text, text); {
@@ -95,20 +118,20 @@ func (o testOutput) checks() (all []Failure) {
 }
 
 // hasFailedJustBefore reports whether a failure without a message only ends a test that has said what is wrong.
-func hasFailedJustBefore(earlier []Failure, f Failure) bool {
-	return slices.ContainsFunc(earlier, func(old Failure) bool { return old.Test == f.Test && old.At == f.At && old.How != Race })
+func hasFailedJustBefore(earlier []trial.Failure, f trial.Failure) bool {
+	return slices.ContainsFunc(earlier, func(old trial.Failure) bool { return old.Test == f.Test && old.At == f.At && old.How != trial.Race })
 }
 
 // ginkgoFailures returns those of the specs, if a failure has no message of its own.
-func ginkgoFailures(f Failure, output, message string) (all []Failure) {
+func ginkgoFailures(f trial.Failure, output, message string) (all []trial.Failure) {
 	if message != "" {
 		return nil
 	}
 	for _, spec := range ginkgo.Failures(output) {
 		at := stack.Frame{File: spec.File, Line: spec.Line}
-		f.Text, f.Message, f.Callers, f.How = at.Place()+": "+spec.Message, spec.Message, []stack.Frame{at}, Check
+		f.Text, f.Message, f.Callers, f.How = at.Place()+": "+spec.Message, spec.Message, []stack.Frame{at}, trial.Check
 		if spec.IsPanic {
-			f.How = Panic
+			f.How = trial.Panic
 		}
 		all = append(all, f)
 	}
@@ -121,16 +144,16 @@ func userFrames(frames []stack.Frame) []stack.Frame {
 }
 
 // withEnd adds to the failed checks of a trial what has ended it, and what else has failed.
-func (o testOutput) withEnd(checks []Failure) []Failure {
+func (o testOutput) withEnd(checks []trial.Failure) []trial.Failure {
 	running := o.log.Innermost((*transcript.Test).IsRunning)
-	end := Failure{Test: o.workedFor(o.EndedBy), How: Exit, At: o.length, IsFatal: true}
+	end := trial.Failure{Test: o.workedFor(o.EndedBy), How: trial.Exited, At: o.length, IsFatal: true}
 	status := cmp.Or(o.Exit, "exit status 0")
 	crash, hasPanicked := panicOf(o.afterTests())
 	switch {
 	case o.Hang != nil:
 		return append(checks, o.hang(running))
 	case hasPanicked && o.Exit == "exit status 2":
-		end.How, end.Text, end.Message, end.Callers = Panic, crash.Text, crash.Message, crash.Callers
+		end.How, end.Text, end.Message, end.Callers = trial.Panic, crash.Text, crash.Message, crash.Callers
 		if n := len(checks); n > 0 && strings.Contains(end.Message, checks[n-1].Test+" has completed") { // that check has raised the panic
 			end.Text, checks = checks[n-1].Text+"\n"+end.Message, checks[:n-1]
 		}
@@ -141,7 +164,7 @@ func (o testOutput) withEnd(checks []Failure) []Failure {
 	default:
 		return o.withSilentFailures(checks)
 	}
-	if end.How == Exit {
+	if end.How == trial.Exited {
 		end.Message = strings.TrimSpace(o.lastWords())
 	}
 	if own := o.log.Find(end.Test); o.hasLingered || own != nil && own.Verdict == transcript.Pass {
@@ -154,16 +177,16 @@ func (o testOutput) withEnd(checks []Failure) []Failure {
 }
 
 // withSilentFailures adds the failures of tests that have ended, and of TestMain, which have called no method of testing.T.
-func (o testOutput) withSilentFailures(checks []Failure) []Failure {
+func (o testOutput) withSilentFailures(checks []trial.Failure) []trial.Failure {
 	for _, t := range o.log.Innermost(func(t *transcript.Test) bool { return t.Verdict == transcript.Fail }) { // as an Example does
 		isBystander := slices.ContainsFunc(o.Failures, func(f job.Failure) bool { return f.Test == t.Name && o.isBlamedForRace(f) })
-		if !isBystander && !slices.ContainsFunc(checks, func(f Failure) bool { return transcript.Contains(t.Name, f.Test) }) {
-			checks = append(checks, Failure{Test: t.Name, How: Check, Text: t.Name + " failed", At: o.length})
+		if !isBystander && !slices.ContainsFunc(checks, func(f trial.Failure) bool { return transcript.Contains(t.Name, f.Test) }) {
+			checks = append(checks, trial.Failure{Test: t.Name, How: trial.Check, Text: t.Name + " failed", At: o.length})
 		}
 	}
 	if o.Exit != "" && checks == nil {
 		text := "the test binary ended with " + o.Exit + " outside the test" + o.lastWords()
-		checks = append(checks, Failure{How: MainExit, Text: text, Message: strings.TrimSpace(o.lastWords()), At: o.length})
+		checks = append(checks, trial.Failure{How: trial.MainExit, Text: text, Message: strings.TrimSpace(o.lastWords()), At: o.length})
 	}
 	return checks
 }
@@ -187,10 +210,10 @@ func (o testOutput) lastWords() string {
 	return strings.TrimRight("\n"+strings.TrimSpace(line), "\n")
 }
 
-func (o testOutput) hang(running []*transcript.Test) Failure {
-	f := Failure{How: Hang, Text: describeHang(o.Hang), At: o.length, IsFatal: true}
+func (o testOutput) hang(running []*transcript.Test) trial.Failure {
+	f := trial.Failure{How: trial.Hang, Text: describeHang(o.Hang), At: o.length, IsFatal: true}
 	if o.Hang.IsForGood {
-		f.How = Deadlock
+		f.How = trial.Deadlock
 	}
 	if running != nil {
 		f.Test = running[0].Name
@@ -203,13 +226,4 @@ func (o testOutput) hang(running []*transcript.Test) Failure {
 		}
 	}
 	return f
-}
-
-// stuck returns the failures for goroutines that a trial has left stuck for good.
-func (o testOutput) stuck(found []facts.Stuck) (all []Failure) {
-	for i, f := range failuresOf(found) {
-		at := stack.Frame{Function: found[i].Function, File: found[i].Place}
-		all = append(all, Failure{How: Stuck, Text: f.Text, Message: found[i].Wait, Callers: []stack.Frame{at}, At: o.length, IsAfterEnd: true})
-	}
-	return all
 }

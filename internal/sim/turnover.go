@@ -8,9 +8,9 @@ import (
 	"github.com/distkit/dist/internal/sim/job"
 )
 
-// executePlain is like execute. If the trial asks for a second or a day to begin, it runs it again with such a date, and returns
+// executeAtTurnover is like execute. If the trial asks for a second or a day to begin, it runs it again with such a date, and returns
 // the job of that run.
-func (s *Simulator) executePlain(ctx context.Context, j job.Job) (job.Job, job.Report, error) {
+func (s *Simulator) executeAtTurnover(ctx context.Context, j job.Job) (job.Job, job.Report, error) {
 	first, err := s.execute(ctx, j)
 	if err != nil || first.TurnoverAt == 0 {
 		return j, first, err
@@ -20,9 +20,7 @@ func (s *Simulator) executePlain(ctx context.Context, j job.Job) (job.Job, job.R
 	if j.Vary[vary.NewDay] > 0 {
 		unit = 24 * time.Hour
 	}
-	plain := *j.Plain
-	plain.HasTurnover = true
-	j.Plain, j.Epoch = &plain, j.Epoch.Truncate(unit).Add(-first.TurnoverAt)
+	j.HasTurnover, j.Epoch = true, j.Epoch.Truncate(unit).Add(-first.TurnoverAt)
 	if j.SetUp != nil { // which no other trial shares now
 		j.SetUp, j.MayRestore = new(*j.SetUp), false
 		j.SetUp.Epoch = j.Epoch

@@ -1318,7 +1318,7 @@ var table = sync.OnceValue(func() []*row {
 			causes:   []string{"{err}", "the type has parts that have no meaning in another process"},
 			explain:  "dist encodes arguments and results, and sends copies. Channels, functions, unexported fields and interfaces that hold unknown types have no meaning in another process.",
 			evidence: "the type, and the part of it that cannot be sent",
-			remedies: always("pass plain data: numbers, strings, slices, maps, structs with exported fields, and generated protobuf messages", "give the type MarshalBinary and UnmarshalBinary methods", "distvet reports such types before the test runs: go run github.com/distkit/dist/cmd/distvet ."),
+			remedies: always("pass only data: numbers, strings, slices, maps, structs with exported fields, and generated protobuf messages", "give the type MarshalBinary and UnmarshalBinary methods", "distvet reports such types before the test runs: go run github.com/distkit/dist/cmd/distvet ."),
 		},
 
 		// LEFT

@@ -183,6 +183,7 @@ func TestOwnWaysToShutDown(t *testing.T) {
 	t.Cleanup(cleaned.Wait)
 	defer deferred.Wait()
 	defer cancel()
+	time.Sleep(time.Second) // dist sees a cancellation only if a goroutine of the node already waits for it
 	c.Node(0).Kill()
 	c.Node(1).Kill()
 }

@@ -17,6 +17,9 @@ import (
 
 // This file has the simulated tests that are not searches.
 
+// firstSeed is the one with which go test begins.
+const firstSeed = "3940649673949185"
+
 //dist:nodes=2 simulate
 func TestSubtests(t *testing.T) {
 	t.Parallel()
@@ -32,7 +35,7 @@ func TestSubtests(t *testing.T) {
 		})
 	}
 	t.Run("last", func(t *testing.T) {
-		if os.Getenv("WAY") == "fail" && os.Getenv("DIST_SEED") != "1" {
+		if os.Getenv("WAY") == "fail" && os.Getenv("DIST_SEED") != firstSeed {
 			t.Error("only the first seed passes")
 		}
 	})
@@ -111,7 +114,7 @@ func TestWay(t *testing.T) {
 	case "skip":
 		t.Skip("not today")
 	case "skip-later":
-		if os.Getenv("DIST_SEED") != "1" {
+		if os.Getenv("DIST_SEED") != firstSeed {
 			t.SkipNow()
 		}
 	case "panic":

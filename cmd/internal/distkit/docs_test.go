@@ -47,7 +47,7 @@ All distkit commands below except ` + "`search`, `merge`, `preset`, `completion`
 
 // formats describes the output of commands for other programs.
 var formats = map[string]string{
-	"simulate": "[The reference](simulation.md#tests-without-dist) has the outcomes, the known failures and the cache. With `-json`, standard output has the events of `go test -json`, and the last line of standard error is an object with the field `summary`. " +
+	"simulate": "[The reference](simulation.md#simulated-tests) has the outcomes, the known failures and the cache. With `-json`, standard output has the events of `go test -json`, and the last line of standard error is an object with the field `summary`. " +
 		"That has the counts `simulated`, `trials`, `together` (shared trials), `cached`, `real` (only on real Go), `real_subtests`, `left_out` (run nowhere), `skipped`, `failed` and `unfinished`; `interrupted`; `not_built`, a list of packages; " +
 		"and `failures`, `known`, `absent` (known failures that have not occurred), `stuck`, `not_simulated`, `notes` and `costly`, " +
 		"lists of `text`, `details`, `command`, `file`, `line`, `delay` (in seconds) and `tests` (`package`, `test`, `seed`). On GitHub Actions, failures are also annotations, and the summary is on the page of the job.",

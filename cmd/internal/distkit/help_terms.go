@@ -19,7 +19,7 @@ To simulate the tests that a project already has, run go tool distkit simulate. 
 
 Run go tool distkit help <topic> for simulate, trial, seed, yield, delay, known, leaks or fingerprint. The guide is docs/simulation.md.`},
 
-	{"trial", []string{"trials"}, `A trial is one run of a simulated test, or of a search's function, with its own seed. A simulated test runs five trials by default. Each is a new process, which runs TestMain and that one test. Under go tool distkit simulate, the tests of a package then share two more trials, as they share a process under go test.`},
+	{"trial", []string{"trials"}, `A trial is one run of a simulated test, or of a search's function, with its own seed. A simulated test runs five trials by default. Each runs TestMain and that one test afresh. Under go tool distkit simulate, the tests of a package then share two more trials, as they share a process under go test.`},
 
 	{"seed", []string{"seeds"}, `A seed is the number from which a trial draws all its random choices. In a simulation, those include the order of goroutines, the latency of messages, and the results of select and math/rand. The same seed repeats a simulated trial exactly, given the same code, Go release, build flags, inputs and architecture.
 
@@ -29,7 +29,7 @@ To run one seed, pass -seed=N to go tool distkit simulate, or set DIST_SEED=N fo
 
 Goroutines yield at locks, channels, contexts, timers, map writes and system calls. In instrumented code, which by default is your module, they also yield at atomic operations. They never yield between two plain reads or writes of a variable, so add -race to find data races.
 
-The table below a line that begins with "a goroutine yielded at" shows what other goroutines did meanwhile to its locks, channels and atomics. It leaves out unlocks and plain variables. With -v, the line "events:" names a file with all operations.`},
+The table below a line that begins with "a goroutine yielded at" shows what other goroutines did meanwhile to its locks, channels and atomics. It leaves out unlocks, and reads and writes of variables. With -v, the line "events:" names a file with all operations.`},
 
 	{"delay", []string{"delays"}, `A failure needs a delay if some goroutine has to be late for it, as on a busy machine. The test then probably sleeps, or sets a short timeout, instead of waiting for what it expects.
 
@@ -48,7 +48,7 @@ For a search, add a field "known" to the saved plan instead: see docs/reference/
 - A goroutine has leaked if it waits for a channel, WaitGroup or Cond that no other goroutine can reach any more.
 - It is probably deadlocked if it has waited for a Mutex or RWMutex for a virtual minute.
 
-Goroutines that a timer or I/O could wake are not reported. A cycle of locks fails a test without nodes. Any other finding fails no test, unless you pass -leaks to go tool distkit simulate, or set leaks = true in the section [simulation] of distributed.toml.`},
+Goroutines that a timer or I/O could wake are not reported. A cycle of locks fails its test. Any other finding fails no test, unless you pass -leaks to go tool distkit simulate, or set leaks = true in the section [simulation] of distributed.toml.`},
 
 	{"fingerprint", []string{"fingerprints"}, `A fingerprint is a hash of what a simulated trial did: the starts and exits of its processes, their network traffic and their disk writes, each with its virtual time. dist compares fingerprints to check that a replay was exact. An edit of the code can change them.`},
 }

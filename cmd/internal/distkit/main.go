@@ -103,7 +103,7 @@ var commands []*command
 
 func init() {
 	commands = []*command{
-		{"simulate", "find the flakes of ordinary Go tests, in a simulation", simulateHelp, nil, true, setupSimulate},
+		{"simulate", "find the flakes of any Go tests, in a simulation", simulateHelp, nil, true, setupSimulate},
 		{"test", "run go test and manage the tests' clusters", testHelp, nil, true, setupTest},
 		{"search", "run the searches of some packages for a given time", searchHelp, nil, false, setupSearch},
 		{"report", "render a run as an HTML timeline", reportHelp, reportedPackages, false, setupReport},

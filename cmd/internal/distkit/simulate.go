@@ -12,12 +12,13 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
-	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal"
+	"github.com/distkit/dist/internal/gobuild"
+	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sim/suite"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sim/support"
@@ -63,6 +64,8 @@ Build flags, -run, -skip, -short, -shuffle, -vet, -v, -json, -cover and the flag
 test binaries work as with go test. -count=N gives each test 5N seeds, and uses no
 cached result. -p is the number of trials at once, and -timeout limits the real time of
 each trial, and of each package on real Go. Benchmarks, fuzzing and profiles need go test.
+All of this holds for tests with nodes too. A variable such as DIST_SEED or DIST_WITH acts
+like its flag, but never leaves go test out; "go tool distkit help env" lists them.
 
 Examples:
 
@@ -81,20 +84,21 @@ type simulateRun struct {
 	line    *testLine
 	printer suite.Printer
 
-	knownFile string
-	goTempDir string // what go env prints for GOTMPDIR
+	given     []string // the flags of package setting that the user has given
+	goTempDir string   // what go env prints for GOTMPDIR
 }
 
 func setupSimulate(own *flag.FlagSet) action {
 	r := new(simulateRun)
 	r.Date = time.Now().UTC().Truncate(24 * time.Hour).Add(36 * time.Hour) // a certificate of today is valid, and no day turns
-	own.DurationVar(&r.For, "for", 0, "")
-	own.Func("seed", "", func(text string) (err error) {
-		if r.Seed, err = strconv.ParseUint(text, 10, 64); err != nil || r.Seed == 0 {
-			return errors.New("it must be a whole number from 1")
+	for _, s := range setting.All {
+		if s.Flag != "" {
+			own.Func(s.Flag, "", func(text string) error {
+				r.given = append(r.given, s.Flag)
+				return s.Set(&r.Values, text)
+			})
 		}
-		return nil
-	})
+	}
 	own.Func("date", "", func(text string) error {
 		date, ok := epoch.Parse(text)
 		if !ok {
@@ -103,19 +107,7 @@ func setupSimulate(own *flag.FlagSet) action {
 		r.Date, r.HasDate = date, true
 		return nil
 	})
-	own.Func("shrunk", "", func(text string) error {
-		shrunk, err := vary.ParseShrunk(text)
-		r.Shrunk = &shrunk
-		return err
-	})
-	own.Func("with", "", readKinds(&r.With, "rare variation", vary.Rare()))
-	own.Func("without", "", readKinds(&r.Without, "variation", vary.Switches()))
-	own.Func("omit", "", func(name string) error {
-		r.Omit = append(r.Omit, name)
-		return nil
-	})
 	own.BoolVar(&r.Real, "real", true, "")
-	own.StringVar(&r.knownFile, "known", "", "")
 	own.BoolVar(&r.Accept, "accept", false, "")
 	own.BoolVar(&r.Strict, "strict", false, "")
 	own.BoolVar(&r.Leaks, "leaks", false, "")
@@ -123,7 +115,8 @@ func setupSimulate(own *flag.FlagSet) action {
 	dir := own.String("C", "", "")
 	return func(ctx context.Context, args []string, s streams) (err error) {
 		r.streams = s
-		r.Command.Simulate = ownCommand() + " simulate"
+		r.Distkit = ownCommand()
+		r.Command.Simulate = r.Distkit + " simulate"
 		if r.line, err = parseTestLine(args, own); err != nil {
 			return err
 		}
@@ -180,11 +173,13 @@ func (r *simulateRun) start(ctx context.Context) (err error) {
 	}
 	defer lock.Remove()
 	defer nodefiles.RemoveAll(tmp)
-	r.Env, r.TempDir = os.Environ(), tmp
+	defer gobuild.Unpin()
+	r.Env, r.TempDir, r.Executable = os.Environ(), tmp, self
+	r.Simulator, r.Machine = internal.Simulator, internal.Machine
 	r.CacheDir, r.Version = resultCache(self)
 	r.Progress = func(line string) { fmt.Fprintf(r.err, "distkit simulate: %s\n", inert.Text(line)) }
 
-	summary := suite.Summary{IsReplay: r.Seed != 0}
+	summary := suite.Summary{IsReplay: r.Seed != 0 && !r.Real}
 	var coverage suite.Profile
 	var unwritten error
 	err = suite.Run(ctx, r.Options, func(p *suite.Package) {
@@ -220,11 +215,11 @@ func (r *simulateRun) accept(entries []known.Entry) error {
 	if entries == nil {
 		return nil
 	}
-	if err := known.Add(r.knownFile, entries); err != nil {
+	if err := known.Add(r.KnownFile, entries); err != nil {
 		fmt.Fprintf(r.err, "%s\n", inert.Text(string(known.Format(entries))))
 		return fmt.Errorf("%w: add the entries above to the file yourself", err)
 	}
-	r.Progress(fmt.Sprintf("added %s to %s", plural.Of(len(entries), "failure"), r.knownFile))
+	r.Progress(fmt.Sprintf("added %s to %s", plural.Of(len(entries), "failure"), r.KnownFile))
 	return nil
 }
 

@@ -7,16 +7,14 @@ import (
 	"io/fs"
 	"os"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/search"
-	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sim/suite/known"
-	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/goflags"
 )
 
@@ -24,7 +22,15 @@ import (
 
 // readFlags fills in the options from GOFLAGS and the command line. It refuses what a simulation cannot honor.
 func (r *simulateRun) readFlags(ctx context.Context) error {
-	r.Seeds, r.Timeout, r.Parallel = search.PlainTrials, 10*time.Minute, runtime.GOMAXPROCS(0)
+	r.Timeout, r.Real = 10*time.Minute, r.Real && r.Seed == 0 // which only the flag has set by now
+	if err := r.ReadVariables(os.Getenv, r.given...); err != nil {
+		return err
+	}
+	mode, err := simulation.ReadMode()
+	if err != nil {
+		return err
+	}
+	r.Mode = mode
 	r.printer.To = r.out
 	r.Patterns = r.line.Packages
 	r.Args = slices.Clone(r.line.Rest)
@@ -32,21 +38,11 @@ func (r *simulateRun) readFlags(ctx context.Context) error {
 		r.Args = slices.Delete(r.Args, i, i+1)
 	}
 	r.Command.Args = r.Args
-	r.Command.Flags = append(r.Command.Flags, "-date="+epoch.Format(r.Date))
 	if r.Leaks {
 		r.Command.Flags = append(r.Command.Flags, "-leaks")
 	}
-	if r.Shrunk != nil && r.Seed == 0 {
-		return errors.New("-shrunk needs the -seed of its replay command: add that, or leave -shrunk out")
-	}
-	if r.Omit != nil && r.Seed == 0 {
-		return errors.New("-omit needs the -seed of its replay command: add that, or use -skip")
-	}
 	if zone, ok := os.LookupEnv("TZ"); ok {
 		r.Command = r.Command.With("TZ", zone)
-	}
-	if r.For < 0 {
-		return fmt.Errorf("-for=%v: it must not be negative", r.For)
 	}
 
 	env, err := goEnv(ctx)
@@ -101,8 +97,7 @@ func (r *simulateRun) readFlag(f goflags.Flag) (err error) {
 	case "timeout":
 		r.Timeout, err = time.ParseDuration(f.Value)
 	case "count":
-		r.Seeds, err = positive(f.Value)
-		r.Seeds, r.HasCount = r.Seeds*search.PlainTrials, true
+		r.Count, err = positive(f.Value)
 	case "p":
 		r.Parallel, err = positive(f.Value)
 		r.BuildFlags = append(r.BuildFlags, word)
@@ -128,31 +123,21 @@ func readShuffle(text string) (string, error) {
 	return strings.TrimPrefix(text, "off"), nil
 }
 
-// readKinds returns the function for a flag that lists some of the allowed kinds.
-func readKinds(to *[]vary.Kind, noun string, allowed []vary.Kind) func(string) error {
-	return func(list string) error {
-		for name := range strings.SplitSeq(list, ",") {
-			kind := vary.Kind(strings.TrimSpace(name))
-			if !slices.Contains(allowed, kind) {
-				return fmt.Errorf("there is no %s %q: use some of %s", noun, name, vary.Join(allowed))
-			}
-			*to = append(*to, kind)
-		}
-		return nil
-	}
-}
-
 // readKnown reads the file of -known. Only -accept may create it, so that a mistyped name is noticed.
 func (r *simulateRun) readKnown() (err error) {
-	if r.knownFile == "" && r.Accept {
+	if r.KnownFile == "" && r.Accept {
 		return errors.New("-accept needs a file to add to: name one with -known, such as -known=known-failures.toml")
-	} else if r.knownFile == "" {
+	} else if r.KnownFile == "" {
 		return nil
 	}
-	r.Known, err = known.Read(r.knownFile)
+	if !slices.Contains(r.given, setting.Known.Flag) {
+		dir, _ := os.Getwd() // without which the file is not found
+		r.KnownFile = known.InModule(dir, r.KnownFile)
+	}
+	r.Known, err = known.Read(r.KnownFile)
 	switch isMissing := errors.Is(err, fs.ErrNotExist); {
 	case r.Accept && (err == nil || isMissing):
-		return known.CheckWritable(r.knownFile)
+		return known.CheckWritable(r.KnownFile)
 	case isMissing:
 		return fmt.Errorf("%w: correct the name, or create the file with -accept", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/search/campaign/output"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/suite"
+	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/shellword"
 )
@@ -37,8 +38,11 @@ func (r *simulateRun) tell(s *suite.Summary) (err error) {
 // moreCommand returns the command that hunts clearly longer, in the same tests.
 func (r *simulateRun) moreCommand() string {
 	words := []string{r.Command.Simulate, "-for=" + output.Longer(r.For).String()}
-	args := slices.DeleteFunc(slices.Clone(r.Command.Flags), func(flag string) bool { return strings.HasPrefix(flag, "-date=") && !r.HasDate })
-	for _, own := range [][2]string{{"-known=", r.knownFile}, {"-with=", vary.Join(r.With)}, {"-without=", vary.Join(r.Without)}, {"-shuffle=", r.Shuffle}} {
+	args := slices.Clone(r.Command.Flags)
+	if r.HasDate {
+		args = append(args, "-date="+epoch.Format(r.Date))
+	}
+	for _, own := range [][2]string{{"-known=", r.KnownFile}, {"-with=", vary.Join(r.With)}, {"-without=", vary.Join(r.Without)}, {"-shuffle=", r.Shuffle}} {
 		if own[1] != "" {
 			args = append(args, own[0]+own[1])
 		}

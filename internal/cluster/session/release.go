@@ -124,7 +124,6 @@ func countHits(h *tenant.Tenant) {
 			a.Hits = 0
 		}
 		if !a.Op.IsRepair() {
-			simulation.NoteFaults()
 			h.Scope.Tally.Hit(a.Op.Kind, a.Hits)
 			h.Scope.Tally.Limit(a.Limits...)
 		}

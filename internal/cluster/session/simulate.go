@@ -26,7 +26,7 @@ import (
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-// This file hands ordinary tests to the simulator, and reports those that have slipped past it.
+// This file hands test functions to the simulator, and reports those that have slipped past it.
 
 // LinkSimulator is called before Begin. If all tests are to be simulated by a binary that lacks the simulator, it builds one that has
 // it, and replaces this process. That way no package has to import the simulator just in case.
@@ -64,7 +64,8 @@ func (s *Session) InstallSimulator() error {
 		return nil
 	}
 	return simulation.Install(simulation.Session{
-		Tests: s.forecast.Tests(), Report: s.shared.report, CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs,
+		Plan:   simulation.Plan{Tests: s.plans.Tests(), ConfigDir: s.configDir},
+		Report: s.shared.report, CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs,
 		Outdated: s.outdated, RecordHang: s.recordHang,
 	})
 }

@@ -23,12 +23,12 @@ var (
 	}
 	Idle = &Kind{
 		Name:   "idle",
-		Missed: "No fault [hits](fault-kinds.md#hits) anything. If an ordinary test has network faults, disk faults or failpoints, one of those has to hit. If a search breaks the links of nodes with ports, something has to use them.",
+		Missed: "No fault [hits](fault-kinds.md#hits) anything. If a test without a search has network faults, disk faults or failpoints, one of those has to hit. If a search breaks the links of nodes with ports, something has to use them.",
 		Remedy: "make the system work while a fault is active",
 	}
 	Unstarted = &Kind{
 		Name:   "unstarted",
-		Missed: "An ordinary test passes a function to `Serve`, but all of its nodes are late, and it starts none.",
+		Missed: "A test without a search passes a function to `Serve`, but all of its nodes are late, and it starts none.",
 		Remedy: "call Start on a node or on the cluster, or make fewer nodes late",
 	}
 	Hit = &Kind{

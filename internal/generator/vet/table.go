@@ -43,7 +43,7 @@ var Findings = []Finding{
 	{
 		Code:  NearMiss,
 		Title: "comment that looks like a directive but is not one",
-		Text:  "Go recognizes a directive by its form: `//`, a tool name, a colon and a word, all lower case and without spaces. Anything else is an ordinary comment, and the test would run without what it needs.",
+		Text:  "Go recognizes a directive by its form: `//`, a tool name, a colon and a word, all lower case and without spaces. Anything else is only a comment, and the test would run without what it needs.",
 		Bad:   "// dist:nodes=3\nfunc TestLeader(t *testing.T) {",
 		Good:  "//dist:nodes=3\nfunc TestLeader(t *testing.T) {",
 		Plan:  true,
@@ -148,7 +148,7 @@ var Findings = []Finding{
 	{
 		Code:  BadRequirement,
 		Title: "requirement that cannot be met",
-		Text:  "The directive, the call and the package default are each valid but contradict each other: a minimum or `late=N` above the size, or `shared` with late nodes. Also reported for `Embed` without the word `embedded`, and for the word `simulate` on a benchmark or a fuzz target, and on an ordinary test that has a sweep, `synctest.Test` or the word `shared`.",
+		Text:  "The directive, the call and the package default are each valid but contradict each other: a minimum or `late=N` above the size, or `shared` with late nodes. Also reported for `Embed` without the word `embedded`, and for the word `simulate` on a benchmark or a fuzz target, and on a test without a search that has a sweep, `synctest.Test` or the word `shared`.",
 		Bad:   "dist.Require(t, dist.Nodes(3), dist.Min(5))",
 		Good:  "dist.Require(t, dist.Nodes(5), dist.Min(3))",
 		Plan:  true,

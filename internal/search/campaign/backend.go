@@ -30,9 +30,8 @@ func (b Backend) IsSimulated() bool { return b.Simulator != nil }
 type Simulator interface {
 	// Sites returns the names of the sites at which a plan's trials can be preempted, those nearest to the plan's own first.
 	Sites(context.Context, faultplan.Plan) []string
-	// Explain shrinks a failed trial to single yields, and records it. With saves, all its events go into a file. It returns nil if the
-	// failure does not repeat, or ctx ends first.
-	Explain(_ context.Context, _ trial.Spec, _ judge.Judgment, saves bool) *cause.Cause
+	// Explain shrinks a failed trial to single yields, and records it: see sim.Simulator.Explain.
+	Explain(_ context.Context, _ trial.Spec, find func(trial.Result) (trial.Failure, bool), saves bool) *cause.Cause
 	// Inevitable returns the moment from which a trial fails in the same way, whatever happens next.
 	Inevitable(context.Context, trial.Result, judge.Judgment) (time.Time, error)
 }

@@ -18,7 +18,6 @@ import (
 const (
 	EnvExplore = "DIST_EXPLORE"
 	EnvShrink  = "DIST_EXPLORE_SHRINK"
-	EnvShrunk  = "DIST_SEED_SHRUNK" // the text of a vary.Shrunk
 )
 
 // A Test describes the subject of a campaign, and what the user wants of it.
@@ -28,9 +27,7 @@ type Test struct {
 	// IsShard says that distkit merge decides on the evidence, since another shard may have what this one lacks.
 	IsShard bool
 
-	// Ordinary says that a trial is a whole run of the test, without steps. Its seed repeats a failure, so no plan is saved.
-	Ordinary bool
-	Corpus   corpus.Corpus // of its plans; zero for an ordinary test
+	Corpus corpus.Corpus // of its plans
 
 	Seed    uint64        // of the first new trial; the others are derived from it
 	For     time.Duration // how long the user wants to search; 0 for a plain go test, which has time for only a few trials
@@ -94,9 +91,6 @@ func (c *Campaign) newSearcher(b Backend) *search.Searcher {
 		s.Parallel, s.Most = 1, b.Parallel
 	}
 	s.Runner = func(ctx context.Context, spec trial.Spec, enter func(trial.Phase)) trial.Result {
-		if r, ok := c.trials.probed(spec); ok {
-			return r
-		}
 		spec.Keep = c.test.Keep && !spec.Replay
 		r := b.Run(ctx, spec, enter)
 		c.marks.observe(r)

@@ -66,15 +66,14 @@ func seedsOf(s *searchtest.System) (seeds []uint64) {
 
 func TestResumedSearchHasTheSeedsOfALongerOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		test := Test{Ordinary: true, Seed: 1}
+		test := Test{Seed: 1}
 		whole, inParts := systemWith(noBug), systemWith(noBug)
 		New(test, simulatedBackend(whole, nil)).Search(t.Context(), 0, 12)
 
 		c := New(test, simulatedBackend(inParts, nil))
-		c.Probe(t.Context())
 		want(t, "trials at first", c.Search(t.Context(), 0, 5).Tally.Trials(), "5")
 		r := c.Search(t.Context(), 0, 12)
-		want(t, "the result", []any{r.Verdict, r.Tally.Trials(), len(r.Passes)}, "[passed 12 5]")
+		want(t, "the result", []any{r.Verdict, r.Tally.Trials()}, "[passed 12]")
 		if !slices.Equal(seedsOf(inParts), seedsOf(whole)) {
 			t.Errorf("in parts, the seeds are %v; want %v", seedsOf(inParts), seedsOf(whole))
 		}

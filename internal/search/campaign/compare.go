@@ -57,10 +57,7 @@ func (c *Campaign) suspectModel(ctx context.Context, f *Failure) (calm search.Ou
 	}
 	briefly, cancel := context.WithTimeout(ctx, calmTime)
 	defer cancel()
-	calm, always = c.stageOf(f).WithoutFaults(briefly, f.Trial, calmSchedules, func(o search.Outcome) bool {
-		// One limit of the model can fail a whole test at whichever check comes first.
-		return repeats(o, f.Trial) || c.test.Ordinary && o.Verdict == judge.Failed
-	})
+	calm, always = c.stageOf(f).WithoutFaults(briefly, f.Trial, calmSchedules, func(o search.Outcome) bool { return repeats(o, f.Trial) })
 	if always {
 		c.test.Observe(NeedsNoFault{f})
 		f.OnReal = c.tryOnReal(ctx, f, calm.Plan, calm, suspectTries)

@@ -10,7 +10,6 @@
 //
 //	output   words events and results
 //	gotest   runs campaigns in a test binary: settings, subtests, and the choice of a backend
-//	policy   decides what the trials of an ordinary test amount to
-//	suite    simulates the tests without nodes of some packages, for distkit simulate; each subtest has its own verdict there
-//	known    reads the failures that a user of that command has accepted
+//
+// Test functions that do not call explore.Run have no plans. Package internal/sim/suite simulates those.
 package campaign

@@ -91,7 +91,7 @@ type fakeSimulator struct{}
 
 func (fakeSimulator) Sites(context.Context, faultplan.Plan) []string { return nil }
 
-func (fakeSimulator) Explain(context.Context, trial.Spec, judge.Judgment, bool) *cause.Cause {
+func (fakeSimulator) Explain(context.Context, trial.Spec, func(trial.Result) (trial.Failure, bool), bool) *cause.Cause {
 	return nil
 }
 

@@ -36,12 +36,10 @@ type Result struct {
 	Seed        uint64 // of its first trial
 	Simulated   bool
 	Stop        Stop
-	ReducedTo   int              // the number of trials at once, if timeouts have lowered it; otherwise 0
-	PlansPassed int              // the saved plans that have passed before it
-	Earlier     int              // the number of failures that were found before this call
-	Passes      []search.Outcome // of an ordinary test: the first few seeds that have passed or were skipped
-	Shown       *search.Outcome  // likewise: the first pass, or else the first skip; only it keeps its artifacts
-	Stuck       []Stuck          // the distinct findings of all trials that have passed, in the order in which they were found
+	ReducedTo   int     // the number of trials at once, if timeouts have lowered it; otherwise 0
+	PlansPassed int     // the saved plans that have passed before it
+	Earlier     int     // the number of failures that were found before this call
+	Stuck       []Stuck // the distinct findings of all trials that have passed, in the order in which they were found
 }
 
 // A Stop says what has ended a search before its goal, other than a trial.
@@ -83,7 +81,6 @@ type Failure struct {
 	ShrunkFrom  int            // the number of steps before shrinking
 	Unshrunk    bool           // shrinking has not finished
 	Needs       []vary.Kind    // the variations that shrinking has shown to matter
-	Yielded     []vary.Yielded // where Plan yields; needed if Trial is a run of another plan
 	Cause       *cause.Cause   // nil if it is not known
 	Repeats     Repeats
 	Inevitable  *time.Duration  // since when it was certain, on the report's timeline; nil if that is not known

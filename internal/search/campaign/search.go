@@ -18,29 +18,16 @@ import (
 type newTrials struct {
 	strategy search.Strategy
 	tally    *search.Tally // nil before the search
-	probe    *trial.Result // of the first seed, if the search is to reuse it
-	seeds    ordinarySeeds
 	stuck    stuckSeeds
 }
 
-// Probe runs the first seed ahead of the search, to show what the test needs. The search of an ordinary test reuses the result.
+// Probe runs the first seed ahead of the search, to show what the test needs. The search cannot use the result: a trial has to know
+// the marks, which are not loaded yet.
 func (c *Campaign) Probe(ctx context.Context) trial.Result {
 	spec, _ := search.NewRandom(c.test.Seed).Next()
 	r := c.searcher.Runner(ctx, spec, func(trial.Phase) {})
-	if c.test.Ordinary {
-		c.trials.probe = &r
-	} else { // a trial has to know the marks, which are not loaded yet
-		search.Outcome{Result: r}.Discard()
-	}
+	search.Outcome{Result: r}.Discard()
 	return r
-}
-
-// probed returns the result of a trial that Probe has already run.
-func (n *newTrials) probed(spec trial.Spec) (_ trial.Result, ok bool) {
-	if n.probe == nil || spec.Replay || spec.Plan.Seed != n.probe.Plan.Seed {
-		return trial.Result{}, false
-	}
-	return *n.probe, true
 }
 
 // Search runs new trials until one fails, ctx ends, or the campaign has searched for the given time and run at least so many
@@ -69,7 +56,7 @@ func (c *Campaign) Search(ctx context.Context, total time.Duration, least int) R
 		}
 		c.test.Observe(Found{r})
 		c.investigate(ctx, r.Failure, c.explainNew)
-	case r.Fails() && !c.test.Ordinary: // as when a node cannot start
+	case r.Fails(): // as when a node cannot start
 		r.Blame = &Failure{Trial: *cmp.Or(tally.End, &tally.Earliest), known: stage.Known}
 		if tally.End != nil {
 			calm, _ := c.suspectModel(ctx, r.Blame)
@@ -87,13 +74,7 @@ func (c *Campaign) resume(goal search.Goal) *search.Tally {
 		return n.tally
 	}
 	n.tally, n.strategy = search.NewTally(goal), search.NewRandom(c.test.Seed)
-	if c.test.Ordinary {
-		n.seeds.Strategy, n.strategy = n.strategy, &n.seeds
-	}
 	n.stuck.Strategy, n.strategy = n.strategy, &n.stuck
-	if n.probe != nil {
-		n.tally.Elapsed = n.probe.Took
-	}
 	return n.tally
 }
 
@@ -101,7 +82,7 @@ func (c *Campaign) searchResult(ctx context.Context) Result {
 	tally := c.trials.tally
 	r := Result{
 		Tally: tally, Seed: c.test.Seed, Simulated: c.backend.IsSimulated(), Earlier: c.Failures(),
-		Passes: c.trials.seeds.passes, Shown: c.trials.seeds.shown, Stuck: c.trials.stuck.all,
+		Stuck: c.trials.stuck.all,
 	}
 	r.Verdict, r.Reason = tally.Verdict()
 	if r.Verdict == judge.Passed && r.Earlier == 0 {
@@ -134,7 +115,7 @@ func (c *Campaign) investigate(ctx context.Context, f *Failure, explain func(con
 	f.NeverPassed = !c.hasPassed.Load()
 	c.compareWithMarks(f)
 	c.findCause(ctx, f)
-	if !f.Suspect && !c.test.Ordinary {
+	if !f.Suspect {
 		c.findInevitable(ctx, f)
 	}
 	c.failures.count(f, first)
@@ -142,10 +123,6 @@ func (c *Campaign) investigate(ctx context.Context, f *Failure, explain func(con
 
 // explainNew finds out whether the model may be to blame for the failure of a new trial, and otherwise what the failure needs.
 func (c *Campaign) explainNew(ctx context.Context, f *Failure) {
-	if c.test.Ordinary {
-		c.explainSeed(ctx, f)
-		return
-	}
 	calm, _ := c.suspectModel(ctx, f)
 	if f.Suspect {
 		f.Trial, f.Plan = calm, calm.Plan // which is only in its artifacts

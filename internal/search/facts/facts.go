@@ -19,10 +19,10 @@ type Simulation struct {
 	Length      time.Duration  // in virtual time
 	Effects     int            // what its processes have sent and written, in calls; a measure of its cost that repeats exactly
 	Yielded     []vary.Yielded // the lines at which goroutines have yielded
-	Unused      []vary.Kind    // the variations of an ordinary test that have had no occasion, so that it runs alike without them
+	Unused      []vary.Kind    // the variations of test functions that have had no occasion, so that it runs alike without them
 	Denied      []string       // what the model has denied, ignored or faked, which may explain a failure; each is a [Request]
 	Faked       []string       // like Denied, for what the test has asked for itself, so that even a pass is no evidence
-	Unvaried    bool           // it is a run of an ordinary test that no other seed could have changed
+	Unvaried    bool           // it is a run of test functions that no other seed could have changed
 	Stuck       []Stuck        // only if the trial has had no other failure
 
 	// Diverged says why a failure is not known to repeat exactly; "" if it is. The simulator sets it after a second run.
@@ -47,4 +47,12 @@ func (s Simulation) Denials(printable func(string) string) (lines []string) {
 		lines = append(lines, "not simulated: "+printable(denial))
 	}
 	return lines
+}
+
+// A Limit is a thing that the model has denied to a test, or has faked.
+type Limit struct {
+	Test    string
+	Request string // see Request
+
+	IsAfterFailure bool // the test had failed already
 }

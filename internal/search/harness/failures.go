@@ -142,5 +142,5 @@ func diskFull() string {
 func (t *Trial) messages() []scope.Message {
 	var r trial.Result
 	t.transcript.report(&r)
-	return t.transcript.last(judge.Trial(r, t.spec.Known).Failure.Message)
+	return t.transcript.last(judge.Trial(r, t.spec.Known).Failure.Number)
 }

@@ -103,7 +103,7 @@ func (s *transcript) fail(at, text string, f finding.Finding, misfit *trial.Misf
 		}
 		if kept {
 			failure := trial.NewFailure(f, withPlace(at, text))
-			failure.Message, failure.Misfit = s.dropped+len(s.messages), misfit
+			failure.Number, failure.Misfit = s.dropped+len(s.messages), misfit
 			s.failures, s.findings = append(s.failures, failure), append(s.findings, f)
 		}
 	})

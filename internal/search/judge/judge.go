@@ -90,7 +90,7 @@ func decide(r trial.Result) Judgment {
 	by := func(i int, v Verdict, because *excuse.Excuse) Judgment {
 		f := r.Failures[i]
 		if r.DiskFull != "" {
-			return Judgment{Verdict: Unusable, Failure: trial.Failure{Text: r.DiskFull + "\nthe trial failed after that: " + f.Text, Message: f.Message}}
+			return Judgment{Verdict: Unusable, Failure: trial.Failure{Text: r.DiskFull + "\nthe trial failed after that: " + f.Text, Number: f.Number}}
 		}
 		return Judgment{Verdict: v, Excuse: because, Failure: f, TimedOut: v == Failed && f.Load == load.Unmeasured}
 	}

@@ -1,7 +1,6 @@
 package shrink
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -58,12 +57,12 @@ func Measure(ctx context.Context, s search.Stage, failure search.Outcome, progre
 	return k.result(c, len(c.plan.Steps) == 0 && c.failures > fewRuns)
 }
 
-// Variations only finds out which variations a simulated failure without steps needs. A budget of 0 stands for that of a plain go test.
-// now is the clock on which the budget runs out.
-func Variations(ctx context.Context, s search.Stage, failure search.Outcome, budget time.Duration, now func() time.Time, progress func(best Result)) Result {
-	k := newShrinker(s, failure, progress)
+// Variations only finds out which variations a simulated failure without steps needs. now is the clock on which the budget
+// runs out.
+func Variations(ctx context.Context, s search.Stage, failure search.Outcome, budget time.Duration, now func() time.Time) Result {
+	k := newShrinker(s, failure, func(Result) {})
 	k.now = now
-	k.measureVariations(ctx, cmp.Or(budget, variationTime))
+	k.measureVariations(ctx, budget)
 	k.discardLosers(nil)
 	c := k.shortest() // the plan is not saved, so it may fail rarely
 	return Result{Plan: c.witness.Plan, Needs: k.needs(k.leader()), Yielded: c.witness.Simulation.Yielded}

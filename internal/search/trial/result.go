@@ -14,11 +14,8 @@ import (
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/excerpt"
-	"github.com/distkit/dist/internal/text/testify"
 	"github.com/distkit/dist/internal/text/transcript"
-	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // A Result holds everything that a trial has observed. It has no verdict: package judge derives the verdict.
@@ -65,8 +62,15 @@ type Result struct {
 	Repeat      *Spec        // runs the same trial again
 	Unsupported *Unsupported // why the simulation could not finish it; nil if it could
 
-	// Ordinary is set if the trial is a whole test. The search's own process fills it in.
-	Ordinary *Ordinary `json:"-"`
+	CPU     time.Duration `json:"-"` // of its processes
+	Service facts.Service `json:"-"`
+
+	// Only for a trial of test functions.
+	Transcript     *transcript.Test `json:"-"` // has no name; its subtests are the top-level tests
+	Denials        []facts.Limit    `json:"-"` // the limits that have not ended it
+	Efforts        facts.Efforts    `json:"-"`
+	Summary        []byte           `json:"-"` // a leaselog.Report, as JSON
+	SelectsNothing bool             `json:"-"` // -run or -skip has left out all subtests
 
 	Log       string // indented as package testing does
 	Artifacts string // the trial's own directory; "" if nothing was kept
@@ -77,6 +81,9 @@ type Unsupported struct {
 	Text    string        // its first line names the limit
 	Callers []stack.Frame // of the goroutine that has met it, the innermost first; may be empty
 	Test    string        // for which that goroutine works; "" if that is not known
+
+	IsSearch bool // the test calls explore.Run, which has trials of its own
+	IsCutOff bool // the limit is the real time that the trial was given
 }
 
 // maxCallers is how many frames a diagnosis shows.
@@ -91,28 +98,21 @@ func (u Unsupported) Error() string {
 	return text
 }
 
-// Ordinary describes one run of a test that has no explore.Run.
-type Ordinary struct {
-	Transcript     *transcript.Test
-	Summary        []byte // a leaselog.Report, as JSON
-	Hangs          bool
-	HasFaults      bool
-	SelectsNothing bool // -run or -skip has left out all its subtests
-	IsSearch       bool // it does have one, and was stopped there
+// Line returns the name of the limit, which is the same for all tests that meet it.
+func (u Unsupported) Line() string { return excerpt.FirstLine(u.Text) }
+
+// Details returns the other lines of Error, without the callers in the standard library.
+func (u Unsupported) Details() string {
+	u.Callers = slices.DeleteFunc(slices.Clone(u.Callers), stack.Frame.IsStandard)
+	_, details, _ := strings.Cut(u.Error(), "\n")
+	return details
 }
 
 // IsSimulated reports whether the trial has run to its end in a simulation.
 func (r Result) IsSimulated() bool { return r.Simulation.Fingerprint != "" }
 
 // HasFaults reports whether any fault was injected, by a step or by the test's own code.
-func (r Result) HasFaults() bool {
-	return len(r.Hits) > 0 || (r.Ordinary != nil && r.Ordinary.HasFaults)
-}
-
-// IsCostlyHang reports whether an ordinary test has taken so long to hang that it is better reported than run again.
-func (r Result) IsCostlyHang() bool {
-	return r.Ordinary != nil && r.Ordinary.Hangs && r.Took > 2*time.Second
-}
+func (r Result) HasFaults() bool { return len(r.Hits) > 0 }
 
 // MinStuck is how long any trial may have run when it is cut off, without being suspected of hanging.
 const MinStuck = 5 * time.Second
@@ -134,77 +134,11 @@ func (s Step) Note() string {
 	return s.Missed
 }
 
-// A Failure is one call of Error or Fail, or the failure that an exit causes unless it is forgiven.
-type Failure struct {
-	Meaning
-	Also    []Meaning // further findings in the same message
-	Text    string    // "file:line: message"
-	Cause   string    // the cause in the diagnosis that the failure is about, if any
-	Message int       // its number among the trial's messages, from 1; 0 if it was not logged
-	Misfit  *Misfit   // set if the failure says that the replayed plan does not fit
-}
-
-// Line returns the first line of the failure's text. If that line only introduces the rest, as it does for a timeout or for
-// testify, Line appends the reason.
-func (f Failure) Line() string {
-	first, rest, _ := strings.Cut(f.Text, "\n")
-	first = strings.TrimSpace(first)
-	if strings.HasSuffix(first, ":") {
-		first += " " + testify.Summary(rest)
-	}
-	return excerpt.FirstLine(first)
-}
-
-// Summary returns the failure in one line. For a diagnosis it adds the cause, because the first lines of two different crashes are alike.
-func (f Failure) Summary() string {
-	if f.Cause == "" {
-		return f.Line()
-	}
-	return f.Line() + ": " + diagnostics.Printable(excerpt.FirstLine(f.Cause))
-}
-
-// Reports reports whether id covers the failure, or another finding in its message.
-func (f Failure) Reports(id finding.Identity) bool {
-	return id.Covers(f.Identity) || slices.ContainsFunc(f.Also, func(m Meaning) bool { return id.Covers(m.Identity) })
-}
-
 // Has reports whether id covers any failure or exit of the trial.
 func (r Result) Has(id finding.Identity) bool {
 	return slices.ContainsFunc(r.Failures, func(f Failure) bool { return f.Reports(id) }) ||
 		slices.ContainsFunc(r.Exits, func(e Exit) bool { return e.Failure.Reports(id) })
 }
-
-// A Meaning is the part of a [finding.Finding] that a verdict rests on.
-type Meaning struct {
-	Kind finding.Kind
-	finding.Identity
-	Unanswered finding.Span
-	Load       load.State
-	Unserved   bool
-	Refused    bool
-}
-
-// NewFailure returns the Failure for a finding and its text.
-func NewFailure(f finding.Finding, text string) Failure {
-	meaning := func(f finding.Finding) Meaning {
-		id := finding.Identity{Signature: Text(f.Signature), Detail: Text(f.Detail), Released: Text(f.Released)}
-		for _, code := range f.Code {
-			id.Code = append(id.Code, Text(code))
-		}
-		return Meaning{f.Kind, id, f.Unanswered, f.Load, f.Unserved, f.Refused}
-	}
-	failure := Failure{Meaning: meaning(f), Text: Text(text)}
-	for _, also := range f.Also {
-		failure.Also = append(failure.Also, meaning(also))
-	}
-	if f.Diagnosis != nil {
-		failure.Cause = Text(f.Diagnosis.Cause)
-	}
-	return failure
-}
-
-// Text returns s as valid UTF-8, which JSON requires. Tests and nodes may print any bytes.
-func Text(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
 // A Misfit is the part of a plan that cannot be replayed.
 type Misfit struct {

@@ -1,5 +1,6 @@
-// Package trial describes one run of the function given to explore.Run as data: a [Spec] goes in, and a
-// [Result] comes out. Both survive a round trip through JSON. That encoding is not a stored format.
+// Package trial describes a trial as data: one run of the function given to explore.Run, or a simulated run of whole test
+// functions. A [Spec] goes in, and a [Result] comes out. Those of explore.Run survive a round trip through JSON.
+// That encoding is not a stored format.
 package trial
 
 import (
@@ -32,7 +33,11 @@ type Spec struct {
 	Keep    bool // keep the trial's artifacts, even if it passes
 	Discard bool // discard the trial's artifacts, even if it fails
 
-	Shrunk *vary.Shrunk `json:",omitempty"` // what that varies instead of what its seed draws; may be nil
+	// These are only for test functions, whose Plan also says what they vary. See job.Job.
+	Without    []vary.Kind    `json:"-"`
+	Omit       []string       `json:"-"`
+	Singles    *[]vary.Single `json:"-"`
+	MayRestore bool           `json:"-"` // a process may run it that has been restored after other trials, which changes only its cost
 
 	NoCode bool `json:",omitempty"` // crash points have no calls in their names, as in the release that has saved this Spec
 

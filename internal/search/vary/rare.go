@@ -14,7 +14,7 @@ const (
 	ShortestStall, LongestStall = 2 * LongestPause, 128 * LongestPause
 )
 
-// Unless a trial of plain tests has LongStall, its pauses and stalls fill at most MostDelay of any SafeWait. So a test that waits
+// Unless a trial of test functions has LongStall, its pauses and stalls fill at most MostDelay of any SafeWait. So a test that waits
 // for that long is safe.
 const MostDelay, SafeWait = 40 * time.Millisecond, 50 * time.Millisecond
 

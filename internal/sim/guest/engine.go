@@ -63,7 +63,6 @@ func (s *simulator) WriteFile(ctx context.Context, d engine.Directory, name stri
 }
 
 func (s *simulator) Nodes(names []string) (nodes []placement.Simulator) {
-	endIfPlain()
 	var hosts []*kernel.Host
 	machine.InKernel(func() { hosts = machine.Kernel.NewCluster(names...) })
 	for _, host := range hosts {
@@ -89,7 +88,6 @@ func (s *simulator) Executable(p *config.Program) *program.Executable {
 	if p == nil {
 		return &program.Executable{Executable: gobuild.Executable{Path: machine.Job.Args[0]}}
 	}
-	endIfPlain()
 	name := support.LinkName(p)
 	if !machine.IsLinked(name) || support.Program(p) != nil {
 		machine.Finish(job.Report{Needs: p.Name})

@@ -24,6 +24,7 @@ import (
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/machine"
 	"github.com/distkit/dist/internal/sys/simulated"
+	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/text/secret"
 )
 
@@ -34,7 +35,7 @@ func init() {
 	simulation.BeforeRelease = machine.BeforeRelease
 	simulation.BeginOperation = machine.BeginOperation
 	simulated.ActAsTest, simulated.Visit, simulated.TakeBypasses = machine.ActAsTest, machine.Visit, machine.TakeBypasses
-	simulated.NoteVictim = machine.NoteVictim
+	simulated.NoteVictim, simulated.NoteFinding = machine.NoteVictim, machine.NoteFinding
 	events.IsSimulated = true
 	events.LoggedAt = func(path string, offset int64) (at time.Time, ok bool) {
 		machine.InKernel(func() { at, ok = machine.Kernel.LoggedAt(path, offset) })
@@ -58,10 +59,36 @@ func (Guest) HasForked() bool   { return machine.HasForked() }
 
 func (Guest) NodeStacks() map[string]string { return machine.NodeStacks() }
 
+// Install implements simulation.Install.
+func (Guest) Install(s simulation.Session) error {
+	if machine.Job.IsSearch() {
+		return nil
+	}
+	if testflag.Value("list") != "" {
+		plan, _ := json.Marshal(s.Plan) // it has only strings and numbers
+		machine.NotePlan(plan)
+	}
+	machine.OnHang = func(isCutOff bool) []string {
+		obstacles := harness.Obstacles()
+		if !isCutOff {
+			s.RecordHang()
+		}
+		return obstacles
+	}
+	return nil
+}
+
+// BeginSweep ends the simulation of test functions.
+func (Guest) BeginSweep() {
+	if !machine.Job.IsSearch() {
+		machine.Refuse("unsupported: a sweep needs real processes")
+	}
+}
+
 // Run runs the trial of the job, if that is for this test. A failure ends the simulation. Otherwise the test goes on, since
 // it may have its own checks of what the trial has done, and only this process can run them.
 func (g Guest) Run(test harness.Test) {
-	if machine.Job.Ordinary {
+	if !machine.Job.IsSearch() {
 		machine.StopAtSearch()
 	}
 	if test.Name != machine.Job.Test {

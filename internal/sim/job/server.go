@@ -18,14 +18,14 @@ const (
 	AloneVariable = "DIST_ALONE"
 )
 
-// A Mode says whether and when the process of plain tests is saved. All have one length, so that the heap is the same in each.
+// A Mode says whether and when the process of a trial is saved. All have one length, so that the heap is the same in each.
 type Mode string
 
 // The modes.
 const (
 	NotSaved        Mode = "N"
 	SavedAtStart    Mode = "S"
-	SavedAfterSetUp Mode = "T" // its first job is a set-up, for which it sends no Receipt: see Plain.IsSetUp
+	SavedAfterSetUp Mode = "T" // its first job is a set-up, for which it sends no Receipt: see Job.IsSetUp
 )
 
 // FrameHeader is the size in bytes of the length that precedes each job.
@@ -63,20 +63,3 @@ func (r Receipt) Encode() (b [ReceiptSize]byte) {
 func DecodeReceipt(b [ReceiptSize]byte) Receipt {
 	return Receipt{time.Duration(binary.LittleEndian.Uint64(b[0:])), int64(binary.LittleEndian.Uint64(b[8:])), b[16] != 0}
 }
-
-// A Service says what a server has made of a job.
-type Service int
-
-// The services.
-const (
-	NotServed Service = iota // no server has had it
-	Served
-	ServedCostly // see Receipt.IsCostly
-	Unservable   // the server has failed, so a new process has run it
-
-	// NumServices is their number.
-	NumServices
-)
-
-// IsRestored reports whether the result is that of a restored process.
-func (s Service) IsRestored() bool { return s == Served || s == ServedCostly }

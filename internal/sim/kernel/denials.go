@@ -77,7 +77,7 @@ func (t target) noteListener() {
 // noteDial precedes each call of connect.
 func (t target) noteDial(to netstack.Addr) {
 	k := t.process.kernel
-	if _, has := slices.BinarySearch(k.listened, to.IP.Port()); k.DeniesServers && !has && t.socket.Protocol() == unix.IPPROTO_TCP {
+	if _, has := slices.BinarySearch(k.listened, to.IP.Port()); k.DeniesServers && k.clusters == 0 && !has && t.socket.Protocol() == unix.IPPROTO_TCP {
 		t.process.deny("a server at " + to.IP.String())
 	}
 }

@@ -23,8 +23,8 @@ type Kernel struct {
 	Net   *netstack.Net
 	// Denied is told, during the system call, what a host has asked for and the model lacks.
 	Denied func(host, what string)
-	// DeniesServers has Denied told of a dial to a port on which nothing has ever listened. Among nodes that is routine, but a
-	// test without nodes probably wants a server of the real machine.
+	// DeniesServers has Denied told of a dial to a port on which nothing has ever listened, until there is a cluster. Among nodes
+	// that is routine, but a test without any probably wants a server of the real machine.
 	DeniesServers bool
 
 	uid, gid   int

@@ -26,12 +26,12 @@ type denial struct {
 
 func newDenial(what, asker string) denial {
 	test := askingTest()
-	return denial{what, asker, test, slices.ContainsFunc(plain.Failures, func(f job.Failure) bool { return f.Test == test })}
+	return denial{what, asker, test, slices.ContainsFunc(tests.Failures, func(f job.Failure) bool { return f.Test == test })}
 }
 
-// askingTest returns the plain test that the calling goroutine works for. Each has its own denials, since it has its own verdict.
+// askingTest returns the test that the calling goroutine works for. Each has its own denials, since it has its own verdict.
 func askingTest() string {
-	if Job.Plain == nil {
+	if Job.IsSearch() {
 		return ""
 	}
 	return currentTest()
@@ -68,7 +68,7 @@ func noteDenial(host, what string) {
 		}
 	}
 	denials = append(denials, d)
-	if Job.Plain == nil {
+	if Job.IsSearch() {
 		denials = denials[max(len(denials)-maxDenials, 0):]
 	}
 }

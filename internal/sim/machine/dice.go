@@ -4,7 +4,7 @@ package machine
 
 import "github.com/distkit/dist/internal/sim/kernel/dice"
 
-// This file tells the runtime which stream of random numbers a line of a plain test has.
+// This file tells the runtime which stream of random numbers a line of a test has.
 
 var (
 	trialDice dice.Set
@@ -19,7 +19,7 @@ var (
 
 // newDice begins the dice of the job.
 func newDice() {
-	setUpDice, trialDice = trialDice.Rolled(), dice.Set{Seed: Job.Seed, Reroll: Job.Plain.Reroll, IsSetUp: Job.Plain.IsSetUp}
+	setUpDice, trialDice = trialDice.Rolled(), dice.Set{Seed: Job.Seed, Reroll: Job.Reroll, IsSetUp: Job.IsSetUp}
 	clear(knownStreams[:])
 	setDice(streamAt)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/sim/record"
 )
 
-// This file takes the events of the runtime, for plain tests and for a record.
+// This file takes the events of the runtime.
 
 // An event has the values of the runtime's simEvent.
 type event int
@@ -33,15 +33,15 @@ const (
 
 // watchEvents is called before the test's process starts, and again after a shared set-up.
 func watchEvents() {
-	var wanted uint
+	wanted := uint(1<<eventVariable | 1<<eventEnvironment)
 	if Job.IsEmbedded {
 		wanted |= 1<<eventHandOver | 1<<eventDeadSocket
 	}
-	if Job.Plain != nil {
+	if !Job.IsSearch() {
 		Kernel.DeniesServers, Kernel.Net.ScattersPorts = true, true
-		wanted |= 1<<eventFailure | 1<<eventVariable | 1<<eventEnvironment | 1<<eventTestsEnd | 1<<eventTestsBegin | 1<<eventTestsResume
+		wanted |= 1<<eventFailure | 1<<eventTestsEnd | 1<<eventTestsBegin | 1<<eventTestsResume
 	}
-	if Job.Plain != nil && Job.Plain.Omit != nil {
+	if Job.Omit != nil {
 		wanted |= 1 << eventSelected
 	}
 	if wantsTurnover() {
@@ -61,7 +61,7 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 		if isPassedOn(callers) {
 			break
 		}
-		if Job.Plain != nil {
+		if !Job.IsSearch() {
 			noteFailure(text, callers)
 		}
 		withRecorder(func(r *recorder) { r.note(b, record.Event{Op: record.Fail, Note: text}, callers) })
@@ -74,16 +74,16 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 			return 1
 		}
 	case eventTestsResume:
-		return time.Duration(Job.Plain.UserSeed)
+		return time.Duration(Job.UserSeed)
 	case eventTestsEnd:
-		plain.TestsEndAt = now()
-		return Job.Plain.Linger
+		tests.TestsEndAt = now()
+		return Job.Linger
 	case eventWait:
 		withRecorder(func(r *recorder) { r.noteWait(b, n, callers) })
 	case eventClock:
 		offerTurnover(callers)
 	case eventSelected:
-		if slices.Contains(Job.Plain.Omit, text) {
+		if slices.Contains(Job.Omit, text) {
 			return 1
 		}
 	case eventHandOver:

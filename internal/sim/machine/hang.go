@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/sim/patience"
 )
 
-// This file watches an ordinary test for hangs. The watch runs in the machine's process, so the test's checks for leaks see no
+// This file watches test functions for hangs. The watch runs in the machine's process, so the test's checks for leaks see no
 // goroutine or timer of it.
 
 // OnHang may be set by the test's process, and is called there when the test hangs or is cut off. It returns job.Hang.Obstacles.
@@ -27,14 +27,14 @@ type hangWatch struct{ patience patience.Watch }
 
 // samples returns the channel that says when to call check. For a search it is nil, since the harness watches the trial.
 func (w *hangWatch) samples() <-chan time.Time {
-	if !Job.Ordinary {
+	if Job.IsSearch() {
 		return nil
 	}
 	return time.Tick(patience.Interval)
 }
 
-// check reports whether the simulation has to end, and with which report.
-func (w *hangWatch) check() (_ job.Report, ends bool) {
+// check reports whether the simulation has to end. It then notes where the tests are.
+func (w *hangWatch) check() (ends bool) {
 	s := patience.Sample{Now: now()}
 	s.Turns, s.Sleep, s.Timer = progress(bodyOf(Test).handle, patience.MaxTime)
 	switch {
@@ -47,11 +47,11 @@ func (w *hangWatch) check() (_ job.Report, ends bool) {
 				h.Since = max(h.Since, now()-g.waited)
 			}
 		}
-		return withTrace(ordinaryReport(h)), true
+		tests.Hang = h
 	case isPastCutOff():
-		return withTrace(job.Report{Ordinary: &job.OrdinaryRun{IsCutOff: true, Hang: describeHang(true)}}), true
+		tests.IsCutOff, tests.Hang = true, describeHang(true)
 	}
-	return job.Report{}, false
+	return tests.Hang != nil
 }
 
 // isIdle reports whether no test has been woken for idleTime, whatever tickers run beside it. If TestMain hangs, all goroutines count.

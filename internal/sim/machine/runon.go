@@ -38,7 +38,7 @@ func (b *body) beforeExit(status int) {
 		return
 	}
 	if status != 0 && !isRunningOn {
-		if noteEnd(); !Job.Records || !Job.Ordinary {
+		if noteEnd(); !Job.Records || Job.IsSearch() {
 			return
 		}
 		heldStatus = status
@@ -86,11 +86,11 @@ func runOnAfterExit() (e job.Epilogue) {
 	pause(bodyOf(Test).handle, false)
 	endedAt := now()
 	e.Stuck = runOn(settling(), Kernel.Processes()...)
-	if Job.Plain != nil {
+	if !Job.IsSearch() {
 		e.Inputs, e.Effort = inputs(), effortSince()
 		e.Effort.Work += time.Duration(leakSearches) * leakSearchTime
 		if crashedAt > 0 && crashedAt <= endedAt+settlingTime { // the wait for a lock's holder may have run on for much longer
-			e.CrashedAfter = crashedAt - plain.TestsEndAt
+			e.CrashedAfter = crashedAt - tests.TestsEndAt
 		}
 	}
 	return e
@@ -108,10 +108,10 @@ func runOnForRecord() *record.Record {
 	return recording.end(Kernel.Processes()...)
 }
 
-// hasTimer reports whether the process of plain tests has a timer, whose function may yet crash it.
+// hasTimer reports whether the process of test functions has a timer, whose function may yet crash it.
 func hasTimer() bool {
 	_, _, left := progress(bodyOf(Test).handle, settlingTime)
-	return Job.Plain != nil && left > 0
+	return !Job.IsSearch() && left > 0
 }
 
 // runOn inspects some processes after they have run for a budget, and returns all findings of the trial.

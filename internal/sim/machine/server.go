@@ -20,7 +20,7 @@ import (
 const maxGrowth = 48 << 20
 
 var (
-	mode job.Mode // "" unless the tests are plain ones
+	mode job.Mode // "" for a trial of a search
 
 	// These are set when the process is saved.
 	isSaved  bool
@@ -29,9 +29,9 @@ var (
 
 // prepareToSave does beforehand what each trial would do. A process that is not saved does it too, so that it runs alike.
 func prepareToSave() {
-	text, _ := json.Marshal(job.Job{Plain: new(job.Plain)})
+	text, _ := json.Marshal(job.Job{})
 	json.Unmarshal(text, new(job.Job))
-	json.Marshal(job.Report{Plain: new(job.Observed)})
+	json.Marshal(job.Report{Tests: new(job.Tests)})
 	json.Marshal(job.Epilogue{})
 	stack.Frame{Function: "main.main"}.IsUser() // which compiles some patterns
 	prepareRuntimeToSave()

@@ -5,18 +5,19 @@ package machine
 import (
 	"time"
 
+	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/sim/job"
 )
 
-// This file has the border between the set-up of plain tests and the tests. It measures both, and lets many trials share the former:
-// see job.Plain.IsSetUp.
+// This file has the border between the set-up of a test binary and its tests. It measures both, and lets many trials share the former:
+// see job.Job.IsSetUp.
 
 // setUpEnds tells that the test's process is paused after a shared set-up.
 var setUpEnds = make(chan struct{}, 1)
 
 var (
-	efforts        job.Efforts
-	lastEffort     job.Effort // all that the real process had done at the last call of effortSince
+	efforts        facts.Efforts
+	lastEffort     facts.Effort // all that the real process had done at the last call of effortSince
 	haveTestsBegun bool
 )
 
@@ -29,17 +30,17 @@ const (
 )
 
 // effortSince returns the effort since its last call.
-func effortSince() job.Effort {
+func effortSince() facts.Effort {
 	work, turns, bytes := effort()
 	before := lastEffort
-	lastEffort = job.Effort{Work: time.Duration(work)*unitTime + time.Duration(turns)*turnTime + time.Duration(bytes>>10)*kilobyteTime, Allocated: bytes}
-	return job.Effort{Work: lastEffort.Work - before.Work, Allocated: lastEffort.Allocated - before.Allocated}
+	lastEffort = facts.Effort{Work: time.Duration(work)*unitTime + time.Duration(turns)*turnTime + time.Duration(bytes>>10)*kilobyteTime, Allocated: bytes}
+	return facts.Effort{Work: lastEffort.Work - before.Work, Allocated: lastEffort.Allocated - before.Allocated}
 }
 
 // effortsSoFar is called at the end of a trial.
-func effortsSoFar() job.Efforts {
+func effortsSoFar() facts.Efforts {
 	if !haveTestsBegun {
-		return job.Efforts{SetUp: effortSince(), SetUpVaries: true}
+		return facts.Efforts{SetUp: effortSince(), SetUpVaries: true}
 	}
 	efforts.Tests = effortSince()
 	return efforts
@@ -50,12 +51,12 @@ func beginTests() (isPaused bool) {
 	if haveTestsBegun { // TestMain runs them again
 		return false
 	}
-	haveTestsBegun, efforts = true, job.Efforts{SetUp: effortSince(), SetUpVaries: !isUnvaried()}
-	if Job.Plain.IsSetUp {
+	haveTestsBegun, efforts = true, facts.Efforts{SetUp: effortSince(), SetUpVaries: !isUnvaried()}
+	if Job.IsSetUp {
 		pause(bodyOf(Test).handle, true)
 		setUpEnds <- struct{}{}
 	}
-	return Job.Plain.IsSetUp
+	return Job.IsSetUp
 }
 
 // followSetUp goes on with the job that follows a shared set-up.
@@ -70,6 +71,6 @@ func followSetUp() {
 	applyJob()
 	Vary(Job.Vary, Job.Yields)
 	effortSince()
-	time.Sleep(Job.Plain.Delay)
+	time.Sleep(Job.Delay)
 	pause(bodyOf(Test).handle, false)
 }

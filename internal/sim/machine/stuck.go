@@ -65,7 +65,7 @@ func nodes() []*kernel.Process {
 // beforeEnd inspects a node that is about to end. isIntact says that it still refers to whatever it has been using.
 func (b *body) beforeEnd(isIntact bool) {
 	isReleased := b.released.number > 0
-	isFault := !Job.Ordinary && !isReleased // other faults may have stalled the holder of a lock
+	isFault := Job.IsSearch() && !isReleased // other faults may have stalled the holder of a lock
 	if !Job.FindStuck || b.process == Test || isFault {
 		return
 	}

@@ -28,7 +28,7 @@ var (
 )
 
 func wantsTurnover() bool {
-	return Job.Plain != nil && Job.Vary[vary.NewSecond]+Job.Vary[vary.NewDay] > 0
+	return Job.Vary[vary.NewSecond]+Job.Vary[vary.NewDay] > 0
 }
 
 // offerTurnover follows each reading of the clock.
@@ -45,12 +45,12 @@ func offerTurnover(callers []uintptr) {
 		return
 	}
 	// The second run makes this reading too. So the program never reads a whole second, which a real clock hardly ever shows.
-	if at := time.Since(Job.Epoch); !Job.Plain.HasTurnover {
+	if at := time.Since(Job.Epoch); !Job.HasTurnover {
 		Finish(job.Report{TurnoverAt: at})
 	}
 }
 
 // hasTurnedOver reports whether the trial's date has been chosen for a kind.
 func hasTurnedOver(kind vary.Kind) bool {
-	return (kind == vary.NewSecond || kind == vary.NewDay) && Job.Plain != nil && Job.Plain.HasTurnover
+	return (kind == vary.NewSecond || kind == vary.NewDay) && Job.HasTurnover
 }

@@ -71,7 +71,7 @@ func noteCall(trap uintptr, args *kernel.Args) {
 	if trap == unix.SYS_GETRUSAGE || trap == unix.SYS_TIMES || trap == unix.SYS_CLOCK_GETTIME && isCPUClock {
 		noteUse(cpuTime)
 	}
-	if trap == unix.SYS_OPENAT && Job.Plain != nil && strings.HasSuffix(pathOf(args[1]), "/environ") {
+	if trap == unix.SYS_OPENAT && strings.HasSuffix(pathOf(args[1]), "/environ") {
 		readsEnvironment = true
 	}
 	if isUnvaried() && !isSeedless(trap, args) {

@@ -21,7 +21,7 @@ func Vary(odds vary.Odds, sites []string) {
 	defer enter()()
 	Kernel.Queue.Vary(odds)
 	chooser = yield.New(Kernel.Queue, odds[vary.Yield], sites, framesAt)
-	chooser.RoleAt = roleAt
+	chooser.RoleAt, chooser.TrustsOwnLibraries = roleAt, !Job.IsSearch()
 	chooser.NoPauses, chooser.InLoggers = slices.Contains(Job.Without, vary.Pause), hasDetector()
 	if slices.Contains(Job.Without, vary.SplitWrite) {
 		Kernel.Net.WholeWrites = vary.SmallWrite
@@ -29,7 +29,7 @@ func Vary(odds vary.Odds, sites []string) {
 	if chooser.ListsYields = Job.ListsYields; Job.Singles != nil {
 		chooser.TakeOnly(*Job.Singles)
 	}
-	chooser.BoundsDelays = Job.Plain != nil && odds[vary.LongStall] == 0
+	chooser.BoundsDelays = !Job.IsSearch() && odds[vary.LongStall] == 0
 	mayStall, stallTime := odds.StallTime() > 0, odds.StallTime()
 	if odds[vary.Yield] > 0 || mayStall || Job.Singles != nil && len(*Job.Singles) > 0 {
 		setYields(func(b *body, o *yield.Offer) (int, time.Duration) {
@@ -56,7 +56,7 @@ func yielded() []vary.Yielded {
 	return chooser.Yielded
 }
 
-// unused returns the variations of an ordinary test that have had no effect so far.
+// unused returns the variations of the job that have had no effect so far.
 func unused() (kinds []vary.Kind) {
 	for _, row := range Job.Vary.Rows() {
 		hasYielded := slices.ContainsFunc(yielded(), func(y vary.Yielded) bool {

@@ -1,4 +1,4 @@
-// Package patience decides when an ordinary simulated test hangs.
+// Package patience decides when a simulated test function hangs.
 //
 // A test that waits for a lease of an hour looks like one that hangs, and heartbeats make both expensive. So the test may always
 // sit out its own long timers, and beyond those gets as much virtual time as is cheap. Cost is counted in turns of goroutines, and

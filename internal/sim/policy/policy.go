@@ -1,5 +1,5 @@
-// Package policy decides what the trials of a test without nodes, and its run on real Go, amount to. It is pure, and has every rule by
-// which distkit simulate gives a verdict.
+// Package policy decides what the trials of a test function, and its run on real Go, amount to. It is pure, and has every rule by
+// which distkit simulate, or go test for the word simulate, gives a verdict.
 //
 // The verdict is never greener than that of go test. It is redder only with evidence that the model is not to blame.
 package policy
@@ -103,12 +103,13 @@ type Evidence struct {
 	Real     Real
 }
 
-// Rules are what the command line changes.
+// Rules are what the command line and the test's directive change.
 type Rules struct {
 	RunsReal      bool // go test runs all tests
 	IsReplay      bool // the user has asked for one seed, which means nothing on real Go
 	HasDate       bool // likewise for a date
 	WantsAnyOrder bool // the user looks for tests that depend on others, by -shuffle=on
+	SteadyFails   bool // go test itself simulates the test, so a failure of every trial needs no run on real Go to count
 }
 
 // A Decision is what follows from some Evidence.
@@ -174,7 +175,7 @@ func (r Rules) judge(e Evidence, f Failure) Outcome {
 		return Fails
 	case f.PassesWithOthers && !r.WantsAnyOrder && f.Source == Trial:
 		return Passes
-	case f.PassesWithOthers, r.IsReplay:
+	case f.PassesWithOthers, r.IsReplay, r.SteadyFails && e.Limit == "":
 		return Fails
 	case f.HasPassed: // unless it is denied something
 		return NotSimulated

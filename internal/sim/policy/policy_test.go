@@ -11,6 +11,7 @@ func TestDecide(t *testing.T) {
 		noReal   = Rules{}
 		replay   = Rules{IsReplay: true}
 		dated    = Rules{RunsReal: true, HasDate: true}
+		onlyHere = Rules{SteadyFails: true}
 		shuffled = Rules{RunsReal: true, WantsAnyOrder: true}
 
 		flake     = Failure{HasPassed: true, FailedTrials: 1}
@@ -59,6 +60,7 @@ func TestDecide(t *testing.T) {
 		"every seed, and real Go":       {usual, of(Failed, steady), Fails, ""},
 		"every seed, after a denial":    {usual, of(Passed, denied), NotSimulated, "denies it netlink"},
 		"every seed, in a replay":       {replay, of(NotRun, denied), Fails, ""},
+		"every seed, under go test":     {onlyHere, of(NotRun, denied), Fails, ""},
 		"every seed, at a date":         {dated, of(Passed, steady), Fails, ""},
 		"a denial, at a date":           {dated, of(Passed, denied), NotSimulated, "netlink"},
 		"it needs the others":           {usual, of(Passed, dependent), Passes, note},

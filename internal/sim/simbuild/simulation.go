@@ -36,11 +36,9 @@ type Simulation struct {
 	Tool       map[string][]byte // the module of the -toolexec program with the edits
 	Import     string            // the package that connects the tests to the simulator
 	IsEmbedded bool              // let the tests call into embedded nodes, in all packages outside the standard library
+	GODEBUG    string            // the default of the tests
 	Debug      bool              // keep the debug information, which makes the linker much slower
 }
-
-// LinkName is [support.LinkName].
-func LinkName(p *config.Program) string { return support.LinkName(p) }
 
 // NotSimulable is the error for code or flags that need real processes.
 type NotSimulable string
@@ -95,7 +93,7 @@ func (s Simulation) prepare(ctx context.Context, b *gobuild.Builder, env *gobuil
 	b.Options.Flags.Args = goflags.Without(b.Options.Flags.Args, "buildmode")
 	l := &linking{
 		Additions: gobuild.Additions{Builder: b, Dir: dir, Overlay: make(goflags.Overlay)},
-		env:       env, configDir: s.ConfigDir, mainModule: s.MainModule, user: *b.Options,
+		env:       env, configDir: s.ConfigDir, mainModule: s.MainModule, godebug: s.GODEBUG, user: *b.Options,
 	}
 	if l.user.Flags.Args, err = b.WithOverlay(filepath.Join(dir, "user.json")); err != nil {
 		return nil, err
@@ -180,6 +178,7 @@ type linking struct {
 	env        *gobuild.GoEnv
 	configDir  string
 	mainModule bool            // see Simulation
+	godebug    string          // likewise
 	user       gobuild.Options // as for a real build
 	inputs     []string
 	covered    []string          // see coverPrograms
@@ -285,7 +284,7 @@ func (l *linking) addProgram(ctx context.Context, p *config.Program, tests *gobu
 	if len(main.SFiles) > 0 {
 		return "", NotSimulable("the main package of program " + p.Name + " has assembly files, which cannot be linked in: move them to another package")
 	}
-	if own := goflags.Recorded("DefaultGODEBUG"); main.DefaultGODEBUG != own { // go list leaves out that of tests
+	if own := l.godebug; main.DefaultGODEBUG != own { // go list leaves out that of tests
 		return "", NotSimulable(fmt.Sprintf("program %s has GODEBUG=%q and the tests have %q, but one binary has one default: give both the same //go:debug lines", p.Name, main.DefaultGODEBUG, own))
 	}
 	dir, importPath, err := l.place(support.LinkName(p), main, tests)

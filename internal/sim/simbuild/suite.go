@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
@@ -36,8 +37,11 @@ type Suite struct {
 	Supports func(goos, goarch, goVersion string) error
 
 	// IsCached is called once for each package, in their order, when they have been listed. A package for which it returns true is
-	// not built. It may be nil.
+	// not built.
 	IsCached func(*SuitePackage) bool
+	// OnBuilt is called as soon as a package has its Executable, while others are still being built. Only its Key may change after
+	// that. The calls do not overlap.
+	OnBuilt func(*SuitePackage)
 }
 
 // A SuitePackage is a package that the patterns of a Suite match.
@@ -98,7 +102,7 @@ func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) ([]*SuitePa
 		return nil, err
 	}
 	s.setKeys(packages)
-	stale := filter(packages, func(p *SuitePackage) bool { return s.IsCached == nil || !s.IsCached(p) })
+	stale := filter(packages, func(p *SuitePackage) bool { return !s.IsCached(p) })
 	if err := s.compile(ctx, filter(stale, func(p *SuitePackage) bool { return p.HasTests && p.Err == nil })); err != nil {
 		return nil, err
 	}
@@ -151,9 +155,9 @@ func (s *suiteBuild) compile(ctx context.Context, packages []*SuitePackage) erro
 		return err
 	}
 
-	plain := b.Fork()
-	plain.Options.Flags.Env = append(plain.Options.Flags.Env, simulatorVariable+"="+importcfg)
-	if err := s.linkPreferring(ctx, plain, others, sites); err != nil || len(withDist) == 0 {
+	alone := b.Fork()
+	alone.Options.Flags.Env = append(alone.Options.Flags.Env, simulatorVariable+"="+importcfg)
+	if err := s.linkPreferring(ctx, alone, others, sites); err != nil || len(withDist) == 0 {
 		return err
 	}
 	if err := s.useImports(b); err != nil {
@@ -191,6 +195,9 @@ func (s Suite) link(ctx context.Context, b *gobuild.Builder, packages []*SuitePa
 		var batch map[string]*SuitePackage
 		batch, packages = distinctBinaries(packages)
 		dir, err := os.MkdirTemp(s.Dir, "bin-")
+		if err == nil {
+			err = os.Chmod(dir, 0o700) // into a directory with the setgid bit, the go command would copy instead of renaming
+		}
 		if err != nil {
 			return b.Fail("create a directory for the test binaries", err)
 		}
@@ -198,7 +205,7 @@ func (s Suite) link(ctx context.Context, b *gobuild.Builder, packages []*SuitePa
 		for _, p := range batch {
 			args = append(args, p.Path)
 		}
-		out, err := b.Command(ctx, args...).CombinedOutput()
+		out, err := s.runLinker(b.Command(ctx, args...), dir, batch)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -207,10 +214,8 @@ func (s Suite) link(ctx context.Context, b *gobuild.Builder, packages []*SuitePa
 		}
 		var failed []string
 		for name, p := range batch {
-			if p.Executable, p.Err = gobuild.Existing(dir, name), nil; p.Executable == "" {
-				p.Err = b.CompileError(gobuild.Lines(out), errors.Join(err, fmt.Errorf("go test -c has not written %s", name)))
-				failed = append(failed, p.Path)
-			}
+			p.Err = b.CompileError(gobuild.Lines(out), errors.Join(err, fmt.Errorf("go test -c has not written %s", name)))
+			failed = append(failed, p.Path)
 		}
 		if failed != nil {
 			if err := b.CheckGoCache(ctx, slices.Concat([]string{"-test"}, flags, failed)...); err != nil {
@@ -219,6 +224,32 @@ func (s Suite) link(ctx context.Context, b *gobuild.Builder, packages []*SuitePa
 		}
 	}
 	return nil
+}
+
+// runLinker runs a go test -c, and returns its output. That renames each binary into a directory when it is complete, and tells
+// nobody. So runLinker watches the directory, passes each package on that has its binary, and removes it from the batch.
+func (s Suite) runLinker(cmd *exec.Cmd, dir string, batch map[string]*SuitePackage) (out []byte, err error) {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		out, err = cmd.CombinedOutput()
+	}()
+	for isRunning := true; isRunning; {
+		select {
+		case <-ended:
+			isRunning = false
+		case <-time.After(50 * time.Millisecond):
+		}
+		written, _ := os.ReadDir(dir) // an error shows as a missing binary
+		for _, file := range written {
+			if p := batch[file.Name()]; p != nil {
+				delete(batch, file.Name())
+				p.Executable, p.Err = filepath.Join(dir, file.Name()), nil
+				s.OnBuilt(p)
+			}
+		}
+	}
+	return out, err
 }
 
 // distinctBinaries returns as many packages as one go test -c can build, by the names of their binaries, and the others.

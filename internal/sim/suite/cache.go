@@ -34,13 +34,10 @@ type inputs struct {
 	hasFlickered bool // one trial has found a file, and another has not
 }
 
-// add adds those of a trial. One that has none has met a limit, so real Go decides in any case.
+// add adds those of a trial.
 func (in *inputs) add(read *job.Inputs) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if read == nil {
-		return
-	}
 	if in.Files == nil {
 		in.Files, in.Variables = make(map[string]job.File), map[string]bool{"GODEBUG": true, "GOTRACEBACK": true} // for the runtime
 	}
@@ -53,6 +50,20 @@ func (in *inputs) add(read *job.Inputs) {
 		in.Variables[name] = true
 	}
 	in.Environment = in.Environment || read.Environment
+}
+
+// addSources adds what a binary with programs was built from. The key of the package knows only the sources of its tests.
+func (in *inputs) addSources(list []string) {
+	var read job.Inputs
+	for _, input := range list {
+		if name, isVariable := strings.CutPrefix(input, "$"); isVariable {
+			read.Variables = append(read.Variables, name)
+		} else {
+			_, err := os.Lstat(input)
+			read.Files = append(read.Files, job.File{Name: input, Exists: err == nil, IsRead: true})
+		}
+	}
+	in.add(&read)
 }
 
 // digest returns a hash of what the inputs are now. isOld says that no file has changed since some time, or since it was looked up.
@@ -112,14 +123,14 @@ type cacheEntry struct {
 
 // cacheFile returns the name of the entry of a package; "" if its result cannot be cached.
 func (r *run) cacheFile(p *simbuild.SuitePackage) string {
-	isRepeatable := r.For == 0 && r.Seed == 0 && r.Shuffle != "on" && !r.Debug && !r.Accept && !r.HasCount
+	isRepeatable := r.For == 0 && r.Seed == 0 && r.Shuffle != "on" && !r.Debug && !r.Accept && r.Count == 0
 	if r.CacheDir == "" || p.Key == "" || !isRepeatable {
 		return ""
 	}
 	key, _ := json.Marshal([]any{ // plain data
 		r.Version, p.Key, p.Path, p.Dir, r.Dir, os.Getuid(), os.Getgid(), r.Command, r.known[p.Path], r.Vet, r.Omit, r.HasDate,
 		len(os.TempDir()), len(os.Getenv("GOTMPDIR")), r.Cover && r.rules.RunsReal, // then an entry also stands for vet
-		r.Selection, r.TestFlags, r.Args, r.Seeds, r.Date, r.Timeout, r.With, r.Without, r.Shuffle, r.Leaks, r.Cover, r.KeepLogs,
+		r.Selection, r.TestFlags, r.Args, r.Mode, r.Date, r.Timeout, r.With, r.Without, r.Shuffle, r.Leaks, r.Cover, r.KeepLogs,
 	})
 	return filepath.Join(r.CacheDir, fmt.Sprintf("%x", sha256.Sum256(key)))
 }
@@ -148,7 +159,9 @@ func checksum(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)
 func (r *run) store(p *Package) {
 	name := r.cacheFile(p.built.SuitePackage)
 	isRed := func(t *Test) bool {
-		return slices.ContainsFunc(t.failures(), func(f *Failure) bool { return f.Evidence.FailsAnyway() || r.HasDate && f.Evidence.WantsSeeds() })
+		return slices.ContainsFunc(t.failures(), func(f *Failure) bool {
+			return f.Evidence.FailsAnyway() || (r.HasDate || t.MustSimulate) && f.Evidence.WantsSeeds()
+		})
 	}
 	if name == "" || slices.ContainsFunc(p.withMain(), isRed) || p.unexplained() != nil {
 		return

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	seeds "github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/campaign/output"
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/text/plural"
@@ -22,29 +21,32 @@ type stuckIn struct {
 }
 
 // keep remembers what the output needs of a trial.
-func (s *search) keep(t *trial) {
+func (s *search) keep(t *attempt) {
 	if s.shown == nil || rank(t) > rank(s.shown) {
 		s.shown = t
 	}
-	if len(s.details) < seeds.PlainTrials && t.Failures == nil && t.Stop == nil {
-		s.details = append(s.details, output.Trial(fmt.Sprint("-seed=", t.seed), t.Facts))
+	if len(s.details) < usualSeeds && t.Failures == nil && t.Unsupported == nil {
+		s.details = append(s.details, output.Trial(s.seedWord(t.seed), t.Simulation))
 	}
-	for _, found := range t.Facts.Stuck {
+	if s.test.Faked == nil && s.alone == nil {
+		s.test.Faked = t.Simulation.Faked
+	}
+	for _, found := range t.Simulation.Stuck {
 		if !slices.ContainsFunc(s.stuck, func(old stuckIn) bool { return found.Resembles(old.Stuck) }) {
 			s.stuck = append(s.stuck, stuckIn{found, t.recipe})
 		}
 	}
 	for _, f := range s.failures {
 		if f.seeds == 0 {
-			f.seeds = s.seeds
+			f.seeds, f.first = s.seeds, t
 		}
 	}
 }
 
 // rank says how well a trial stands for its test. Greater is better.
-func rank(t *trial) int {
+func rank(t *attempt) int {
 	switch log := t.logOf(t.top); {
-	case log == nil || t.Stop != nil:
+	case log == nil || t.Unsupported != nil:
 		return 0
 	case t.Failures != nil:
 		return 1
@@ -84,12 +86,18 @@ func (s *search) describeTest() {
 	if s.KeepLogs || s.failures != nil {
 		t.Log = s.shown.logOf(t.Name)
 	}
-	t.Details = strings.Join(append([]string{fmt.Sprintf("%s in %v, simulated", plural.Of(s.seeds, "trial"), t.Elapsed.Round(100*time.Millisecond))}, s.details...), "\n")
+	trials := plural.Of(s.seeds, "trial")
+	if s.skipped > 0 && s.skipped < s.seeds {
+		trials += fmt.Sprintf(" (%d skipped)", s.skipped)
+	}
+	t.Work = fmt.Sprintf("%s in %v, simulated", trials, t.Elapsed.Round(100*time.Millisecond))
+	t.Details, t.Shown, t.SelectsNothing = s.details, s.shown.Result, s.shown.SelectsNothing && s.shown.omit == nil
+	t.HitsNothing = s.missesAll() && s.seeds > idleSeeds
 	for _, found := range s.stuck {
 		key := fmt.Sprint(found.Kind, found.Function, found.Place)
-		t.Stuck = append(t.Stuck, Stuck{Text: output.Stuck(found.Stuck), Replay: s.command(s.pkg, found.recipe), Key: key})
+		t.Stuck = append(t.Stuck, Stuck{Text: output.Stuck(found.Stuck), Replay: s.command(s.pkg, found.recipe).String(), Key: key})
 	}
-	if own.onlySkips() || s.shown.SelectsNothing && s.shown.omit == nil {
+	if own.onlySkips() || t.SelectsNothing {
 		t.Verdict = transcript.Skip
 	} else if own.shown == nil && own.stopped == nil && own.failures == nil {
 		t.part(t.Name).Evidence.Limit = "its TestMain does not run it in a simulation"
@@ -107,8 +115,9 @@ func (s *search) describePart(own *tally, hasStopped bool) {
 	switch {
 	case hasStopped:
 		shown = own.stopped
-		part.Evidence.Limit, part.Reason = shown.Stop.Text, shown.Stop.Details
-		s.test.HasNodes = s.test.HasNodes || shown.Stop.NeedsNodes
+		part.Evidence.Limit, part.Reason = shown.Unsupported.Line(), shown.Unsupported.Details()
+		part.Limit, part.Seed = shown.Unsupported, shown.seed
+		s.test.IsSearch = s.test.IsSearch || shown.Unsupported.IsSearch
 	case own.failures != nil:
 		shown, part.Reason = own.failures[0].trial, own.failures[0].Text
 	}
@@ -116,7 +125,7 @@ func (s *search) describePart(own *tally, hasStopped bool) {
 		denial := shown.likeliestDenial(own.name)
 		part.Evidence.Denial, part.Reason = subject(denial), strings.TrimSpace(part.Reason+"\n"+denial.Request)
 	}
-	if !s.rules.IsReplay && !s.test.HasNodes {
-		part.Shows = s.command(s.pkg, shown.recipe)
+	if !s.rules.IsReplay && !s.test.IsSearch {
+		part.Shows = s.command(s.pkg, shown.recipe).String()
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/distkit/dist/internal/sys/goflags"
 	"github.com/distkit/dist/internal/text/lazy"
 )
 
@@ -107,7 +108,11 @@ func (r *run) addSimulatedCoverage(ctx context.Context, p *Package) error {
 	defer os.RemoveAll(p.coverDir)
 	name := filepath.Join(p.coverDir, "profile")
 	// After Ctrl-C, too: it is what the trials so far have covered.
-	if _, err := r.goOutput(context.WithoutCancel(ctx), "", "tool", "covdata", "textfmt", "-i="+p.coverDir, "-o="+name); err != nil {
+	args := []string{"tool", "covdata", "textfmt", "-i=" + p.coverDir, "-o=" + name}
+	if goflags.Value(append(goflags.Split(r.GoFlags), r.BuildFlags...), "coverpkg") == "" { // go test does not count the code of programs
+		args = append(args, "-pkg="+p.Path)
+	}
+	if _, err := r.goOutput(context.WithoutCancel(ctx), "", args...); err != nil {
 		return fmt.Errorf("add up the coverage of %s: %w", p.Path, err)
 	}
 	return p.Coverage.read(name)

@@ -1,9 +1,10 @@
-// Package suite runs the tests that a project already has, in simulation and on real Go, for distkit simulate.
+// Package suite is the one loop for simulated test functions, with nodes or without. [Run] gives it the tests of some packages, for
+// distkit simulate. A [Runner] gives it those of its own test binary, for the word simulate.
 //
 //	go test ────────────────────────────────────────────────┐
 //	build ──► a search for each test ──► one for all together ┴─► policy ──► Printer, Summary
 //
-// Its nouns are these:
+// A Runner has only the searches and the policy. The nouns are these:
 //
 //   - A part is a test or a subtest. Each has its own outcome. The name "" stands for TestMain.
 //   - A trial is one process that runs some tests: simulated with one seed, or else by go test. A recipe has the flags of a simulated

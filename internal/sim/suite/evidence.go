@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
@@ -31,15 +31,15 @@ type tally struct {
 	calmPasses   int
 	isAnnounced  bool
 
-	shown   *trial // its last, unless an earlier one has got further
-	skipped *trial // the first in which it has skipped itself; may be nil
-	stopped *trial // the first that a limit of this part has ended; may be nil
+	shown   *attempt // its last, unless an earlier one has got further
+	skipped *attempt // the first in which it has skipped itself; may be nil
+	stopped *attempt // the first that a limit of this part has ended; may be nil
 }
 
 // A pass is a trial in which a part has come to its end, or to a limit, and has had no new failure of its own.
 type pass struct {
 	omitted int        // how many parts the trial has left out; with fewer, the part may have had what those set up
-	lacked  []string   // see trial.lackedBy
+	lacked  []string   // see attempt.lackedBy
 	known   []*Failure // which it has had
 	isWhole bool       // its subtests have passed too
 }
@@ -57,11 +57,11 @@ func (e *evidence) tally(name string) *tally {
 }
 
 // add takes a trial. entries are the known failures, by their parts.
-func (e *evidence) add(t *trial, entries map[string][]known.Entry) {
-	e.isVaried = e.isVaried || !t.Facts.Unvaried && t.Stop == nil
+func (e *evidence) add(t *attempt, entries map[string][]known.Entry) {
+	e.isVaried = e.isVaried || !t.Simulation.Unvaried && t.Unsupported == nil
 	failed := e.addFailures(t, entries)
-	for log := range t.Log.All() {
-		own, isStopped := e.tally(log.Name), t.Stop != nil && t.Stop.Test == log.Name
+	for log := range t.Transcript.All() {
+		own, isStopped := e.tally(log.Name), t.Unsupported != nil && t.Unsupported.Test == log.Name
 		if own.shown == nil || log.Verdict != "" {
 			own.shown = t
 		}
@@ -74,7 +74,7 @@ func (e *evidence) add(t *trial, entries map[string][]known.Entry) {
 			own.addEnd(t, failed[log.Name], log.Verdict == transcript.Pass)
 		}
 	}
-	if t.Stop == nil && t.crash() == nil {
+	if t.Unsupported == nil && t.crash() == nil {
 		e.tally("").addEnd(t, failed[""], false)
 	}
 	for _, f := range e.failures {
@@ -83,7 +83,7 @@ func (e *evidence) add(t *trial, entries map[string][]known.Entry) {
 }
 
 // addFailures takes those of a trial, and returns them by their parts.
-func (e *evidence) addFailures(t *trial, entries map[string][]known.Entry) map[string][]*Failure {
+func (e *evidence) addFailures(t *attempt, entries map[string][]known.Entry) map[string][]*Failure {
 	failed, messages, isCalm := make(map[string][]*Failure), make(map[*Failure][]string), t.isCalm()
 	for _, occurred := range t.Failures {
 		f := e.failureOf(t, occurred)
@@ -108,7 +108,7 @@ func (e *evidence) addFailures(t *trial, entries map[string][]known.Entry) map[s
 }
 
 // failureOf returns the Failure for one occurrence in a trial. That trial shows it from now on, if it has lacked less.
-func (e *evidence) failureOf(t *trial, occurred sim.Failure) *Failure {
+func (e *evidence) failureOf(t *attempt, occurred trial.Failure) *Failure {
 	own, key, lacked := e.tally(occurred.Test), occurred.Origin()+" "+occurred.Gist(), t.lackedBy(occurred.Test)
 	i := slices.IndexFunc(own.failures, func(f *Failure) bool { return f.key == key })
 	if i < 0 {
@@ -123,18 +123,18 @@ func (e *evidence) failureOf(t *trial, occurred sim.Failure) *Failure {
 	return f
 }
 
-func sourceOf(f sim.Failure) policy.Source {
+func sourceOf(f trial.Failure) policy.Source {
 	switch {
 	case f.IsReal:
 		return policy.RealGo
-	case f.How == sim.Race, f.HasCycle, f.IsAfterEnd:
+	case f.How == trial.Race, f.HasCycle, f.IsAfterEnd:
 		return policy.Proof
 	}
 	return policy.Trial
 }
 
 // addEnd notes that the part has ended in a trial, with some failures of its own.
-func (own *tally) addEnd(t *trial, failures []*Failure, isWhole bool) {
+func (own *tally) addEnd(t *attempt, failures []*Failure, isWhole bool) {
 	// A check that a timeout has expired during a computation fails with every seed, and passes on real Go. A stall can let it pass
 	// here too, which would make it a flake.
 	isRare := len(t.with) > 0

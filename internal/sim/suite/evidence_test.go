@@ -4,10 +4,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
-	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -15,9 +16,9 @@ import (
 
 // trialOf returns a trial of TestA, from words. "sub" is a subtest that passes, "sub:line" one that fails at a line, and "sub!" one that is
 // left out. "varied", "stalled" and "denied" are about the whole trial.
-func trialOf(words string) *trial {
+func trialOf(words string) *attempt {
 	top := &transcript.Test{Name: "TestA", Verdict: transcript.Pass}
-	t := &trial{recipe: recipe{seed: 1}, PlainRun: sim.PlainRun{Log: &transcript.Test{Acts: []transcript.Act{{Subtest: top}}}}}
+	t := &attempt{recipe: recipe{seed: 1}, Result: trial.Result{Transcript: &transcript.Test{Acts: []transcript.Act{{Subtest: top}}}}}
 	for word := range strings.FieldsSeq(words) {
 		name, lines, fails := strings.Cut("TestA/"+word, ":")
 		switch {
@@ -26,13 +27,15 @@ func trialOf(words string) *trial {
 		case word == "stalled":
 			t.with = []vary.Kind{vary.Stall}
 		case word == "denied":
-			t.Limits = []job.Limit{{Test: "TestA", Request: "netlink"}}
+			t.Denials = []facts.Limit{{Test: "TestA", Request: "netlink"}}
 		case strings.HasSuffix(name, "!"):
 			t.omit = append(t.omit, strings.TrimSuffix(name, "!"))
 		case fails:
 			top.Verdict, top.Acts = transcript.Fail, append(top.Acts, transcript.Act{Subtest: &transcript.Test{Name: name, Verdict: transcript.Fail}})
 			for line := range strings.SplitSeq(lines, ":") {
-				t.Failures = append(t.Failures, sim.Failure{Test: name, How: sim.Check, Callers: []stack.Frame{{File: line}}})
+				f := trial.Failure{Test: name, How: trial.Check, Callers: []stack.Frame{{File: line}}}
+				f.Identity = finding.Identify(string(f.How), "", f.Callers)
+				t.Failures = append(t.Failures, f)
 			}
 		default:
 			top.Acts = append(top.Acts, transcript.Act{Subtest: &transcript.Test{Name: name, Verdict: transcript.Pass}})

@@ -2,10 +2,13 @@ package suite
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/distkit/dist/internal/search/campaign/output"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/cause"
@@ -23,14 +26,14 @@ const maxExplained = 20
 
 // explainNew explains the failures that have just become certain. That need not wait for real Go, nor for the end of -for.
 func (s *search) explainNew(ctx context.Context) error {
-	for _, f := range s.failures {
+	for i, f := range s.failures {
 		if f.isCertain || !f.Evidence.FailsAnyway() {
 			continue
 		}
 		if f.isCertain = true; !s.rules.IsReplay || f.How.IsHang() { // the result may take long
 			s.announce(f)
 		}
-		if s.Accept {
+		if s.Accept || slices.ContainsFunc(s.failures[:i], func(earlier *Failure) bool { return earlier.isExplained && f.follows(earlier) }) {
 			continue
 		}
 		s.hasFailure.Store(true)
@@ -50,6 +53,9 @@ func (s *search) explainRest(ctx context.Context) error {
 			}
 		}
 	}
+	if err := s.compareWithReal(ctx); err != nil {
+		return err
+	}
 	if s.Debug {
 		return s.debug(ctx)
 	}
@@ -67,15 +73,15 @@ func (s *search) announce(f *Failure) {
 	if !f.How.IsHang() {
 		problem = excerpt.FirstLine(problem)
 	}
-	s.Progress(fmt.Sprintf("%s of %s fails with -seed=%d: %s", f.Test, s.pkg.Path, f.trial.seed, problem))
+	s.Progress(fmt.Sprintf("%s of %s fails with %s: %s", f.Test, s.pkg.Path, s.seedWord(f.trial.seed), problem))
 }
 
 // describe words a failure as its trial has had it, without its causes.
 func (s *search) describe(f *Failure) {
 	f.Report = result.Text{
-		Headline: fmt.Sprintf("the test fails with -seed=%d, after %s", f.trial.seed, plural.Of(f.seeds, "seed")),
+		Headline: fmt.Sprintf("the test fails with %s, after %s", s.seedWord(f.trial.seed), plural.Of(f.seeds, "seed")),
 		Problem:  f.Text,
-		Next:     []result.Item{{Label: result.Replay, Text: s.command(s.pkg, f.trial.recipe)}},
+		Next:     []result.Item{{Label: result.Replay, Text: s.command(s.pkg, f.trial.recipe).String()}},
 	}
 }
 
@@ -87,33 +93,40 @@ func (s *search) explain(ctx context.Context, f *Failure) error {
 		return nil
 	}
 	s.explained = append(s.explained, f.Origin())
-	company, err := s.narrow(ctx, f)
+	limited, cancel := ctx, func() {}
+	if s.ShrinkTime != nil {
+		limited, cancel = context.WithTimeout(ctx, *s.ShrinkTime)
+	}
+	defer cancel()
+	company, err := s.narrow(limited, f)
 	s.describe(f)
 	if f.Report.Causes = company; err != nil {
 		return err
 	}
-	if f.Evidence.IsFlake() || f.Evidence.Source == policy.Proof {
-		if again, err := s.tryAnew(ctx, f.trial.recipe); err != nil {
-			return err
-		} else if again.Facts.Fingerprint != f.trial.Facts.Fingerprint {
-			f.Report.Notes = append(f.Report.Notes, "the simulation may not repeat exactly: a second run had another fingerprint")
-		}
+	shrunk, why := s.shrink(limited, f)
+	if err = ctx.Err(); !errors.Is(err, context.Canceled) {
+		err = s.show(ctx, f, shrunk)
 	}
-	return s.shrink(ctx, f)
+	if why != nil {
+		f.Report.Causes, f.Delay = append(f.Report.Causes, why.Lines(f.Report)...), why.Delay
+	}
+	return err
 }
 
-// shrink adds to the report of a failure what it needs, and its table. The log and the replay become those of the shrunk trial.
-func (s *search) shrink(ctx context.Context, f *Failure) error {
+// shrink adds to the report of a failure the variations that it needs. It returns how its trial can be shrunk, and its cause. Both may
+// be nil.
+func (s *search) shrink(ctx context.Context, f *Failure) (*vary.Shrunk, *cause.Cause) {
 	t, report := f.trial, &f.Report
 	least, why := sim.Shrinker{
 		Failure: f.Failure,
-		Rerun: func(ctx context.Context, plan sim.PlainTrial) (sim.PlainRun, error) {
-			return s.execute(ctx, t.recipe, plan)
+		Rerun: func(ctx context.Context, spec trial.Spec) (trial.Result, error) {
+			return s.execute(ctx, t.recipe, spec)
 		},
-		Explain: func(ctx context.Context, plan sim.PlainTrial) *cause.Cause {
-			return s.simulatorOf(s.pkg, t.recipe, "").ExplainPlain(ctx, plan, f.Failure, s.Verbose)
+		Explain: func(ctx context.Context, spec trial.Spec) *cause.Cause {
+			defer s.takeSlot()()
+			return s.simulatorOf(s.pkg, t.recipe).Explain(ctx, spec, f.findIn, s.Verbose)
 		},
-	}.Shrink(ctx, s.planOf(t.recipe), t.PlainRun)
+	}.Shrink(ctx, s.specOf(t.recipe), t.Result)
 	switch {
 	case f.Evidence.IsSteady() && f.Evidence.Source == policy.Trial && !s.rules.IsReplay:
 		report.Causes = append(report.Causes, "it fails with every seed")
@@ -124,25 +137,61 @@ func (s *search) shrink(ctx context.Context, f *Failure) error {
 	if least.Plan.Vary == nil && !f.Evidence.HasPassed { // otherwise some seeds have passed despite them
 		report.Causes = append(report.Causes, denials(f)...)
 	}
-	if why == nil {
-		return ctx.Err()
+	if why == nil || t.isCalm() {
+		return nil, why
 	}
-	var err error
-	if c := t.recipe; !t.isCalm() {
-		if c.shrunk = vary.NewShrunk(least.Plan.Schedule, least.Plan.Vary, why.Yields); c.shrunk != nil {
-			if t, err = s.tryAnew(ctx, c); f.occursIn(t) {
-				f.moveTo(t)
-				report.Problem, report.Next[0].Text = f.Text, s.command(s.pkg, t.recipe)
-			}
+	return vary.NewShrunk(least.Plan.Schedule, least.Plan.Vary, why.Yields), why
+}
+
+// findIn returns the failure as the result of a trial that explains it has it.
+func (f *Failure) findIn(r trial.Result) (_ trial.Failure, ok bool) {
+	for _, again := range r.Failures {
+		if f.How.IsHang() && again.How.IsHang() { // a shorter wait cannot tell them apart
+			again.How = f.How
+		}
+		if again.Is(f.Failure) || again.Test == "" && again.Origin() == f.Origin() {
+			return again, true
 		}
 	}
-	report.Causes, f.Delay = append(report.Causes, why.Lines(*report)...), why.Delay
-	return err
+	return trial.Failure{}, false
+}
+
+// show runs the trial of a failure as its replay would, shrunk if that fails too. That run gives the failure its log, its replay
+// command and its artifacts, and tells whether it repeats. shrunk may be nil.
+func (s *search) show(ctx context.Context, f *Failure, shrunk *vary.Shrunk) error {
+	recipes := []recipe{f.trial.recipe}
+	if shrunk != nil {
+		recipes = slices.Insert(recipes, 0, f.trial.recipe)
+		recipes[0].shrunk = shrunk
+	} else if s.pkg.plannedIn(f.trial.recipe) == nil && !f.Evidence.FailsAnyway() { // its other seeds have shown that it repeats
+		return nil
+	}
+	diverged := "a second run did not have the failure"
+	for _, c := range recipes {
+		spec := c.spec()
+		spec.Discard = false
+		t, err := s.trySpec(ctx, c, spec)
+		if err != nil || t.Unsupported != nil && t.Unsupported.IsCutOff {
+			return err
+		}
+		if f.occursIn(t) {
+			f.moveTo(t)
+			diverged = t.Simulation.Diverged
+			break
+		}
+		os.RemoveAll(t.Artifacts)
+	}
+	f.Report.Problem = f.Text
+	f.Report.Next = []result.Item{{Label: result.Replay, Text: s.command(s.pkg, f.trial.recipe).String()}, output.ReportItem(s.Distkit, result.Report, f.trial.Artifacts)}
+	if diverged != "" {
+		f.Report.Notes = append(f.Report.Notes, "the simulation may not repeat exactly: "+diverged)
+	}
+	return nil
 }
 
 // denials returns a line for the last few things that a failed part was denied.
 func denials(f *Failure) (lines []string) {
-	const most = 3
+	const most = 8
 	all := f.trial.deniedTo(f.Test)
 	for _, l := range all[max(len(all)-most, 0):] {
 		lines = append(lines, "not simulated: "+l.Request)
@@ -156,11 +205,13 @@ func (s *search) debug(ctx context.Context) error {
 	if s.failures != nil {
 		t = s.failures[0].trial
 	}
-	if t == nil || t.Stop != nil {
+	if t == nil || t.Unsupported != nil {
 		return nil
 	}
-	if err := s.simulator(s.pkg, t.recipe, "").DebugPlain(ctx, t.plan(), t.Facts.Fingerprint, s.Progress); err != nil {
-		return fmt.Errorf("-debug: %w", err)
+	again := t.Result
+	again.Repeat = new(t.spec())
+	if err := s.simulator(s.pkg, t.recipe).Debug(ctx, again, s.Progress); err != nil {
+		return fmt.Errorf("debug the trial: %w", err)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (r *run) selection(c goTestCommand) (run, skip string) {
 func (r *run) goTestArgs(c goTestCommand) []string {
 	run, skip := r.selection(c)
 	args := []string{"test", "-json", "-vet=off", "-run=" + run, "-skip=" + skip, fmt.Sprint("-timeout=", r.Timeout)}
-	if r.HasCount {
+	if r.Count > 0 {
 		args = append(args, "-count=1")
 	}
 	if r.Shuffle != "" {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
@@ -53,6 +54,9 @@ func (r *run) replayKnown(ctx context.Context, p *Package) error {
 		}
 		c := recipe{Selection: sim.Selection{Run: entry.Run, Skip: entry.Skip}, omit: entry.Omit, seed: entry.Seed, shuffle: entry.Shuffle}
 		c.with, c.without = entry.RareKinds(), entry.Without
+		if p.config == nil && p.plannedIn(c) != nil { // its tests have that error as their limit
+			continue
+		}
 		if tests := slices.DeleteFunc(slices.Compact(slices.Clone(p.listed)), func(name string) bool { return !c.Selects(name) }); len(tests) == 1 {
 			c.top = tests[0]
 		}
@@ -61,7 +65,7 @@ func (r *run) replayKnown(ctx context.Context, p *Package) error {
 		if err != nil {
 			return err
 		}
-		if i := slices.IndexFunc(t.Failures, func(f sim.Failure) bool { return f.Test == entry.Test && entry.Names(f) }); i >= 0 {
+		if i := slices.IndexFunc(t.Failures, func(f trial.Failure) bool { return f.Test == entry.Test && entry.Names(f) }); i >= 0 {
 			f := &Failure{Failure: t.Failures[i], Evidence: policy.Failure{Known: policy.KnownAlways}, Entry: entry, trial: t, seeds: 1}
 			s.describe(f)
 			part := p.partOf(entry.Test)
@@ -75,7 +79,7 @@ func (r *run) replayKnown(ctx context.Context, p *Package) error {
 func (p *Package) accept(part *Part) {
 	var added []*Failure
 	for _, f := range part.Failures {
-		if f.Outcome != policy.Fails {
+		if f.Outcome != policy.Fails || p.lacksVerdict(f) {
 			continue
 		}
 		f.Evidence.Known = policy.KnownAlways
@@ -90,12 +94,22 @@ func (p *Package) accept(part *Part) {
 	}
 }
 
+// lacksVerdict reports whether a failure only says that a test which has to be simulated could not be, or has had a gap. An entry would
+// keep that test green, although it tests nothing.
+func (p *Package) lacksVerdict(f *Failure) bool {
+	t := p.testOf(f.Test)
+	return f.IsReal && t.MustSimulate && !t.IsSearch && (p.isSimulatedBySecond(t.Name) || f.How == trial.Check && f.Message == "")
+}
+
 // entryFor returns the entry that accepts a failure, and nothing worse.
 func (p *Package) entryFor(f *Failure) known.Entry {
-	id, c := f.Identity(), f.trial.recipe
-	entry := known.Entry{Package: p.Path, Test: f.Test, Signature: id.Signature, Code: id.Code, Flaky: f.Evidence.HasPassed}
-	if !entry.Flaky && f.How == sim.Check && f.Message != "" {
+	id, c := f.Identity, f.trial.recipe
+	entry := known.Entry{Package: p.Path, Test: f.Test, Signature: id.Signature, Code: id.Code, Detail: id.Detail, Flaky: f.Evidence.HasPassed}
+	if !entry.Flaky && f.How == trial.Check && f.Message != "" {
 		entry.Messages = known.Patterns(f.Messages)
+	}
+	if f.IsReal && entry.Signature == string(trial.Check) {
+		entry.Detail = known.Silent
 	}
 	if !f.IsReal {
 		entry.Seed, entry.Omit, entry.Shuffle, entry.With, entry.Without = c.seed, c.omit, c.shuffle, c.with, c.without

@@ -58,7 +58,7 @@ func (s *search) seek(ctx context.Context, f *Failure, c recipe, tries int, cost
 			f.moveTo(t)
 			return true, nil
 		}
-		if cost -= t.CPU; t.Facts.Unvaried || s.rules.IsReplay { // the user wants to see this seed
+		if cost -= t.CPU; t.Simulation.Unvaried || s.rules.IsReplay { // the user wants to see this seed
 			break
 		}
 	}
@@ -95,7 +95,7 @@ func (s *search) dropSiblings(ctx context.Context, f *Failure) error {
 // tests costs about as much as a few trials of all.
 func (s *search) fewestOthers(ctx context.Context, f *Failure) (others []string, err error) {
 	victim := transcript.Top(f.Test)
-	for _, a := range slices.Backward(f.trial.Log.Acts) { // those that have begun last are the least likely to matter
+	for _, a := range slices.Backward(f.trial.Transcript.Acts) { // those that have begun last are the least likely to matter
 		if a.Subtest != nil && a.Subtest.Name != victim {
 			others = append(others, a.Subtest.Name)
 		}

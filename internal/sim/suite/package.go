@@ -3,12 +3,16 @@ package suite
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 
-	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/directive/needs"
+	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -25,10 +29,11 @@ func (r *run) list(ctx context.Context, p *Package) error {
 	if trouble.IsMarked(limit) {
 		return limit
 	}
+	configErr := p.loadConfig()
 	p.Simulation, p.searches, p.together, p.tests = Simulation{}, nil, nil, nil
 	for _, name := range r.selected(p) {
-		t := &Test{Name: name}
-		p.Tests = append(p.Tests, t)
+		t := p.addTest(name)
+		planned, _ := p.plan.Find(name)
 		switch _, isListed := slices.BinarySearch(simulable, name); {
 		case limit != nil:
 			t.part(name).Evidence.Limit = excerpt.FirstLine(limit.Error())
@@ -36,6 +41,10 @@ func (r *run) list(ctx context.Context, p *Package) error {
 			t.part(name).Evidence.Limit = "its file is built only with cgo, or only without the tag distsim"
 		case strings.HasPrefix(name, "Example") && !r.rules.IsReplay: // most print in an order that only sleeps ensure
 			t.part(name).Evidence.Limit = "it is an Example"
+		case t.HasNodes && configErr != nil:
+			t.part(name).Evidence.Limit = excerpt.FirstLine(configErr.Error())
+		case planned.Requirement.Shared:
+			t.part(name).Evidence.Limit = SharesCluster
 		default:
 			p.searches = append(p.searches, r.newSearch(p, t))
 		}
@@ -43,6 +52,32 @@ func (r *run) list(ctx context.Context, p *Package) error {
 	p.listed = simulable
 	r.tests.Add(int64(len(p.searches)))
 	return nil
+}
+
+// SharesCluster is the limit of a test with the word shared.
+const SharesCluster = "it shares its cluster with other tests"
+
+// loadConfig reads the configuration of the package's nodes, if it has any.
+func (p *Package) loadConfig() (err error) {
+	var programs []string
+	for _, t := range p.plan.Tests {
+		programs = append(programs, needs.Programs(t.Requirement)...)
+	}
+	if p.plan.Tests != nil {
+		p.config, err = config.Load(p.plan.ConfigDir, config.Presets(programs...))
+	}
+	return err
+}
+
+// addTest adds a top-level test to the results.
+func (p *Package) addTest(name string) *Test {
+	planned, hasNodes := p.plan.Find(name)
+	t := &Test{Name: name, HasNodes: hasNodes, MustSimulate: planned.Simulated && strings.HasPrefix(name, "Test")}
+	p.Tests = append(p.Tests, t)
+	if hasNodes {
+		p.known = known.ForNodes(p.known, name)
+	}
+	return t
 }
 
 // simulable returns the tests of a package's simulated binary, sorted. Unless the error is the machine's trouble, it is a limit.
@@ -57,9 +92,8 @@ func (r *run) simulable(ctx context.Context, p *Package) (names []string, err er
 	}
 	ctx, cancel := r.withTimeout(ctx)
 	defer cancel()
-	var read *job.Inputs
-	names, read, err = p.built.List(ctx, r.simTest("", p.coverDir), r.launch(p, nil))
-	p.inputs.add(read)
+	defer r.takeSlot()()
+	names, p.plan, err = p.built.List(ctx, r.simTest(p, "", nil))
 	slices.Sort(names)
 	return names, err
 }
@@ -78,6 +112,9 @@ func (r *run) selected(p *Package) (names []string) {
 // settle follows the searches of a package. It adds what real Go says, and whatever further trials that calls for.
 func (r *run) settle(ctx context.Context, p *Package) error {
 	p.begin()
+	if _, isStopped := errors.AsType[stop](context.Cause(ctx)); isStopped && r.first == nil { // the build has failed
+		return nil
+	}
 	defer func() { os.Remove(p.built.Executable) }() // a large project has gigabytes of them
 	realErr := r.awaitReal(ctx, p)
 	if p.IsNotBuilt {
@@ -94,7 +131,7 @@ func (r *run) settle(ctx context.Context, p *Package) error {
 	if !p.IsCached && err == nil && r.goesOn(ctx) {
 		r.store(p)
 	}
-	err = cmp.Or(err, r.askAboutSteady(ctx, p), r.simulateNodes(ctx, p))
+	err = cmp.Or(err, r.askAboutSteady(ctx, p), r.runSecond(ctx, p))
 	r.decide(p)
 	for _, s := range p.withTogether() {
 		err = cmp.Or(err, s.explainRest(ctx))
@@ -106,11 +143,10 @@ func (r *run) settle(ctx context.Context, p *Package) error {
 // disturbed them.
 func (r *run) searchAgain(ctx context.Context, p *Package) error {
 	if p.IsCached && p.unexplained() != nil {
-		built, err := r.build(ctx, []string{p.Path}, nil)
-		if err != nil {
+		p.IsCached = false
+		if err := r.build(ctx, []string{p.Path}, func(*sim.Package) {}, func(b *sim.Package) bool { r.attach(p, b); return false }); err != nil {
 			return err
 		}
-		p.built, p.IsCached = built[0], false
 	} else if isDisturbed, err := r.isDisturbed(ctx, p); !isDisturbed {
 		return err
 	}

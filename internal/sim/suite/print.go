@@ -76,30 +76,43 @@ func (t *Test) fullLog() *transcript.Test {
 			log.Acts = append(slices.Clip(log.Acts), transcript.Act{Line: strings.TrimSuffix(line, "\n")})
 		}
 	}
-	say(t.Details)
+	say(strings.Join(append([]string{t.Work}, t.Details...), "\n"))
 	for _, s := range t.Stuck {
 		say(s.String())
 	}
 	for _, part := range t.Parts {
-		prefix := ""
-		if part.Name != t.Name {
-			prefix = part.Name + ": "
-		}
 		if cause := part.Decision.Cause; cause != "" {
-			say(inert.Text(prefix + "not simulated: " + cause + "\n" + part.Reason))
+			say(inert.Text(t.prefix(part.Name) + "not simulated: " + cause + "\n" + part.Reason))
 		}
 		if part.Decision.DependsOnOthers {
-			say(inert.Text(prefix + item("note", dependsOnOthers)))
-		}
-		for _, f := range part.Failures {
-			if f.isKnown() && !f.IsReal {
-				say(inert.Text("known failure: " + prefix + f.Report.String()))
-			} else if f.isShown() && !f.IsReal {
-				say(inert.Text(prefix + f.Report.String()))
-			}
+			say(inert.Text(t.prefix(part.Name) + item("note", dependsOnOthers)))
 		}
 	}
+	failed, known := t.Reports()
+	say(strings.Join(slices.Concat(known, failed), "\n"))
 	return log
+}
+
+// prefix returns what begins a text about one of the test's parts.
+func (t *Test) prefix(part string) string {
+	if part == t.Name {
+		return ""
+	}
+	return part + ": "
+}
+
+// Reports returns the texts of the simulated failures that fail the test, and of those that are known. They are safe to print.
+func (t *Test) Reports() (failed, known []string) {
+	for _, f := range t.failures() {
+		switch text := inert.Text(t.prefix(f.Test) + f.Report.String()); {
+		case f.IsReal:
+		case f.isKnown():
+			known = append(known, "known failure: "+text)
+		case f.isShown():
+			failed = append(failed, text)
+		}
+	}
+	return failed, known
 }
 
 // failedLog returns the lines of a test that has failed, and of its subtests that have.

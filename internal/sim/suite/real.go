@@ -2,16 +2,12 @@ package suite
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/distkit/dist/internal/cluster/session/simulation"
-	seeds "github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/policy"
-	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -28,9 +24,9 @@ func (r *run) awaitReal(ctx context.Context, p *Package) (err error) {
 	}
 	switch {
 	case ran != nil && (ran.IsNotBuilt || r.testsAllAtOnce()):
-		return r.runPastCrashes(ctx, p, &p.real, goTestCommand{}, ran)
+		return r.runPastCrashes(ctx, p, &p.real, r.firstGoTest(goTestCommand{}), ran)
 	case r.rules.RunsReal, r.Cover && !p.HasTests: // go test counts the statements of those too
-		return r.runPastCrashes(ctx, p, &p.real, goTestCommand{}, nil)
+		return r.runPastCrashes(ctx, p, &p.real, r.firstGoTest(goTestCommand{}), nil)
 	}
 	return nil
 }
@@ -62,7 +58,7 @@ func (r *run) accepts(f *Failure) bool { return r.Accept || f.Evidence.Known != 
 
 // askMain runs a command again without the parts that have known failures, if its last run has had some and no others. TestMain may look
 // for leaks only after a pass, and a failure of its own looks like the exit after a failed test.
-func (r *run) askMain(ctx context.Context, p *Package, e *evidence, c goTestCommand, last *trial) error {
+func (r *run) askMain(ctx context.Context, p *Package, e *evidence, c goTestCommand, last *attempt) error {
 	isRedAnyway := slices.ContainsFunc(e.failures, func(f *Failure) bool { return f.Test == "" || !r.accepts(f) })
 	if !p.built.HasMain || last.Failures == nil || isRedAnyway {
 		return nil
@@ -82,8 +78,9 @@ func (r *run) askMain(ctx context.Context, p *Package, e *evidence, c goTestComm
 }
 
 // addReal adds a run on real Go to some evidence.
-func (r *run) addReal(p *Package, e *evidence, ran *transcript.Package) *trial {
-	t := &trial{PlainRun: sim.PlainRun{Log: ran.Root(), Failures: sim.RealFailures(ran, p.Dir)}}
+func (r *run) addReal(p *Package, e *evidence, ran *transcript.Package) *attempt {
+	p.takeDeferred(ran)
+	t := &attempt{Result: trial.Result{Transcript: ran.Root(), Failures: sim.RealFailures(ran, p.Dir)}}
 	p.hasRunReal, p.Elapsed = p.hasRunReal || !ran.IsCached, p.Elapsed+ran.Elapsed
 	p.IsNotBuilt = p.IsNotBuilt || ran.IsNotBuilt
 	if ran.Verdict == transcript.Fail && !strings.Contains(p.Output, ran.Output) {
@@ -128,10 +125,10 @@ func (r *run) askAboutSteady(ctx context.Context, p *Package) error {
 		return nil
 	}
 	r.decide(p)
-	var c goTestCommand
+	c := r.firstGoTest(goTestCommand{})
 	isPartial := false // a test may fail only because it lacks one that no trial has had
 	for _, t := range p.withMain() {
-		if slices.ContainsFunc(t.failures(), func(f *Failure) bool { return f.Outcome == policy.Open && (f.Evidence.IsSteady() || t.hasLimit()) }) {
+		if !t.MustSimulate && slices.ContainsFunc(t.failures(), func(f *Failure) bool { return f.Outcome == policy.Open && (f.Evidence.IsSteady() || t.hasLimit()) }) {
 			c.run = append(c.run, t.Name)
 		}
 		isPartial = isPartial || slices.ContainsFunc(t.Parts, func(part *Part) bool { return part.Evidence.Limit != "" })
@@ -149,42 +146,7 @@ func (r *run) askAboutSteady(ctx context.Context, p *Package) error {
 			return r.runPastCrashes(ctx, p, &p.real, c, ran)
 		}
 	}
-	return r.runPastCrashes(ctx, p, &p.real, goTestCommand{}, nil)
-}
-
-// simulateNodes has the test binary simulate its tests with nodes itself, as the flags ask.
-func (r *run) simulateNodes(ctx context.Context, p *Package) error {
-	c := goTestCommand{flags: []string{fmt.Sprint("-count=", max(r.Seeds/seeds.PlainTrials, 1))}, env: []string{"DIST_SIMULATE=all"}}
-	for _, t := range p.Tests {
-		if t.HasNodes {
-			c.run = append(c.run, t.Name)
-		}
-	}
-	if c.run == nil {
-		return nil
-	}
-	if r.Seed != 0 {
-		c.env = append(c.env, fmt.Sprint("DIST_SEED=", r.Seed))
-	}
-	if r.For > 0 {
-		c.env = append(c.env, fmt.Sprint("DIST_EXPLORE=", r.For/time.Duration(max(r.tests.Load(), 1))))
-	}
-	if r.Leaks {
-		c.env = append(c.env, "DIST_SIMULATION_LEAKS=true")
-	}
-	if r.HasDate {
-		c.env = append(c.env, "DIST_SIMULATION_DATE="+epoch.Format(r.Date))
-	}
-	err := r.runPastCrashes(ctx, p, &p.nodes, c, nil)
-	p.IsCutOff = p.IsCutOff || err != nil && !r.hasFailure.Load()
-	return err
-}
-
-// hasSimulatedNodes reports whether the test binary says that it has simulated a test, or one of its subtests.
-func (p *Package) hasSimulatedNodes(name string) bool {
-	isMarked := func(log *transcript.Test) bool { return log.Attr(simulation.Attribute) != "" }
-	log := p.nodes.logOf(name)
-	return log != nil && (isMarked(log) || slices.ContainsFunc(slices.Collect(log.All()), isMarked))
+	return r.runPastCrashes(ctx, p, &p.real, r.firstGoTest(goTestCommand{}), nil)
 }
 
 // logOf returns the log of a part in the trial that has got furthest; nil if it has not begun.

@@ -7,13 +7,19 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/directive/needs"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/setting"
+	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/transcript"
+	"github.com/distkit/dist/requirement"
 )
 
 // This file says which tests a trial runs, and how a command selects the same ones.
@@ -31,13 +37,13 @@ type recipe struct {
 	shuffle string       // the number for -shuffle; "" for the order of the source
 }
 
-// plan returns what the simulator needs to know of it, apart from the Selection.
-func (c recipe) plan() sim.PlainTrial {
-	t := sim.NewPlainTrial(c.seed, c.with, c.without)
-	if t.Omit = c.omit; c.shrunk != nil {
-		return t.Shrunk(*c.shrunk)
+// spec returns what the simulator needs to know of it, apart from the Selection.
+func (c recipe) spec() trial.Spec {
+	spec := sim.SpecOf(c.seed, c.with, c.without)
+	if spec.Omit = c.omit; c.shrunk != nil {
+		return sim.Shrunk(spec, *c.shrunk)
 	}
-	return t
+	return spec
 }
 
 // withSeed returns the recipe of another seed.
@@ -86,22 +92,49 @@ func (r *run) runPattern(names []string) string {
 	return strings.Join(alternatives, "|")
 }
 
-// simulator returns what runs the trials of a recipe. coverDir may be "".
-func (r *run) simulator(p *Package, c recipe, coverDir string) *sim.Simulator {
+// simulator returns what runs the trials of a recipe.
+func (r *run) simulator(p *Package, c recipe) *sim.Simulator {
 	args := []string{transcript.Flag, "-test.run=" + c.Run, "-test.skip=" + c.Skip, "-test.shuffle=" + cmp.Or(c.shuffle, "off")}
 	if c.top != "" {
 		args = c.Args(c.top)
 	}
-	return p.built.Simulator(r.simTest(c.top, coverDir), r.launch(p, args))
+	t := r.simTest(p, c.top, args)
+	for _, planned := range p.plannedIn(c) {
+		t.Config, t.Date = p.config, r.dateOf(p, c)
+		t.Programs = append(t.Programs, needs.Programs(planned.Requirement)...)
+		t.IsEmbedded = t.IsEmbedded || needs.Embeds(planned.Requirement)
+		t.Leaks = t.Leaks || c.top != "" && p.config.Simulation.Leaks
+	}
+	return p.built.Simulator(t)
 }
 
-// simTest describes a test, or with "" several. Only a test that runs alone can be blamed for a leak.
-func (r *run) simTest(name, coverDir string) sim.Test {
+// simTest describes a test without nodes, or with "" several. Only a test that runs alone can be blamed for a leak.
+func (r *run) simTest(p *Package, name string, args []string) sim.Test {
 	return sim.Test{
-		ID:     scope.ID{Name: name, Path: name, Top: name},
-		Config: &config.Config{Simulation: config.Simulation{Date: r.Date}},
-		Debug:  r.Debug, Leaks: r.Leaks && name != "", CoverDir: coverDir,
+		ID: scope.ID{Name: name, Path: name, Top: name}, Launch: r.launch(p, args), Date: r.Date, Servers: r.servers, Config: new(config.Config),
+		Debug: r.Debug, Twice: r.Mode.IsTwice(), Leaks: r.Leaks && name != "", CoverDir: p.coverDir, ProgramCoverDir: cmp.Or(p.programCoverDir, p.coverDir),
 	}
+}
+
+// plannedIn returns the tests of a recipe that have nodes.
+func (p *Package) plannedIn(c recipe) (tests []requirement.Test) {
+	for _, t := range p.plan.Tests {
+		if t.Name == c.top || c.top == "" && !slices.Contains(c.omit, t.Name) && slices.Contains(p.listed, t.Name) && c.Selects(t.Name) {
+			tests = append(tests, t)
+		}
+	}
+	return tests
+}
+
+// dateOf returns the date of a recipe. Unless the user has named one, a test with nodes has that of its configuration, if that
+// has one or if go test would use it.
+func (r *run) dateOf(p *Package, c recipe) time.Time {
+	for _, t := range p.plannedIn(c) {
+		if date := p.config.Simulation.Date; !r.HasDate && (t.Simulated || !date.Equal(config.Default().Simulation.Date)) {
+			return date
+		}
+	}
+	return r.Date
 }
 
 // launch returns how go test would start the package's binary, with some first arguments.
@@ -128,32 +161,46 @@ func (c recipe) patterns() (run, skip string) {
 }
 
 // command returns the command that runs the trial of a recipe. If that has several tests, it first runs each of them alone.
-func (r *run) command(p *Package, c recipe) string {
+func (r *run) command(p *Package, c recipe) rerun.Command {
 	command := r.Command
 	run, skip := c.patterns()
-	command.Pattern, command.Flags = run, slices.Concat([]string{fmt.Sprint("-seed=", c.seed)}, command.Flags)
-	add := func(flag, value string) {
-		if value != "" {
-			command.Flags = append(command.Flags, flag+"="+value)
+	command.Pattern, command.Flags, command.Env = run, nil, nil
+	command = setting.Seed.Add(command, fmt.Sprint(c.seed))
+	if command.Simulate != "" { // go test has its date from the configuration
+		command.Flags = append(command.Flags, "-date="+epoch.Format(r.dateOf(p, c)))
+		command.Package = p.Path
+		if dir, err := filepath.Rel(r.Dir, p.Dir); err == nil && filepath.IsLocal(dir) {
+			command.Package = strings.TrimSuffix("./"+dir, "/.")
 		}
 	}
-	without := slices.DeleteFunc(slices.Clone(c.without), func(kind vary.Kind) bool { return kind == vary.SplitWrite })
-	if len(without) == len(c.without) {
-		command.Flags = append(command.Flags, "-strict")
-	}
-	add("-with", vary.Join(c.with))
-	add("-without", vary.Join(without))
+	command.Flags = append(command.Flags, r.Command.Flags...)
+	command = addVariations(command, c.with, c.without)
 	if c.shrunk != nil {
-		add("-shrunk", c.shrunk.String())
+		command = setting.Shrunk.Add(command, c.shrunk.String())
 	}
-	add("-shuffle", c.shuffle)
-	add("-skip", skip)
-	for _, name := range c.omit {
-		add("-omit", name)
+	if c.shuffle != "" {
+		command.Flags = append(command.Flags, "-shuffle="+c.shuffle)
 	}
-	command.Package = p.Path
-	if dir, err := filepath.Rel(r.Dir, p.Dir); err == nil && filepath.IsLocal(dir) {
-		command.Package = strings.TrimSuffix("./"+dir, "/.")
+	if skip != "" {
+		command.Flags = append(command.Flags, "-skip="+skip)
 	}
-	return command.String()
+	command = setting.Omit.Add(command, strings.Join(c.omit, " "))
+	command.Env = append(command.Env, r.Command.Env...)
+	return command
+}
+
+// addVariations returns a command with the settings for the variations of a recipe.
+func addVariations(c rerun.Command, with, without []vary.Kind) rerun.Command {
+	others := slices.DeleteFunc(slices.Clone(without), func(kind vary.Kind) bool { return kind == vary.SplitWrite })
+	if isStrict := len(others) == len(without); isStrict && c.Simulate != "" {
+		c.Flags = append(slices.Clip(c.Flags), "-strict")
+	} else if isStrict {
+		with = append(slices.Clip(with), vary.SplitWrite)
+	}
+	return setting.Without.Add(setting.With.Add(c, vary.Join(with)), vary.Join(others))
+}
+
+// seedWord returns the flag or the variable that selects a seed.
+func (r *run) seedWord(seed uint64) string {
+	return fmt.Sprint(setting.Seed.Name(r.Command), "=", seed)
 }

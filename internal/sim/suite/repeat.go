@@ -21,7 +21,9 @@ const maxRealShare = 0.25
 
 // realShare returns the part of the time that is kept for real Go, beside so many searches.
 func (r *run) realShare(packages []*Package, searches int) float64 {
-	needsReal := func(own *tally) bool { return own.isHopeless() && (own.stopped == nil || !own.stopped.Stop.NeedsNodes) }
+	needsReal := func(own *tally) bool {
+		return own.isHopeless() && (own.stopped == nil || !own.stopped.Unsupported.IsSearch)
+	}
 	limited := 0
 	for _, p := range packages {
 		limited += len(p.Tests) - len(p.searches)
@@ -76,7 +78,7 @@ func (r *run) repeatAll(ctx context.Context, packages []*Package, length time.Du
 // isRepeatable reports whether only real Go has judged some part of the test, and nothing has failed.
 func (t *Test) isRepeatable() bool {
 	isLeftToReal := func(part *Part) bool { return part.Decision.Cause != "" && part.Evidence.Real == policy.Passed }
-	return !t.HasNodes && slices.ContainsFunc(t.Parts, isLeftToReal) && t.outcome() != policy.Fails
+	return !t.IsSearch && !t.MustSimulate && slices.ContainsFunc(t.Parts, isLeftToReal) && t.outcome() != policy.Fails
 }
 
 // repeat runs the repeater that has had the least time, until none fits before a deadline. A package has one process at a time, as

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // repeated repeats some tests of one package for a virtual minute, on two cores. In a run, each takes its time and has its verdict.
 func repeated(t *testing.T, lengths map[string]time.Duration, passes func(name string, names []string) bool) *Package {
-	p, isRunning := &Package{built: sim.Package{SuitePackage: new(simbuild.SuitePackage)}}, false
+	p, isRunning := &Package{built: &sim.Package{SuitePackage: new(simbuild.SuitePackage)}}, false
 	runner := func(_ context.Context, names []string) (*transcript.Package, error) {
 		if isRunning {
 			t.Error("two processes of one package")
@@ -40,7 +41,7 @@ func repeated(t *testing.T, lengths map[string]time.Duration, passes func(name s
 			test := &Test{Name: name}
 			p.Tests, all = append(p.Tests, test), append(all, &repeater{pkg: p, test: test, run: runner, cost: lengths[name]})
 		}
-		r, deadline := &run{Options: Options{Parallel: 2, Progress: func(string) {}}}, time.Now().Add(time.Minute)
+		r, deadline := &run{Options: Options{Values: setting.Values{Parallel: 2}, Progress: func(string) {}}}, time.Now().Add(time.Minute)
 		if err := r.repeat(t.Context(), all, deadline); err != nil || time.Now().After(deadline) {
 			t.Errorf("got %v, %v after the deadline", err, time.Since(deadline))
 		}

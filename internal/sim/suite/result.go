@@ -5,6 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
@@ -33,18 +36,23 @@ type Package struct {
 	Output     string        // of such a build, or what a failed run on real Go has printed outside its tests
 	Absent     []known.Entry // the known failures that have not occurred, although they could have
 
-	built    sim.Package
-	began    atomic.Pointer[time.Time]
-	coverDir string
-	listed   []string         // the tests of the simulated binary, sorted
-	tests    map[string]*Test // see testOf
-	searches []*search        // one for each test that may be simulated
-	together *search          // nil unless some of those have shared trials
-	inputs   inputs
-	known    map[string][]known.Entry // by their parts
-	ended    chan struct{}
+	built           *sim.Package
+	began           atomic.Pointer[time.Time]
+	coverDir        string
+	programCoverDir string // "" for coverDir
+	repetition      int    // of go test -count, from 0
+	plan            simulation.Plan
+	config          *config.Config   // nil if no test has nodes
+	listed          []string         // the tests of the simulated binary, sorted
+	tests           map[string]*Test // see testOf
+	searches        []*search        // one for each test that may be simulated
+	together        *search          // nil unless some of those have shared trials
+	inputs          inputs
+	known           map[string][]known.Entry // by their parts
+	ended           chan struct{}
 
-	real, nodes  evidence // of go test, and of its run that simulates the tests with nodes
+	real, second evidence        // of go test, and of its second run: see second.go
+	deferred     map[string]bool // the tests that go test has left to this run
 	realCoverage Profile
 	crashers     []string // the parts that further runs on real Go skip
 	hasRunReal   bool     // and go test has not had the result in its cache
@@ -69,12 +77,22 @@ type Test struct {
 	Seeds       int           // that were simulated
 	IsSearched  bool          // it has had all the seeds that it was to get
 	Cost        time.Duration // of CPU time for each seed, if that has cost it some seeds; otherwise 0
-	HasNodes    bool          // so its own test binary simulates it
 	Repetitions int           // the runs on real Go that -for has added
 
 	Parts   []*Part // those that have not simply passed
 	Stuck   []Stuck
-	Details string // what -v adds
+	Work    string       // "5 trials in 0.2s, simulated"
+	Details []string     // what -v adds
+	Shown   trial.Result `json:"-"` // the trial of Log
+
+	HasNodes     bool // its bootstrap says so
+	MustSimulate bool // go test would simulate it, and never run it on real Go
+	IsSearch     bool // it calls explore.Run, which its own test binary simulates
+
+	Ignored        string   `json:"-"` // names the settings that do not apply to it
+	Faked          []string // what it has asked for and the simulation fakes, so that a pass says little
+	HitsNothing    bool     // its faults have hit nothing with any seed
+	SelectsNothing bool     // -run or -skip has left out all its subtests
 
 	parts map[string]*Part // see part
 }
@@ -87,15 +105,18 @@ type Part struct {
 	Reason   string // more about why it is not simulated; may be ""
 	Shows    string // a command that shows that; may be ""
 
+	Limit *trial.Unsupported // that has ended the trial of Seed; may be nil
+	Seed  uint64
+
 	Decision policy.Decision `json:"-"`
 }
 
 // A Failure is one way in which a part has failed, in trials or on real Go.
 type Failure struct {
-	sim.Failure // as its trial has had it
-	Evidence    policy.Failure
-	Messages    [][]string  // of a check: all that it has had in each of its first few trials, sorted
-	Entry       known.Entry // that accepts it, or would
+	trial.Failure // as its trial has had it
+	Evidence      policy.Failure
+	Messages      [][]string  // of a check: all that it has had in each of its first few trials, sorted
+	Entry         known.Entry // that accepts it, or would
 
 	Report result.Text   // its Problem begins with the place, if there is one: "kv_test.go:12: lost"
 	Delay  time.Duration // that it needs; see cause.Cause
@@ -104,9 +125,10 @@ type Failure struct {
 	IsAdded  bool           `json:"-"` // its Entry is new, by -accept
 	IsRepeat bool           `json:"-"` // another failure stands for it in the output
 
-	trial       *trial   // that shows it best; nil if it comes from the cache
+	trial       *attempt // that shows it best; nil if it comes from the cache
+	first       *attempt // that has had it first; nil on real Go
 	key         string   // tells it from the others of its part
-	lacked      []string // in that trial; see trial.lackedBy
+	lacked      []string // in that trial; see attempt.lackedBy
 	seeds       int      // that its search had tried by then
 	isCertain   bool     // its search has noticed that it fails anyway
 	isExplained bool

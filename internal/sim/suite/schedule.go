@@ -3,12 +3,11 @@ package suite
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	seeds "github.com/distkit/dist/internal/search"
 )
 
 // This file shares the cores and the time between the searches.
@@ -16,45 +15,76 @@ import (
 // maxSlice is the longest that one search runs under -for while others wait.
 const maxSlice = time.Second
 
-// schedule runs all steps of all packages, and ends each.
-func (r *run) schedule(ctx context.Context, packages []*Package) {
-	var wg sync.WaitGroup
-	settle := func(p *Package) { r.check(r.settle(ctx, p)) }
-	deadline := time.Now().Add(r.For)
-	// The shared trials of a package need only one core, so the next package has to begin meanwhile.
-	each(r.Parallel+1, packages, func(p *Package) {
-		if r.firstSeeds(ctx, p); r.For == 0 {
-			wg.Go(func() { // it mostly waits for real Go, so the next trials need not
+// schedule runs all steps of the packages that arrive, and ends each. It receives at once, so that no build waits for it.
+func (r *run) schedule(ctx context.Context, ready <-chan *Package) {
+	var all []*Package
+	var searches, ends sync.WaitGroup
+	settle := func(p *Package) {
+		<-r.built
+		r.check(r.settle(ctx, p))
+	}
+	// The shared trials of a package need few cores, so the next package has to begin meanwhile.
+	open := line{slots: make(chan struct{}, r.Parallel+1)}
+	for p := range ready {
+		all = append(all, p)
+		enter := open.join()
+		searches.Go(func() {
+			defer enter()()
+			r.inSlot(func() error { return r.list(ctx, p) })
+			if r.For > 0 || r.Debug { // which have to know all tests first
+				return
+			}
+			r.firstSeeds(ctx, p)
+			ends.Go(func() { // it mostly waits for real Go, so the next trials need not
 				settle(p)
 				r.end(ctx, p)
 			})
-		}
-	})
-	if r.For > 0 {
-		kept := r.hunt(ctx, packages, deadline)
-		each(r.Parallel, packages, settle)
-		r.check(r.repeatAll(ctx, packages, kept))
-		each(1, packages, func(p *Package) { r.end(ctx, p) })
+		})
 	}
-	wg.Wait()
+	if searches.Wait(); r.For > 0 || r.Debug {
+		r.scheduleAtOnce(ctx, all, settle)
+	}
+	ends.Wait()
 }
 
-// firstSeeds gives each test of a package its seeds, and then the tests together theirs. Under -for, that is one each.
+// scheduleAtOnce goes on with all packages, once they are listed.
+func (r *run) scheduleAtOnce(ctx context.Context, packages []*Package, settle func(*Package)) {
+	if n := r.tests.Load(); r.Debug && n != 1 {
+		r.check(refusal{fmt.Errorf("-debug needs exactly one test that can be simulated, not %d: select it with -run", n)})
+	}
+	length := r.For
+	if r.IsForEach {
+		length *= time.Duration(r.tests.Load())
+	}
+	deadline := time.Now().Add(length)
+	each(r.Parallel+1, packages, func(p *Package) { r.firstSeeds(ctx, p) })
+	kept := r.hunt(ctx, packages, deadline)
+	each(r.Parallel, packages, settle)
+	r.check(r.repeatAll(ctx, packages, kept))
+	each(1, packages, func(p *Package) { r.end(ctx, p) })
+}
+
+// firstSeeds gives each test of a package its seeds, and the tests together theirs. Those do not wait for a costly test, which they
+// leave out.
 func (r *run) firstSeeds(ctx context.Context, p *Package) {
-	own, shared := r.Seeds, r.Seeds/seeds.PlainTrials*togetherSeeds
-	if r.For > 0 || r.Seed != 0 {
-		own, shared = 1, 1
+	advance := func(s *search) {
+		r.inSlot(func() error { return s.advance(ctx, s.firstSeeds(), time.Time{}) })
 	}
-	advance := func(s *search, seeds int) {
-		r.inSlot(func() error { return s.advance(ctx, seeds, time.Time{}, r.share(int(r.tests.Load()))) })
-	}
-	each(r.Parallel, p.searches, func(s *search) {
-		advance(s, own)
-		r.judged.Add(1)
+	var all, cheap sync.WaitGroup
+	cheap.Add(len(p.searches))
+	all.Go(func() {
+		each(r.Parallel, p.searches, func(s *search) {
+			s.onCostly = sync.OnceFunc(cheap.Done)
+			defer s.onCostly()
+			advance(s)
+			r.judged.Add(1)
+		})
 	})
+	cheap.Wait()
 	if p.together = r.newTogether(p); p.together != nil {
-		advance(p.together, shared)
+		advance(p.together)
 	}
+	all.Wait()
 	for _, s := range p.searches {
 		for _, f := range s.failures {
 			if f.How.IsHang() && f.Evidence.WantsSeeds() && !r.rules.IsReplay && (p.together == nil || !p.together.hasPassed(f.Test)) {
@@ -64,15 +94,12 @@ func (r *run) firstSeeds(ctx context.Context, p *Package) {
 	}
 }
 
-// inSlot runs some trials once a core is free.
-func (r *run) inSlot(trials func() error) {
-	r.slots <- struct{}{}
-	defer func() { <-r.slots }()
-	r.check(trials())
+// inSlot runs a search once fewer run than there are cores. So each mostly has one core, and the server that it has used last.
+func (r *run) inSlot(search func() error) {
+	r.searchSlots <- struct{}{}
+	defer func() { <-r.searchSlots }()
+	r.check(search())
 }
-
-// share returns how many trials each of so many searches may run at once.
-func (r *run) share(searches int) int { return (r.Parallel + searches - 1) / searches }
 
 // hunt spends the time of -for on new seeds, and returns what is left of it for real Go.
 func (r *run) hunt(ctx context.Context, packages []*Package, deadline time.Time) (kept time.Duration) {
@@ -96,7 +123,7 @@ func (r *run) hunt(ctx context.Context, packages []*Package, deadline time.Time)
 					return
 				}
 				slice := min(time.Until(deadline)/time.Duration(open), maxSlice)
-				r.check(s.advance(ctx, s.seeds+1, time.Now().Add(slice), r.share(open)))
+				r.check(s.advance(ctx, s.seeds+1, time.Now().Add(slice)))
 				q.putBack(s)
 			}
 		})
@@ -137,6 +164,26 @@ func (q *queue) putBack(s *search) {
 // timeSoFar returns the time that a search has had. The shared trials of a package are owed a quarter of what its tests get in all.
 func (s *search) timeSoFar() time.Duration {
 	return s.test.Elapsed / time.Duration(max(len(s.alone)/4, 1))
+}
+
+// A line admits goroutines to some slots, in the order in which they have joined it.
+type line struct {
+	slots chan struct{}
+	last  chan struct{} // is closed when the last to join has its slot; nil before the first
+}
+
+// join returns the function that waits for a slot. Call join from one goroutine, and that function once from any.
+func (l *line) join() (enter func() (leave func())) {
+	previous, own := l.last, make(chan struct{})
+	l.last = own
+	return func() func() {
+		if previous != nil {
+			<-previous
+		}
+		l.slots <- struct{}{}
+		close(own)
+		return func() { <-l.slots }
+	}
 }
 
 // each calls f for all items, in their order and so many at once.

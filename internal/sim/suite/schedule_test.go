@@ -5,16 +5,17 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim/setting"
 )
 
 func TestHeavyTestLeavesTimeForTheOthers(t *testing.T) {
 	for _, heavy := range []time.Duration{5 * time.Second, 2 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			lengths := map[string]time.Duration{"TestHeavy": heavy, "TestLight": time.Second / 10}
-			r := newRun(Options{For: time.Minute, Parallel: 1})
-			r.simulatorOf = func(_ *Package, c recipe, _ string) simulator {
-				return fakeSimulator(func(sim.PlainTrial) (bool, time.Duration) {
+			r := newRun(Options{Values: setting.Values{For: time.Minute, Parallel: 1}})
+			r.simulatorOf = func(_ *Package, c recipe) simulator {
+				return fakeSimulator(func(trial.Spec) (bool, time.Duration) {
 					time.Sleep(lengths[c.top])
 					return false, lengths[c.top]
 				})

@@ -3,20 +3,28 @@ package suite
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	seeds "github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
-	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // This file tries seeds on one test, or on several together. Each error is the machine's trouble, or context.Canceled.
 
 const (
+	// usualSeeds is how many seeds a test gets under go test.
+	usualSeeds = seeds.UsualTrials
+	// idleSeeds is how many more it gets if its faults have hit nothing with those.
+	idleSeeds = 20
 	// steadySeeds is how many seeds a test gets that fails them all. One that fails three times in four then passes one of them,
 	// except once in 10,000.
 	steadySeeds = 32
@@ -34,38 +42,40 @@ const (
 // A search is the trials of a top-level test, or those that several tests share. Call its methods from one goroutine at a time.
 type search struct {
 	*run
-	pkg  *Package
-	test *Test  // Main, if the trials have several
-	base recipe // without a seed
+	rules policy.Rules // those of the run, for this test
+	pkg   *Package
+	test  *Test  // Main, if the trials have several
+	base  recipe // without a seed
 	// alone has the failures that each of several tests has had in its own search, by test and by part. It is nil for a single test.
 	alone map[string]map[string][]Failure
 
 	evidence
-	nextSeed  func() uint64
+	cursor    cursor        // after the seeds that have run
 	drawsRare bool          // every other seed gets rare variations, even without -with
 	seeds     int           // that have run
+	skipped   int           // how many of those have skipped the test
 	cpu       time.Duration // of their trials
-	runs      atomic.Int64  // of all its trials, also those that explain a failure
-	spent     atomic.Int64  // the CPU time of those
+	spent     atomic.Int64  // the CPU time of all its trials, also those that explain a failure
 	omissions int           // the parts that it has added to base.omit
 	isOver    bool          // no seed could change the result
+	isCostly  bool          // so it is not run together with other tests; set before the call of onCostly
+	onCostly  func()
 
 	// See seeds.go.
-	efforts  job.Efforts   // the sum for the usual seeds
-	allotted int           // seeds; 0 for only those that advance is asked for
-	cpuLimit time.Duration // at which it forgoes the rest of those
-	yielding int           // how many seeds were chosen for their yields
-	block    seedBlock
-	services [job.NumServices]atomic.Int64 // how many trials have had each
+	efforts  facts.Efforts                   // the sum for the usual seeds
+	allotted int                             // seeds; 0 for only those that advance is asked for
+	cpuLimit time.Duration                   // at which it forgoes the rest of those
+	services [facts.NumServices]atomic.Int64 // how many trials have had each
 
-	shown     *trial   // whose log is shown; nil before the first
+	shown     *attempt // whose log is shown; nil before the first
 	details   []string // a line for each of the first trials
 	stuck     []stuckIn
 	explained []string // the origins of the failures that have a table
 }
 
 func (r *run) newSearch(p *Package, t *Test) *search {
-	s := &search{run: r, pkg: p, test: t, nextSeed: r.seedSource(), drawsRare: r.For > 0}
+	s := &search{run: r, pkg: p, test: t, rules: r.rulesFor(t), drawsRare: r.For > 0, onCostly: func() {}}
+	s.cursor.source = r.seedSource(p.repetition)
 	s.base = recipe{Selection: r.Selection, omit: r.Omit, without: r.Without}
 	if t.Name != "" {
 		s.base = r.only(s.base, t.Name)
@@ -73,58 +83,81 @@ func (r *run) newSearch(p *Package, t *Test) *search {
 	return s
 }
 
-// advance tries seeds until the search has had so many, and until some time, width of them at once.
-func (s *search) advance(ctx context.Context, least int, until time.Time, width int) error {
+// firstSeeds returns how many seeds the search gets before any time of -for.
+func (s *search) firstSeeds() int {
+	switch count := max(s.Count, 1); {
+	case s.Seed != 0, s.For > 0 && !s.test.MustSimulate:
+		return 1
+	case s.alone != nil:
+		return count * togetherSeeds
+	default:
+		return count * usualSeeds
+	}
+}
+
+// advance tries seeds until the search has had so many, and until some time.
+func (s *search) advance(ctx context.Context, least int, until time.Time) error {
 	s.pkg.begin()
 	defer func(began time.Time) { s.test.Elapsed += time.Since(began) }(time.Now())
-	for !s.isOver && s.goesOn(ctx) {
-		n := s.seedsWanted(least)
+	err := s.trySeeds(ctx, func(running int) int {
 		if time.Now().Before(until) {
-			n = s.batch(width)
+			return math.MaxInt
 		}
-		if n == 0 {
-			s.test.IsSearched = true
-			return nil
+		if n := s.seedsWanted(least); n > 0 || s.For == 0 {
+			return n
 		}
-		if s.seeds == 0 { // only that shows whether more are needed
-			n = 1
-		} else if s.seeds < seeds.PlainTrials { // the later seeds depend on these
-			n = min(n, seeds.PlainTrials-s.seeds)
-		}
-		if err := s.trySeeds(ctx, min(n, s.batch(width)), width); err != nil {
-			return err
-		}
-	}
-	s.test.IsSearched = s.test.IsSearched || s.isOver
-	return nil
+		return running // the end of a slice wastes none
+	})
+	s.test.IsSearched = s.test.IsSearched || s.isOver || err == nil && s.goesOn(ctx)
+	return err
 }
 
-// batch returns how many seeds to try before looking at their results. Cores wait for the slowest trial of a batch, but those after a
-// failure are wasted.
-func (s *search) batch(width int) int {
-	const mostCPU = 20 * time.Millisecond // for each core
-	perCore := min(s.seeds/8/width, int(mostCPU*time.Duration(s.seeds)/max(s.cpu, 1)))
-	return width * max(perCore, 1)
-}
-
-// seedsWanted returns how many more seeds the search needs, to have had so many and to know which of its failures are flakes.
+// seedsWanted returns how many more seeds the search is likely to need, to have had so many and to know which of its failures are
+// flakes.
 func (s *search) seedsWanted(least int) int {
-	if s.seeds < least && (s.seeds < 2 || s.cpu < usualCost*time.Duration(max(least/seeds.PlainTrials, 1))) {
-		return least - s.seeds
+	if n := s.affordable(least) - s.seeds; n > 0 {
+		return n
 	}
 	// A replay needs to know that only of a test that may depend on the others.
-	isOnlyReplay := s.rules.IsReplay && (len(s.pkg.searches) == 1 || s.alone != nil)
-	missing := steadySeeds - (s.seeds - s.yielding) // only seeds of every kind tell whether a failure is a flake
+	isOnlyReplay := s.rules.IsReplay && (len(s.pkg.searches) == 1 || s.alone != nil || s.test.MustSimulate)
+	missing := steadySeeds - (s.seeds - s.cursor.yielding) // only seeds of every kind tell whether a failure is a flake
 	if !isOnlyReplay && s.isUndecided() && missing > 0 && (s.cpu < steadyCost || !s.isSteadyEnough()) {
 		return missing
+	}
+	if s.Seed == 0 && s.missesAll() {
+		return max(usualSeeds+idleSeeds-s.seeds, 0)
 	}
 	if s.seeds < s.allotted && s.cpu+s.cpu/time.Duration(s.seeds) < s.cpuLimit {
 		return s.allotted - s.seeds
 	}
-	if s.seeds < least && s.For == 0 {
+	if s.seeds < least && s.For == 0 && s.failures == nil {
 		s.test.Cost = s.cpu / time.Duration(s.seeds)
 	}
 	return 0
+}
+
+// affordable returns how many of some first seeds the search gets, going by their cost so far.
+func (s *search) affordable(seeds int) int {
+	const fewest = 2 // a calm one, and one that varies
+	limit := usualCost * time.Duration(max(seeds/usualSeeds, 1))
+	switch {
+	case s.test.MustSimulate && s.failures == nil: // go test promises them all
+		return seeds
+	case s.seeds == 0, s.cpu >= limit:
+		return min(seeds, fewest)
+	}
+	each := max(s.cpu/time.Duration(s.seeds), 1)
+	return min(seeds, s.seeds+1+int((limit-s.cpu)/each))
+}
+
+// missesAll reports whether each seed has skipped the test, and the first for faults that have hit nothing.
+func (s *search) missesAll() bool {
+	own := s.tallies[s.test.Name]
+	if own == nil || !own.onlySkips() || s.test.Name == "" {
+		return false
+	}
+	summary := leaselog.Parse(own.skipped.Summary)
+	return summary.Gaps != nil && summary.Idle != nil
 }
 
 // isUndecided reports whether further seeds could change the outcome of some failure.
@@ -135,115 +168,114 @@ func (s *search) isUndecided() bool {
 // isSteadyEnough reports whether the policy can do without further trials, for each failure that no trial has got past.
 func (s *search) isSteadyEnough() bool {
 	return !slices.ContainsFunc(s.failures, func(f *Failure) bool {
-		return f.Evidence.WantsSeeds() && !f.Evidence.HasPassed && !f.Evidence.IsSteady()
+		isRedAnyway := s.rules.SteadyFails && f.Evidence.Known == policy.New
+		return f.Evidence.WantsSeeds() && !f.Evidence.HasPassed && !f.Evidence.IsSteady() && !isRedAnyway
 	})
 }
 
 // seekReplay tries more seeds, as -for would, on one of so many tests that have failed only on real Go.
 func (s *search) seekReplay(ctx context.Context, tests int) error {
 	s.drawsRare = true
-	for limit := s.cpu + replayCost/time.Duration(tests); s.seeds < replaySeeds && s.cpu < limit && !s.isOver && s.failures == nil; {
-		if err := s.trySeeds(ctx, s.share(tests), s.share(tests)); err != nil {
-			return err
+	limit := s.cpu + replayCost/time.Duration(tests)
+	return s.trySeeds(ctx, func(int) int {
+		if s.cpu >= limit || s.failures != nil {
+			return 0
 		}
+		return max(replaySeeds-s.seeds, 0)
+	})
+}
+
+// take adds the trial of the next seed to the search.
+func (s *search) take(ctx context.Context, t *attempt) (err error) {
+	if t, err = s.confirm(ctx, t); err != nil {
+		return err
+	}
+	s.seeds++
+	s.trials.Add(1)
+	if log := t.logOf(t.top); log != nil && log.Verdict == transcript.Skip {
+		s.skipped++
+	}
+	s.cpu += t.CPU
+	s.addEfforts(t.Efforts)
+	if err := s.follow(ctx, t); err != nil {
+		return err
+	}
+	if s.seeds == 1 && t.CPU > usualCost/2 && s.Count == 0 && s.For == 0 && s.Seed == 0 && s.failures == nil {
+		s.isCostly = true
+		s.onCostly()
+	}
+	if s.seeds == usualSeeds {
+		s.allot()
 	}
 	return nil
 }
 
-// trySeeds runs the next n seeds, width of them at once, and takes their results in their order.
-func (s *search) trySeeds(ctx context.Context, n, width int) error {
-	type attempt struct {
-		recipe recipe
-		trial  *trial
-		err    error
-	}
-	attempts := make([]*attempt, n)
-	for i := range attempts {
-		attempts[i] = &attempt{recipe: s.nextRecipe(s.seeds + i)}
-	}
-	each(width, attempts, func(a *attempt) { a.trial, a.err = s.confirm(ctx, a.recipe) })
-	for _, a := range attempts {
-		t := a.trial
-		if a.err != nil || s.isOver {
-			return a.err
-		}
-		s.seeds++
-		s.trials.Add(1)
-		s.cpu += t.CPU
-		s.addEfforts(t.Efforts)
-		if err := s.follow(ctx, t); err != nil {
-			return err
-		}
-		if s.seeds == seeds.PlainTrials {
-			s.allot()
-		}
-	}
-	return nil
-}
-
-// confirm is like try. But if a restored process shows anything new, the trial is run again in a new one, as its replay would be. So
-// no verdict rests on restoring.
-func (s *search) confirm(ctx context.Context, c recipe) (*trial, error) {
-	t, err := s.try(ctx, c)
-	isNew := func(occurred sim.Failure) bool {
+// confirm runs a trial again in a new process, as its replay would be, if a restored one has shown anything new. So no verdict rests
+// on restoring.
+func (s *search) confirm(ctx context.Context, t *attempt) (*attempt, error) {
+	isNew := func(occurred trial.Failure) bool {
 		return !slices.ContainsFunc(s.failures, func(f *Failure) bool { return f.Is(occurred) && f.Gist() == occurred.Gist() })
 	}
-	if err != nil || !t.Service.IsRestored() || t.Stop == nil && !slices.ContainsFunc(t.Failures, isNew) {
-		return t, err
+	if !t.Service.IsRestored() || !slices.ContainsFunc(t.Failures, isNew) && (t.Unsupported == nil || t.Unsupported.IsCutOff) {
+		return t, nil
 	}
-	return s.tryAnew(ctx, c)
+	spec := *t.Repeat
+	spec.MayRestore = false
+	return s.trySpec(ctx, t.recipe, spec)
 }
 
 // try runs the trial of a recipe in the cheapest way.
-func (s *search) try(ctx context.Context, c recipe) (*trial, error) {
-	return s.tryPlan(ctx, c, s.planOf(c))
+func (s *search) try(ctx context.Context, c recipe) (*attempt, error) {
+	return s.trySpec(ctx, c, s.specOf(c))
 }
 
-// tryAnew runs the trial of a recipe in a new process.
-func (s *search) tryAnew(ctx context.Context, c recipe) (*trial, error) {
-	return s.tryPlan(ctx, c, c.plan())
+// specOf returns the spec of a recipe, for a server if that pays.
+func (s *search) specOf(c recipe) trial.Spec {
+	spec := c.spec()
+	spec.MayRestore = s.mayRestore(c.seed)
+	return spec
 }
 
-// planOf returns the plan of a recipe, for a server if that pays.
-func (s *search) planOf(c recipe) sim.PlainTrial {
-	plan := c.plan()
-	plan.MayRestore = s.mayRestore(c.seed)
-	return plan
-}
-
-// tryPlan runs the plan of a recipe. The result has only those rare variations that it has had an occasion for.
-func (s *search) tryPlan(ctx context.Context, c recipe, plan sim.PlainTrial) (*trial, error) {
-	run, err := s.execute(ctx, c, plan)
-	if odds := plan.Plan.Vary; c.shrunk == nil { // otherwise they serve the replay without -shrunk
-		c.with = slices.DeleteFunc(slices.Clone(c.with), func(kind vary.Kind) bool { return odds[kind] == 0 || slices.Contains(run.Facts.Unused, kind) })
+// trySpec runs the spec of a recipe. The result has only those rare variations that it has had an occasion for. It may be called from
+// any goroutine.
+func (s *search) trySpec(ctx context.Context, c recipe, spec trial.Spec) (*attempt, error) {
+	result, err := s.execute(ctx, c, spec)
+	if odds := spec.Plan.Vary; c.shrunk == nil { // otherwise they serve the replay without -shrunk
+		c.with = slices.DeleteFunc(slices.Clone(c.with), func(kind vary.Kind) bool { return odds[kind] == 0 || slices.Contains(result.Simulation.Unused, kind) })
 	}
-	return &trial{recipe: c, PlainRun: run}, err
+	return &attempt{recipe: c, Result: result}, err
 }
 
-// execute runs the tests of a recipe with some plan.
-func (s *search) execute(ctx context.Context, c recipe, plan sim.PlainTrial) (sim.PlainRun, error) {
+// execute runs the tests of a recipe with some spec, once a core is free.
+func (s *search) execute(ctx context.Context, c recipe, spec trial.Spec) (trial.Result, error) {
+	simulator := s.simulatorOf(s.pkg, c)
+	if err := simulator.Build(ctx); trouble.IsMarked(err) { // without a core or a timeout; the trial reports any other error
+		return trial.Result{}, err
+	}
+	defer s.takeSlot()()
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
-	coverDir := s.pkg.coverDir
-	if s.runs.Add(1) > sim.MaxCovered {
-		coverDir = ""
-	}
-	run, err := s.simulatorOf(s.pkg, c, coverDir).RunPlain(ctx, plan)
-	s.pkg.inputs.add(run.Inputs)
-	s.spent.Add(int64(run.CPU))
-	s.services[run.Service].Add(1)
+	result, err := simulator.RunTests(ctx, spec)
+	s.spent.Add(int64(result.CPU))
+	s.services[result.Service].Add(1)
 	// What no test is to blame for belongs to the only one.
-	if run.Stop != nil {
-		run.Stop.Test = cmp.Or(run.Stop.Test, c.top)
+	if result.Unsupported != nil {
+		result.Unsupported.Test = cmp.Or(result.Unsupported.Test, c.top)
 	}
-	for i, f := range run.Failures {
-		run.Failures[i].Test = cmp.Or(f.Test, c.top)
+	for i, f := range result.Failures {
+		result.Failures[i].Test = cmp.Or(f.Test, c.top)
 	}
-	return run, err
+	return result, err
+}
+
+// takeSlot waits until another trial may run.
+func (r *run) takeSlot() (release func()) {
+	r.slots <- struct{}{}
+	return func() { <-r.slots }
 }
 
 // follow takes the result of a seed. If some parts have kept the others from their end, it runs the seed again without those.
-func (s *search) follow(ctx context.Context, t *trial) (err error) {
+func (s *search) follow(ctx context.Context, t *attempt) (err error) {
 	for {
 		obstacles := s.spoilers(t)
 		if obstacles == nil {
@@ -254,11 +286,14 @@ func (s *search) follow(ctx context.Context, t *trial) (err error) {
 		}
 		again := t.omitting(obstacles...)
 		if len(again.omit) == len(t.omit) || s.omissions+len(again.omit)-len(s.base.omit) > maxOmitted+len(s.alone)/2 {
-			t.Stop = &sim.Stop{Test: t.top, Text: "too many of its parts cannot run to their end"}
+			t.Unsupported = &trial.Unsupported{Test: t.top, Text: "too many of its parts cannot run to their end"}
 			s.tally(t.top).stopped, s.isOver = t, true
 			return nil
 		}
-		if t, err = s.confirm(ctx, again); err != nil {
+		if t, err = s.try(ctx, again); err == nil {
+			t, err = s.confirm(ctx, t)
+		}
+		if err != nil {
 			return err
 		}
 		if s.failures != nil { // otherwise a few limits would cost a test its seeds
@@ -268,7 +303,7 @@ func (s *search) follow(ctx context.Context, t *trial) (err error) {
 }
 
 // observe adds a trial to the evidence, and returns the part that has ended it early, unless that is all that the trial runs.
-func (s *search) observe(t *trial) (obstacles []string) {
+func (s *search) observe(t *attempt) (obstacles []string) {
 	if s.rules.IsReplay && s.seeds > 1 && t.Failures != nil { // the further seeds of a replay only look for a pass
 		return nil
 	}
@@ -280,18 +315,18 @@ func (s *search) observe(t *trial) (obstacles []string) {
 		}
 		return []string{crash.Test}
 	}
-	if t.Stop == nil {
-		s.isOver = s.isOver || !s.isVaried || s.hasNothingToLearn(t)
+	if t.Unsupported == nil {
+		s.isOver = s.isOver || !s.isVaried || s.hasNothingToLearn(t) || s.keepsSkipping()
 		return nil
 	}
-	own := s.tally(t.Stop.Test)
+	own := s.tally(t.Unsupported.Test)
 	own.stopped = cmp.Or(own.stopped, t)
-	if t.Stop.Test == t.top {
+	if t.Unsupported.Test == t.top {
 		s.isOver = s.isOver || !s.mayShowMore(t)
 		return nil
 	}
-	s.omit(t.Stop.Test)
-	return []string{t.Stop.Test}
+	s.omit(t.Unsupported.Test)
+	return []string{t.Unsupported.Test}
 }
 
 // omit leaves some parts out of all further seeds.
@@ -302,18 +337,27 @@ func (s *search) omit(names ...string) {
 }
 
 // hasNothingToLearn reports whether further seeds could change nothing for the test of a trial itself, or for any of its innermost parts.
-func (s *search) hasNothingToLearn(t *trial) bool {
+func (s *search) hasNothingToLearn(t *attempt) bool {
 	isOpen := func(name string) bool {
 		own := s.tally(name)
 		return (!own.isRed() || s.Accept) && (own.failedTrials < steadySeeds || own.passes != nil)
 	}
-	leaves := t.Log.Innermost(func(*transcript.Test) bool { return true })
+	leaves := t.Transcript.Innermost(func(*transcript.Test) bool { return true })
 	return t.Failures != nil && !(isOpen(t.top) && slices.ContainsFunc(leaves, func(log *transcript.Test) bool { return isOpen(log.Name) }))
 }
 
+// keepsSkipping reports whether the test has skipped itself with so many seeds that it probably does not depend on them.
+func (s *search) keepsSkipping() bool {
+	enough := usualSeeds
+	if s.For > 0 || s.Count > 1 { // the user has the time for a test that skips at random
+		enough = steadySeeds
+	}
+	return s.seeds >= enough && s.alone == nil && s.tally(s.test.Name).onlySkips() && s.failures == nil && !s.missesAll()
+}
+
 // mayShowMore reports whether other seeds can still show a flake in what comes before a limit, and are quick to get there.
-func (s *search) mayShowMore(t *trial) bool {
-	isCheap := t.CPU < usualCost/seeds.PlainTrials
-	noneGetsFurther := s.For > 0 && s.seeds >= steadySeeds && s.shown.Stop != nil // so the time is better spent on real Go
-	return t.top != "" && !t.Stop.NeedsNodes && isCheap && !t.Facts.Unvaried && !noneGetsFurther
+func (s *search) mayShowMore(t *attempt) bool {
+	isCheap := t.CPU < usualCost/usualSeeds
+	noneGetsFurther := s.For > 0 && s.seeds >= steadySeeds && s.shown.Unsupported != nil // so the time is better spent on real Go
+	return t.top != "" && !t.Unsupported.IsSearch && !t.Unsupported.IsCutOff && isCheap && !t.Simulation.Unvaried && !noneGetsFurther
 }

@@ -8,29 +8,32 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
-	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/cause"
-	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // A fakeSimulator says whether TestA fails in a trial, and what that costs.
-type fakeSimulator func(sim.PlainTrial) (fails bool, cost time.Duration)
+type fakeSimulator func(trial.Spec) (fails bool, cost time.Duration)
 
-func (f fakeSimulator) RunPlain(ctx context.Context, t sim.PlainTrial) (sim.PlainRun, error) {
+func (f fakeSimulator) RunTests(ctx context.Context, t trial.Spec) (trial.Result, error) {
 	fails, cost := f(t)
 	log := &transcript.Test{Name: "TestA", Verdict: transcript.Pass}
-	run := sim.PlainRun{Log: &transcript.Test{Acts: []transcript.Act{{Subtest: log}}}, CPU: cost}
-	if run.Facts.Fingerprint = "1"; fails {
+	run := trial.Result{Repeat: &t, Transcript: &transcript.Test{Acts: []transcript.Act{{Subtest: log}}}, CPU: cost}
+	if run.Simulation.Fingerprint = "1"; fails {
 		log.Verdict = transcript.Fail
-		run.Failures = []sim.Failure{{Test: "TestA", How: sim.Check, Text: "a_test.go:9: lost", Callers: []stack.Frame{{File: "a_test.go", Line: 9}}}}
+		run.Failures = []trial.Failure{{Test: "TestA", How: trial.Check, Text: "a_test.go:9: lost", Callers: []stack.Frame{{File: "a_test.go", Line: 9}}}}
 	}
 	return run, ctx.Err()
 }
 
-func (fakeSimulator) ExplainPlain(context.Context, sim.PlainTrial, sim.Failure, bool) *cause.Cause {
+func (fakeSimulator) Build(context.Context) error { return nil }
+
+func (fakeSimulator) Explain(context.Context, trial.Spec, func(trial.Result) (trial.Failure, bool), bool) *cause.Cause {
 	return nil
 }
 
@@ -41,12 +44,12 @@ func searched(ctx context.Context, o Options, fake fakeSimulator) *search {
 
 // searchedBy is searched for any simulator.
 func searchedBy(ctx context.Context, o Options, fake simulator) *search {
-	o.Parallel, o.Progress = 1, func(string) {}
+	o.Parallel, o.Progress = max(o.Parallel, 1), func(string) {}
 	r, p := newRun(o), &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
-	r.simulatorOf = func(*Package, recipe, string) simulator { return fake }
+	r.simulatorOf = func(*Package, recipe) simulator { return fake }
 	s := r.newSearch(p, p.Tests[0])
 	p.searches = []*search{s}
-	s.advance(ctx, 5, time.Time{}, 1) // the only error is that of ctx
+	s.advance(ctx, 5, time.Time{}) // the only error is that of ctx
 	s.conclude()
 	r.decide(p)
 	return s
@@ -64,7 +67,7 @@ func TestHowManySeedsATestGets(t *testing.T) {
 		"a cheap one that always fails":  {true, time.Millisecond, steadySeeds},
 		"a costly one that always fails": {true, time.Minute, policy.SteadyTrials},
 	} {
-		s := searched(t.Context(), Options{}, func(sim.PlainTrial) (bool, time.Duration) { return test.fails, test.cost })
+		s := searched(t.Context(), Options{}, func(trial.Spec) (bool, time.Duration) { return test.fails, test.cost })
 		if s.seeds != test.want || (s.test.Cost > 0) != (test.want < 5) {
 			t.Errorf("%s: got %d seeds and the cost %v, want %d", name, s.seeds, s.test.Cost, test.want)
 		}
@@ -78,13 +81,13 @@ func TestWhichTrialsAreRare(t *testing.T) {
 		want string // an x for each of the first trials that may be
 	}{
 		"five seeds, or -count":    {Options{}, "........."},
-		"the replay of a release":  {Options{Seed: 7}, "........."},
-		"-for":                     {Options{For: time.Hour}, ".....x.x."},
-		"-for from a seed":         {Options{For: time.Hour, Seed: 7}, ".....x.x."},
-		"-with":                    {Options{With: with}, ".x.x.x.x."},
-		"the replay of a rare one": {Options{With: with, Seed: 7}, "x........"},
+		"the replay of a release":  {Options{Values: setting.Values{Seed: 7}}, "........."},
+		"-for":                     {Options{Values: setting.Values{For: time.Hour}}, ".....x.x."},
+		"-for from a seed":         {Options{Values: setting.Values{For: time.Hour, Seed: 7}}, ".....x.x."},
+		"-with":                    {Options{Values: setting.Values{With: with}}, ".x.x.x.x."},
+		"the replay of a rare one": {Options{Values: setting.Values{With: with, Seed: 7}}, "x........"},
 	} {
-		got, s := []byte("........."), newRun(test.Options).newSearch(nil, &Test{Name: "TestA"})
+		got, s := []byte("........."), newRun(test.Options).newSearch(new(Package), &Test{Name: "TestA"})
 		for n := range got {
 			for seed := range uint64(20) {
 				if s.rareKinds(n, seed) != nil {
@@ -102,7 +105,7 @@ func TestVerdictDoesNotWaitForShrinking(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	trials := 0
-	s := searched(ctx, Options{}, func(sim.PlainTrial) (bool, time.Duration) {
+	s := searched(ctx, Options{}, func(trial.Spec) (bool, time.Duration) {
 		if trials++; trials == 3 { // the first that explains
 			interrupt()
 		}
@@ -115,7 +118,7 @@ func TestVerdictDoesNotWaitForShrinking(t *testing.T) {
 
 func TestBusyMachineProvesWhatAFailureNeeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := searched(t.Context(), Options{With: []vary.Kind{vary.ReusedPort}}, func(t sim.PlainTrial) (bool, time.Duration) {
+		s := searched(t.Context(), Options{Values: setting.Values{With: []vary.Kind{vary.ReusedPort}}}, func(t trial.Spec) (bool, time.Duration) {
 			time.Sleep(time.Second)
 			return t.Plan.Vary[vary.ReusedPort] > 0, 50 * time.Millisecond
 		})
@@ -126,7 +129,7 @@ func TestBusyMachineProvesWhatAFailureNeeds(t *testing.T) {
 }
 
 func TestFailureOnRealGoGetsMoreSeeds(t *testing.T) {
-	s := searched(t.Context(), Options{}, func(t sim.PlainTrial) (bool, time.Duration) { return t.Plan.Vary[vary.Stall] > 0, time.Millisecond })
+	s := searched(t.Context(), Options{}, func(t trial.Spec) (bool, time.Duration) { return t.Plan.Vary[vary.Stall] > 0, time.Millisecond })
 	if s.failures != nil {
 		t.Fatal("the usual seeds have a stall")
 	}
@@ -150,14 +153,14 @@ type lateDenial struct {
 	seed       uint64
 }
 
-func (l *lateDenial) RunPlain(ctx context.Context, t sim.PlainTrial) (sim.PlainRun, error) {
+func (l *lateDenial) RunTests(ctx context.Context, t trial.Spec) (trial.Result, error) {
 	if l.trials++; l.trials == l.at {
 		l.seed = t.Plan.Seed
 	}
 	fails := t.Plan.Seed == l.seed
-	run, err := fakeSimulator(func(sim.PlainTrial) (bool, time.Duration) { return fails, time.Millisecond }).RunPlain(ctx, t)
+	run, err := fakeSimulator(func(trial.Spec) (bool, time.Duration) { return fails, time.Millisecond }).RunTests(ctx, t)
 	if fails {
-		run.Limits = []job.Limit{{Test: "TestA", Request: "dial example.com"}}
+		run.Denials = []facts.Limit{{Test: "TestA", Request: "dial example.com"}}
 	}
 	return run, err
 }

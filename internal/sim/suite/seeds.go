@@ -7,14 +7,14 @@ import (
 	"time"
 
 	seeds "github.com/distkit/dist/internal/search"
+	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 // This file says which seeds a search gets, and how many. That depends only on the work of its trials, and not on their CPU time, so
-// it is the same on each machine: see job.Effort.
+// it is the same on each machine: see facts.Effort.
 
 // An allowance bounds the seeds that a test gets beyond the usual five.
 type allowance struct {
@@ -62,7 +62,7 @@ func (s *search) allowance() (_ allowance, isNamed bool) {
 
 // allot sets how many seeds a search gets that has had the usual ones, if the user has not said so.
 func (s *search) allot() {
-	if s.HasCount || s.For > 0 || s.Seed != 0 || s.alone != nil || s.shown.Stop != nil {
+	if s.Count > 0 || s.For > 0 || s.Seed != 0 || s.alone != nil || s.shown.Unsupported != nil {
 		return
 	}
 	a, isNamed := s.allowance()
@@ -82,12 +82,12 @@ func (s *search) allot() {
 
 // meanWork returns that of the usual seeds.
 func (s *search) meanWork() (setUp, tests time.Duration) {
-	n := time.Duration(min(s.seeds, seeds.PlainTrials))
+	n := time.Duration(min(s.seeds, usualSeeds))
 	return s.efforts.SetUp.Work / n, s.efforts.Tests.Work / n
 }
 
 // blockLength returns how many seeds share a set-up, among so many in all. sum is of so many trials that have not.
-func blockLength(sum job.Efforts, trials, total int) int {
+func blockLength(sum facts.Efforts, trials, total int) int {
 	setUp, tests := sum.SetUp.Work/time.Duration(trials), sum.Tests.Work/time.Duration(trials)
 	switch {
 	case !sum.SetUpVaries && time.Duration(min(total, longestBlock))*setUp > 4*serverWork:
@@ -98,28 +98,53 @@ func blockLength(sum job.Efforts, trials, total int) int {
 	return 1
 }
 
-// nthSeed returns the next seed of the search, which is its nth, from 0. After the usual ones, each has yields, and may share its
-// set-up. But whether a failure is a flake has to be told by trials of every kind.
-func (s *search) nthSeed(n int) uint64 {
-	seed := s.nextSeed()
-	if n < seeds.PlainTrials || s.seeds < seeds.PlainTrials || s.rules.IsReplay || s.isUndecided() {
+// A cursor says how far a search has got in its seeds. A copy can go on without changing the original.
+type cursor struct {
+	n        int // the seeds so far
+	yielding int // how many of those were chosen for their yields
+	block    seedBlock
+	source   *seedList
+}
+
+// A seedList is an endless list of seeds, which grows as it is read.
+type seedList struct {
+	seed uint64
+	rest *seedList // nil until it is read
+	draw func() uint64
+}
+
+// draw returns the next seed of the source.
+func (c *cursor) draw() uint64 {
+	l := c.source
+	if l.rest == nil {
+		l.seed, l.rest = l.draw(), &seedList{draw: l.draw}
+	}
+	c.source = l.rest
+	return l.seed
+}
+
+// nextSeed returns the seed at a cursor, and moves that on. After the usual ones, each has yields, and may share its set-up. But
+// whether a failure is a flake has to be told by trials of every kind.
+func (s *search) nextSeed(c *cursor) uint64 {
+	seed := c.draw()
+	if c.n++; c.n <= usualSeeds || s.rules.IsReplay || s.isUndecided() {
 		return seed
 	}
-	total := max(s.allotted, s.Seeds)
+	total := max(s.allotted, s.firstSeeds())
 	if s.For > 0 {
 		total = longestBlock
 	}
-	length := blockLength(s.efforts, seeds.PlainTrials, total)
+	length := blockLength(s.efforts, usualSeeds, total)
 	if s.alone != nil && s.rules.WantsAnyOrder { // the order is a part of the set-up
 		length = 1
 	}
-	for ; ; seed = s.nextSeed() {
+	for ; ; seed = c.draw() {
 		if length > 1 {
-			seed = s.block.next(seed, length)
+			seed = c.block.next(seed, length)
 		}
-		if sim.NewPlainTrial(seed, nil, nil).Plan.Vary[vary.Yield] > 0 {
-			s.block.used++
-			s.yielding++
+		if sim.SpecOf(seed, nil, nil).Plan.Vary[vary.Yield] > 0 {
+			c.block.used++
+			c.yielding++
 			return seed
 		}
 	}
@@ -134,11 +159,15 @@ func (b *seedBlock) next(bits uint64, length int) uint64 {
 	return sim.SharedSeed(b.setUp, b.drawn-1)
 }
 
-// mayRestore reports whether a server is likely to run the trial of a seed more cheaply than a new process. The first trial shows that.
+// mayRestore reports whether a server is likely to run the trial of a seed more cheaply than a new process. The first trial shows that,
+// unless the test is sure to get several.
 func (s *search) mayRestore(seed uint64) bool {
-	count := func(service job.Service) int64 { return s.services[service].Load() }
+	count := func(service facts.Service) int64 { return s.services[service].Load() }
+	if s.seeds == 0 {
+		return s.test.MustSimulate && s.Seed == 0
+	}
 	// A server that fails wastes a trial. One failure in many may only be the machine's trouble.
-	if s.seeds == 0 || count(job.Unservable) > (count(job.Served)+count(job.ServedCostly))/16 {
+	if count(facts.Unservable) > (count(facts.Served)+count(facts.ServedCostly))/16 {
 		return false
 	}
 	e, allocated := s.efforts, s.efforts.Tests.Allocated
@@ -147,26 +176,26 @@ func (s *search) mayRestore(seed uint64) bool {
 	} else if e.SetUp.Work > e.Tests.Work {
 		return true
 	}
-	return count(job.ServedCostly) == 0 && allocated < restorable*int64(min(s.seeds, seeds.PlainTrials))
+	return count(facts.ServedCostly) == 0 && allocated < restorable*int64(min(s.seeds, usualSeeds))
 }
 
 // addEfforts takes those of a trial. The usual seeds stand for all.
-func (s *search) addEfforts(e job.Efforts) {
-	if sum := s.efforts; s.seeds <= seeds.PlainTrials {
-		s.efforts = job.Efforts{SetUp: sum.SetUp.Plus(e.SetUp), Tests: sum.Tests.Plus(e.Tests), SetUpVaries: sum.SetUpVaries || e.SetUpVaries}
+func (s *search) addEfforts(e facts.Efforts) {
+	if sum := s.efforts; s.seeds <= usualSeeds {
+		s.efforts = facts.Efforts{SetUp: sum.SetUp.Plus(e.SetUp), Tests: sum.Tests.Plus(e.Tests), SetUpVaries: sum.SetUpVaries || e.SetUpVaries}
 	}
 }
 
-// seedSource returns the seeds of a search. Unless the user has named one, the first is calm, so a test that cannot be simulated
-// shows that at once.
-func (r *run) seedSource() func() uint64 {
-	next, count := seedsFrom(cmp.Or(r.Seed, sim.WithDice(seeds.PlainSeed(0)))), 0
-	return func() uint64 {
-		if count++; count == seeds.PlainTrials+1 && r.For > 0 && r.Seed == 0 {
+// seedSource returns the seeds of a search, in a repetition of go test -count that is numbered from 0. Unless the user has named one,
+// the very first is calm, so a test that cannot be simulated shows that at once.
+func (r *run) seedSource(repetition int) *seedList {
+	next, count := seedsFrom(cmp.Or(r.Seed, sim.WithDice(seeds.UsualSeed(repetition)))), 0
+	return &seedList{draw: func() uint64 {
+		if count++; count == usualSeeds+1 && r.For > 0 && r.Seed == 0 {
 			next = seedsFrom(sim.WithDice(rand.Uint64()))
 		}
 		return next()
-	}
+	}}
 }
 
 // seedsFrom returns a seed, and then those that follow from it.
@@ -182,22 +211,25 @@ func seedsFrom(first uint64) func() uint64 {
 	}
 }
 
-// newShuffle returns a random value for -shuffle.
-func newShuffle() string { return strconv.Itoa(1 + rand.IntN(1e9)) }
+// shuffleOf returns a value for -shuffle that is random, but the same for a seed throughout the run.
+func (r *run) shuffleOf(seed uint64) string {
+	return strconv.Itoa(1 + rand.New(rand.NewPCG(seed, r.shuffleSalt)).IntN(1e9))
+}
 
-// nextRecipe returns that of the nth seed of the search, from 0.
-func (s *search) nextRecipe(n int) recipe {
-	c := s.base.withSeed(s.nthSeed(n))
+// recipeAt returns the recipe at a cursor, and the cursor after that.
+func (s *search) recipeAt(at cursor) (recipe, cursor) {
+	n := at.n
+	c := s.base.withSeed(s.nextSeed(&at))
 	c.with = s.rareKinds(n, c.seed)
 	if isReplayed := n == 0 && (s.alone != nil || len(s.pkg.searches) == 1); isReplayed {
 		c.shrunk = s.Shrunk
 	}
 	if s.alone != nil && s.rules.WantsAnyOrder {
 		if s.isVaried = true; n > 0 || s.Seed != 0 { // the order of the source shows which tests need their predecessors
-			c.shuffle = newShuffle()
+			c.shuffle = s.shuffleOf(c.seed)
 		}
 	}
-	return c
+	return c, at
 }
 
 // rareKinds returns the rare variations for the nth seed. Every other trial goes without, since only such a trial can show that a
@@ -208,7 +240,7 @@ func (s *search) rareKinds(n int, seed uint64) []vary.Kind {
 		return s.With
 	case n%2 == 0, s.rules.IsReplay:
 		return nil
-	case s.With == nil && s.drawsRare && n >= seeds.PlainTrials:
+	case s.With == nil && s.drawsRare && n >= usualSeeds:
 		return vary.DrawRare(seed)
 	}
 	return s.With

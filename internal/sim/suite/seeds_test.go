@@ -7,39 +7,40 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sim/job"
 )
 
 // A weighedSimulator gives all trials the same efforts, and keeps their plans.
 type weighedSimulator struct {
 	fakeSimulator
-	efforts job.Efforts
+	efforts facts.Efforts
 
 	mu     sync.Mutex
-	trials []sim.PlainTrial
+	trials []trial.Spec
 }
 
-func (w *weighedSimulator) RunPlain(ctx context.Context, t sim.PlainTrial) (sim.PlainRun, error) {
+func (w *weighedSimulator) RunTests(ctx context.Context, t trial.Spec) (trial.Result, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.trials = append(w.trials, t)
-	run, err := w.fakeSimulator.RunPlain(ctx, t)
+	run, err := w.fakeSimulator.RunTests(ctx, t)
 	if run.Efforts = w.efforts; t.MayRestore {
-		run.Service = job.Served
+		run.Service = facts.Served
 	}
 	return run, err
 }
 
 // search gives TestA its seeds, so many at once.
 func (w *weighedSimulator) search(t *testing.T, o Options, width int) *search {
-	o.Parallel, o.Progress, o.Seeds = width, func(string) {}, max(o.Seeds, 5)
+	o.Parallel, o.Progress = width, func(string) {}
 	r, p := newRun(o), &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
-	r.simulatorOf = func(*Package, recipe, string) simulator { return w }
+	r.simulatorOf = func(*Package, recipe) simulator { return w }
 	s := r.newSearch(p, p.Tests[0])
 	p.searches = []*search{s}
-	if err := s.advance(t.Context(), o.Seeds, time.Time{}, width); err != nil {
+	if err := s.advance(t.Context(), s.firstSeeds(), time.Time{}); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -55,14 +56,14 @@ func (w *weighedSimulator) seeds() (seeds []uint64) {
 
 func passing(setUp, tests, cpu time.Duration, varies bool) *weighedSimulator {
 	return &weighedSimulator{
-		fakeSimulator: func(sim.PlainTrial) (bool, time.Duration) { return false, cpu },
-		efforts:       job.Efforts{SetUp: job.Effort{Work: setUp}, Tests: job.Effort{Work: tests}, SetUpVaries: varies},
+		fakeSimulator: func(trial.Spec) (bool, time.Duration) { return false, cpu },
+		efforts:       facts.Efforts{SetUp: facts.Effort{Work: setUp}, Tests: facts.Effort{Work: tests}, SetUpVaries: varies},
 	}
 }
 
 func TestSeedsGoByWork(t *testing.T) {
 	const ms = time.Millisecond
-	named, counted := Options{Selection: sim.Selection{Run: "A"}}, Options{HasCount: true, Seeds: 45}
+	named, counted := Options{Selection: sim.Selection{Run: "A"}}, Options{Count: 9}
 	for name, test := range map[string]struct {
 		Options
 		setUp, tests  time.Duration
@@ -82,12 +83,12 @@ func TestSeedsGoByWork(t *testing.T) {
 		idle := passing(test.setUp, test.tests, test.tests, test.varies)
 		idle.search(t, test.Options, 1)
 		setUps := make(map[uint64]bool)
-		for n, trial := range idle.trials {
-			if seed := trial.Plan.Seed; sim.IsShared(seed) {
+		for n, spec := range idle.trials {
+			if seed := spec.Plan.Seed; sim.IsShared(seed) {
 				setUps[seed/sim.SeedsPerSetUp] = true
 			}
-			if isUsual := n < 5; isUsual && sim.IsShared(trial.Plan.Seed) || !isUsual && trial.Plan.Vary[vary.Yield] == 0 {
-				t.Errorf("%s: the trial %d is %+v", name, n, trial)
+			if isUsual := n < 5; isUsual && sim.IsShared(spec.Plan.Seed) || !isUsual && spec.Plan.Vary[vary.Yield] == 0 {
+				t.Errorf("%s: the trial %d is %+v", name, n, spec)
 			}
 		}
 		if len(idle.trials) != test.seeds || len(setUps) != test.setUps {
@@ -101,8 +102,8 @@ func TestSeedsGoByWork(t *testing.T) {
 }
 
 func TestNoVerdictRestsOnARestoredProcess(t *testing.T) {
-	w := &weighedSimulator{fakeSimulator: func(t sim.PlainTrial) (bool, time.Duration) { return t.MayRestore, 0 }}
-	if s := w.search(t, Options{}, 2); s.failures != nil || !slices.ContainsFunc(w.trials, func(t sim.PlainTrial) bool { return t.MayRestore }) {
+	w := &weighedSimulator{fakeSimulator: func(t trial.Spec) (bool, time.Duration) { return t.MayRestore, 0 }}
+	if s := w.search(t, Options{}, 2); s.failures != nil || !slices.ContainsFunc(w.trials, func(t trial.Spec) bool { return t.MayRestore }) {
 		t.Errorf("got the failures %v from %+v", s.failures, w.trials)
 	}
 }
@@ -110,7 +111,7 @@ func TestNoVerdictRestsOnARestoredProcess(t *testing.T) {
 func TestLargeHeapsStayInNewProcesses(t *testing.T) {
 	w := passing(0, 0, 0, false)
 	w.efforts.Tests.Allocated = 2 * restorable
-	if w.search(t, Options{}, 1); slices.ContainsFunc(w.trials, func(t sim.PlainTrial) bool { return t.MayRestore }) {
+	if w.search(t, Options{}, 1); slices.ContainsFunc(w.trials, func(t trial.Spec) bool { return t.MayRestore }) {
 		t.Errorf("got %+v", w.trials)
 	}
 }

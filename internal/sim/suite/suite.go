@@ -1,57 +1,54 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/distkit/dist/internal"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/gobuild"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/server"
+	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/progress"
 )
 
-// Options are the command line, and what a run needs of its process.
+// Options are what the user asks of a run, and what that needs of its process.
 type Options struct {
-	Patterns   []string // of the packages
-	Selection  sim.Selection
-	Omit       []string // the parts that no trial runs
-	GoFlags    string   // what go env prints for GOFLAGS
-	GoEnvFile  string   // likewise for GOENV
-	BuildFlags []string // such as "-tags=integration"
-	TestFlags  []string // those of go test that a trial gets too, such as "-short=true"
-	Vet        string   // the value of -vet
-	Shuffle    string   // "on" or a number; "" for the order of the source
-	Args       []string // for the test binaries
-	HasCount   bool     // each test gets exactly Seeds, and no cached result will do
+	setting.Values
 
-	Real     bool          // go test runs all tests too, unless only one seed is wanted
-	Seed     uint64        // the only seed, or with For the first; 0 if the user has named none
-	Shrunk   *vary.Shrunk  // how the trial of Seed is shrunk; may be nil
-	Seeds    int           // for each test, if there is neither Seed nor For; a cheap one gets more, unless HasCount
-	For      time.Duration // how long to try new seeds, for all tests together
-	Date     time.Time     // when the simulated clock starts
-	HasDate  bool          // the user has named it
-	With     []vary.Kind   // the rare variations of Seed, and of every other seed; if nil, For draws some
-	Without  []vary.Kind   // what no trial varies
-	Strict   bool          // trials split small writes too
-	Timeout  time.Duration // in real time, for each trial and each run of go test; 0 for none
-	Parallel int           // how many trials run at once
+	Selection sim.Selection
+	TestFlags []string // those of go test that a trial gets too, such as "-short=true"
+	Args      []string // for the test binaries
+	Shuffle   string   // "on" or a number; "" for the order of the source
+
+	// Count is the number of times that each test gets the usual five seeds, and then no cached result will do. With 0, a cheap test
+	// gets more seeds, and a costly one fewer.
+	Count   int
+	Real    bool          // go test runs all tests too
+	Date    time.Time     // when the simulated clock starts
+	HasDate bool          // the user has named it
+	Timeout time.Duration // in real time, for each trial and each run of go test; 0 for none
 
 	Known  []known.Entry
 	Accept bool // what would fail the command becomes known: see Failure.IsAdded
+
+	Mode simulation.Mode // that the user has set
 
 	FailFast bool // begin no test after a failure
 	Leaks    bool // a goroutine that is stuck for good fails its test
@@ -60,60 +57,83 @@ type Options struct {
 	Verbose  bool // write the events of each failure to a file
 	KeepLogs bool // also of the tests that pass
 
-	Dir     string   // what Patterns are relative to
-	Env     []string // of the go command and the tests
-	TempDir string   // the caller removes it
+	Dir string   // in which the run has begun
+	Env []string // of the go command and the tests
 
-	CacheDir string // where results are remembered; "" for nowhere
-	Version  string // tells this executable from all others
-
-	// Command has the words that all printed commands share, apart from the selection and the package.
+	// Command has the words that all printed commands share, apart from the selection, the package and the date.
 	Command rerun.Command
+	// Distkit is the command that starts distkit.
+	Distkit string
 	// Progress shows a line at once. It is called from any goroutine.
 	Progress func(line string)
+
+	// Only [Run] needs these.
+	Patterns   []string // of the packages
+	GoFlags    string   // what go env prints for GOFLAGS
+	GoEnvFile  string   // likewise for GOENV
+	BuildFlags []string // such as "-tags=integration"
+	Vet        string   // the value of -vet
+	TempDir    string   // the caller removes it
+	CacheDir   string   // where results are remembered; "" for nowhere
+	Executable string   // of this process
+	Version    string   // tells that from all others
+
+	Simulator func() map[string][]byte // see simbuild.Suite
+	Machine   string                   // likewise
 }
 
-// A run is one call of Run.
+// A run is one call of Run, or the life of a Runner.
 type run struct {
 	Options
 	rules       policy.Rules
 	known       map[string]map[string][]known.Entry // by package and by part
-	slots       chan struct{}                       // limits the searches
+	slots       chan struct{}                       // limits the trials
+	searchSlots chan struct{}                       // limits the searches
 	realSlots   chan struct{}                       // limits the go commands for single packages
 	realShuffle string                              // Shuffle, but the same for all runs on real Go
+	shuffleSalt uint64                              // makes the orders of trials other than in the last run
 	first       *goTestRun                          // which builds and vets the packages, and usually runs them
 	began       time.Time                           // nothing has run before
+	built       chan struct{}                       // is closed when the build has ended, and first is set
 	trimOnce    sync.Once
 	servers     *server.Pool
 	abort       context.CancelCauseFunc
 
 	// simulatorOf returns the simulator for the tests of a recipe. Unit tests replace it.
-	simulatorOf func(_ *Package, _ recipe, coverDir string) simulator
+	simulatorOf func(*Package, recipe) simulator
+	// passesOnReal runs a test that go test would simulate on real processes instead.
+	passesOnReal func(_ context.Context, _ *Package, test string) (bool, error)
 
 	hasFailure    atomic.Bool
 	tests, judged atomic.Int64 // that may be simulated, and those that have had their first seeds
 	trials        atomic.Int64
+	searching     atomic.Int64 // the searches that are trying seeds
 }
 
 // A simulator is what a search needs of a sim.Simulator.
 type simulator interface {
-	RunPlain(context.Context, sim.PlainTrial) (sim.PlainRun, error)
-	ExplainPlain(context.Context, sim.PlainTrial, sim.Failure, bool) *cause.Cause
+	Build(context.Context) error
+	RunTests(context.Context, trial.Spec) (trial.Result, error)
+	Explain(context.Context, trial.Spec, func(trial.Result) (trial.Failure, bool), bool) *cause.Cause
 }
 
 // serversPerSlot is how many idle servers are kept for each trial that may run at once. Under -for, the tests take turns.
 const serversPerSlot = 4
 
 func newRun(o Options) *run {
-	r := &run{Options: o, slots: make(chan struct{}, o.Parallel), realSlots: make(chan struct{}, o.Parallel), realShuffle: o.Shuffle}
-	r.rules = policy.Rules{RunsReal: o.Real && o.Seed == 0 && !o.Debug, IsReplay: o.Seed != 0 && o.For == 0, HasDate: o.HasDate, WantsAnyOrder: o.Shuffle == "on"}
+	o.Parallel = cmp.Or(o.Parallel, runtime.GOMAXPROCS(0))
+	r := &run{Options: o, realShuffle: o.Shuffle, shuffleSalt: rand.Uint64(), built: make(chan struct{})}
+	r.slots, r.searchSlots, r.realSlots = make(chan struct{}, o.Parallel), make(chan struct{}, o.Parallel), make(chan struct{}, o.Parallel)
+	r.rules = policy.Rules{RunsReal: o.Real && !o.Debug, HasDate: o.HasDate, WantsAnyOrder: o.Shuffle == "on"}
+	r.rules.IsReplay = o.Seed != 0 && o.For == 0 && !r.rules.RunsReal
 	r.known, r.servers = known.ByPackage(o.Known), server.NewPool(serversPerSlot*o.Parallel)
-	r.simulatorOf = func(p *Package, c recipe, coverDir string) simulator { return r.simulator(p, c, coverDir) }
+	r.simulatorOf = func(p *Package, c recipe) simulator { return r.simulator(p, c) }
+	r.passesOnReal = r.passesUnderGoTest
 	if !o.Strict && !slices.Contains(o.Without, vary.SplitWrite) {
 		r.Without = append(slices.Clip(o.Without), vary.SplitWrite)
 	}
 	if o.Shuffle == "on" {
-		r.realShuffle = newShuffle()
+		r.realShuffle = r.shuffleOf(0)
 	}
 	return r
 }
@@ -123,25 +143,29 @@ func newRun(o Options) *run {
 func Run(ctx context.Context, o Options, report func(*Package)) error {
 	r := newRun(o)
 	ctx, r.abort = context.WithCancelCause(ctx)
+	var wg sync.WaitGroup
 	defer func() {
 		r.abort(nil)
+		wg.Wait()
 		r.first.wait()
 		r.servers.Close()
 	}()
-	packages, err := r.start(ctx)
+	ready := make(chan *Package)
+	wg.Go(func() { r.schedule(ctx, ready) })
+	packages, err := r.start(ctx, ready)
+	if err != nil {
+		r.abort(stop{err})
+	}
+	close(r.built)
 	if err != nil {
 		return err
 	}
 	defer r.showProgress()()
-	each(r.Parallel, packages, func(p *Package) { r.check(r.list(ctx, p)) })
-	if n := r.tests.Load(); r.Debug && n != 1 {
-		return fmt.Errorf("-debug needs exactly one test that can be simulated, not %d: select it with -run", n)
-	}
-	var wg sync.WaitGroup
-	wg.Go(func() { r.schedule(ctx, packages) })
 	for _, p := range packages {
 		<-p.ended
-		report(p)
+		if _, isStopped := errors.AsType[refusal](context.Cause(ctx)); !isStopped {
+			report(p)
+		}
 	}
 	wg.Wait()
 	r.first.wait() // it may still be writing to its cache
@@ -153,6 +177,11 @@ func Run(ctx context.Context, o Options, report func(*Package)) error {
 
 // A stop is the cause of a run that cannot go on, as when the disk is full.
 type stop struct{ error }
+
+func (s stop) Unwrap() error { return s.error }
+
+// A refusal is the error of a run that has tried no seed, and so has nothing to report.
+type refusal struct{ error }
 
 // check ends the run if a step has met the machine's trouble. A step that was only canceled leaves its tests without a verdict.
 func (r *run) check(err error) {
@@ -172,29 +201,40 @@ func (r *run) withTimeout(ctx context.Context) (context.Context, context.CancelF
 	return context.WithTimeout(ctx, r.Timeout)
 }
 
-// start builds the simulations, and starts the first go test.
-func (r *run) start(ctx context.Context) (packages []*Package, err error) {
+// start builds the simulations, and starts the first go test. It sends each package to ready as soon as its trials can begin, and
+// closes that after the last. It returns them in the order of go test.
+func (r *run) start(ctx context.Context, ready chan<- *Package) (packages []*Package, err error) {
+	defer close(ready)
 	if err := r.writeGoEnv(); err != nil {
 		return nil, err
 	}
 	if r.testsAllAtOnce() {
-		r.first = r.startGoTest(ctx, goTestCommand{packages: r.Patterns, flags: []string{"-vet=" + r.Vet}})
+		r.first = r.startGoTest(ctx, r.firstGoTest(goTestCommand{packages: r.Patterns, flags: []string{"-vet=" + r.Vet}}))
 	}
-	cached := make(map[string]*Simulation)
-	built, err := r.build(ctx, r.Patterns, func(p *simbuild.SuitePackage) bool {
-		cached[p.Path] = r.load(p)
-		return cached[p.Path] != nil
+	unsent := make(map[*sim.Package]*Package)
+	send := func(b *sim.Package) {
+		if r.began.IsZero() {
+			r.began = time.Now()
+		}
+		ready <- unsent[b]
+		delete(unsent, b)
+	}
+	err = r.build(ctx, r.Patterns, send, func(b *sim.Package) bool {
+		p := &Package{Path: b.Path, Dir: b.Dir, HasTests: b.HasTests, known: r.known[b.Path], ended: make(chan struct{})}
+		r.attach(p, b)
+		if cached := r.load(b.SuitePackage); cached != nil {
+			p.Simulation, p.IsCached = *cached, true
+		}
+		packages, unsent[b] = append(packages, p), p
+		return p.IsCached
 	})
 	if err != nil {
 		return nil, err
 	}
-	r.began = time.Now()
-	for _, b := range built {
-		p := &Package{Path: b.Path, Dir: b.Dir, HasTests: b.HasTests, built: b, known: r.known[b.Path], ended: make(chan struct{})}
-		if result := cached[b.Path]; result != nil {
-			p.Simulation, p.IsCached = *result, true
+	for _, p := range packages {
+		if unsent[p.built] != nil {
+			send(p.built)
 		}
-		packages = append(packages, p)
 	}
 	if !r.testsAllAtOnce() {
 		r.first, err = r.startVetting(ctx, packages)
@@ -202,8 +242,13 @@ func (r *run) start(ctx context.Context) (packages []*Package, err error) {
 	return packages, err
 }
 
-// build builds the simulated tests of some packages, apart from those that are cached. isCached may be nil.
-func (r *run) build(ctx context.Context, patterns []string, isCached func(*simbuild.SuitePackage) bool) ([]sim.Package, error) {
+// attach gives a package its binaries.
+func (r *run) attach(p *Package, b *sim.Package) {
+	p.built, b.Progress, b.OnInputs, b.OnSources = b, r.Progress, p.inputs.add, p.inputs.addSources
+}
+
+// build builds the simulated tests of some packages. The functions are those of sim.Suite.
+func (r *run) build(ctx context.Context, patterns []string, onBuilt func(*sim.Package), isCached func(*sim.Package) bool) error {
 	isFirstLine := true
 	ctx, done := progress.Show(ctx, "building the tests", func(line string) {
 		if isFirstLine {
@@ -215,11 +260,12 @@ func (r *run) build(ctx context.Context, patterns []string, isCached func(*simbu
 	defer done()
 	dir, err := os.MkdirTemp(r.TempDir, "build-")
 	if err != nil {
-		return nil, fmt.Errorf("make a directory for the build: %w", err)
+		return fmt.Errorf("make a directory for the build: %w", err)
 	}
-	what := simbuild.Suite{Patterns: patterns, Simulator: internal.Simulator(), Machine: internal.Machine, Debug: r.Debug, Dir: dir, IsCached: isCached}
+	what := simbuild.Suite{Patterns: patterns, Simulator: r.Simulator(), Machine: r.Machine, Debug: r.Debug, Dir: dir}
 	env := append(slices.Clip(r.Env), "GOFLAGS="+r.GoFlags+" ") // never empty, or the build would ask the go command again
-	return sim.BuildSuite(ctx, what, gobuild.Options{Dir: r.Dir, Env: env, Flags: gobuild.Flags{Args: slices.Clone(r.BuildFlags)}}, r.servers)
+	o := gobuild.Options{Dir: r.Dir, Env: env, Flags: gobuild.Flags{Args: r.BuildFlags}}
+	return sim.BuildSuite(ctx, sim.Suite{Suite: what, IsCached: isCached, OnBuilt: onBuilt}, o)
 }
 
 // showProgress prints a line now and then, ever more rarely, until done is called.

@@ -9,9 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/result"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -57,7 +59,7 @@ func TestOnlyEvidenceIsAPass(t *testing.T) {
 		{judged(Options{}, simulated("TestA"), &Test{Name: "TestB"}), "not all tests have run"},
 		{judged(Options{}, limited()), "no failure found: 0 tests simulated in 0 trials, 1 not run"},
 		{judged(Options{Real: true}, limited()), "not all tests have run"},
-		{judged(Options{Seed: 7}, limited()), "not all tests have run"},
+		{judged(Options{Values: setting.Values{Seed: 7}}, limited()), "not all tests have run"},
 		{judged(Options{}, cutShort), "not all tests have run"},
 		{judged(Options{}), "no test matches"},
 		{cutOff, "1 without a verdict"},
@@ -78,16 +80,16 @@ func TestFailuresWithoutADelayComeFirst(t *testing.T) {
 }
 
 func TestCommandsSelectTheirParts(t *testing.T) {
-	r, p := newRun(Options{Selection: sim.Selection{Skip: "Slow"}, Command: rerun.Command{Simulate: "simulate"}}), &Package{}
+	r, p := newRun(Options{Date: config.Default().Simulation.Date, Selection: sim.Selection{Skip: "Slow"}, Command: rerun.Command{Simulate: "simulate"}}), &Package{}
 	shared := recipe{Selection: r.Selection, seed: 7, without: r.Without}.omitting("TestA//orders", "TestC")
 	strict := r.only(shared, "TestB/x+y")
 	strict.without = nil
 	for want, c := range map[string]recipe{
-		`-seed=7 -skip=Slow -omit=TestA//orders -run '^(TestA|TestB)$' .`: r.only(shared, "TestA", "TestB"),
-		`-seed=7 -omit=TestA//orders -run '^TestA$' .`:                    r.only(shared, "TestA"),
-		`-seed=7 -strict -run '^TestB$/^x\+y$' .`:                         strict,
+		`-seed=7 -date=2030-01-01 -skip=Slow -omit=TestA//orders -run '^(TestA|TestB)$' .`: r.only(shared, "TestA", "TestB"),
+		`-seed=7 -date=2030-01-01 -omit=TestA//orders -run '^TestA$' .`:                    r.only(shared, "TestA"),
+		`-seed=7 -date=2030-01-01 -strict -run '^TestB$/^x\+y$' .`:                         strict,
 	} {
-		if got := r.command(p, c); got != "simulate -v "+want {
+		if got := r.command(p, c).String(); got != "simulate -v "+want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -106,6 +106,9 @@ func (s *Summary) Add(p *Package) {
 			text := fmt.Sprintf("only %s, since each takes %v of CPU time", plural.Of(t.Seeds, "seed"), t.Cost.Round(100*time.Millisecond))
 			s.Costly = append(s.Costly, &Group{Text: text, Tests: []Member{m}})
 		}
+		if t.Ignored != "" {
+			join(&s.Notes, Group{Text: t.Ignored, key: t.Ignored}, m)
+		}
 		for _, part := range t.Parts {
 			s.addPart(p, part)
 		}

@@ -3,7 +3,7 @@ package suite
 import (
 	"slices"
 
-	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -22,7 +22,8 @@ func (r *run) newTogether(p *Package) *search {
 	var left []string
 	for _, own := range p.searches {
 		name := own.test.Name
-		if !own.test.IsSearched || own.tally(name).isHopeless() {
+		// go test gives a test that it simulates a process of its own.
+		if own.isCostly || own.test.MustSimulate || !own.test.IsSearched || own.tally(name).isHopeless() {
 			continue
 		}
 		s.alone[name] = make(map[string][]Failure)
@@ -50,12 +51,12 @@ func (own *tally) isHopeless() bool {
 
 // spoilers returns the parts of a shared trial that have failed as they do alone, and leaves them out from now on. They may have left
 // anything behind, so the trial is no evidence.
-func (s *search) spoilers(t *trial) (names []string) {
+func (s *search) spoilers(t *attempt) (names []string) {
 	if s.alone == nil {
 		return nil
 	}
-	if crash := t.crash(); crash != nil && crash.How == sim.Hang && !crash.HasCycle { // the work of all tests adds up, and may look like one
-		t.Stop, t.Failures = &sim.Stop{Text: "they do not end in time", Details: crash.Text}, t.Failures[:len(t.Failures)-1]
+	if crash := t.crash(); crash != nil && crash.How == trial.Hang && !crash.HasCycle { // the work of all tests adds up, and may look like one
+		t.Unsupported, t.Failures = &trial.Unsupported{Text: "they do not end in time\n" + crash.Text}, t.Failures[:len(t.Failures)-1]
 	}
 	for _, occurred := range t.Failures {
 		for _, own := range s.failuresAlone(occurred.Test) {
@@ -86,7 +87,7 @@ func (s *search) concludeTogether() {
 	s.pkg.TogetherTrials = s.seeds
 	if t := s.tally("").stopped; t != nil {
 		part := s.pkg.partOf("")
-		part.Evidence.Limit, part.Reason, part.Shows = "the tests cannot run together: "+t.Stop.Text, t.Stop.Details, s.command(s.pkg, t.recipe)
+		part.Evidence.Limit, part.Reason, part.Shows = "the tests cannot run together: "+t.Unsupported.Line(), t.Unsupported.Details(), s.command(s.pkg, t.recipe).String()
 	}
 	for _, f := range s.failures {
 		part := s.pkg.partOf(f.Test)

@@ -3,12 +3,15 @@ package suite
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/search/campaign/output"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -18,7 +21,7 @@ import (
 
 // decide brings the decision on each part of a package up to date with all its evidence.
 func (r *run) decide(p *Package) {
-	for _, f := range slices.Concat(p.real.failures, p.nodes.failures) {
+	for _, f := range slices.Concat(p.real.failures, p.second.failures) {
 		if part := p.partOf(f.Test); !slices.Contains(part.Failures, f) {
 			part.Failures = append(slices.Clip(part.Failures), f)
 		}
@@ -26,14 +29,14 @@ func (r *run) decide(p *Package) {
 	for _, t := range p.withMain() {
 		for _, part := range t.Parts {
 			part.Evidence.Real = p.realResult(part)
-			if t.HasNodes && p.hasSimulatedNodes(t.Name) {
+			if p.isSimulatedBySecond(t.Name) {
 				part.Evidence.Limit = ""
 			}
 			e := part.Evidence
 			for _, f := range part.Failures {
 				e.Failures = append(e.Failures, f.Evidence)
 			}
-			part.Decision = r.rules.Decide(e)
+			part.Decision = r.rulesFor(t).Decide(e)
 			for i, f := range part.Failures {
 				f.Outcome = part.Decision.Failures[i]
 			}
@@ -42,20 +45,32 @@ func (r *run) decide(p *Package) {
 	}
 }
 
+// rulesFor returns the rules for a test.
+func (r *run) rulesFor(t *Test) policy.Rules {
+	rules := r.rules
+	rules.SteadyFails = t.MustSimulate
+	return rules
+}
+
 // realResult returns what real Go has made of a part. If TestMain fails in its trials, as at a check for leaks, that counts for it.
 func (p *Package) realResult(part *Part) policy.Real {
-	failsMain := slices.ContainsFunc(part.Failures, func(f *Failure) bool { return f.How == sim.MainExit })
+	failsMain := slices.ContainsFunc(part.Failures, func(f *Failure) bool { return f.How == trial.MainExit })
 	if failsMain && p.real.realResult("") == policy.Failed {
 		return policy.Failed
 	}
-	if result := p.real.realResult(part.Name); result != policy.NotRun || p.nodes.tallies[transcript.Top(part.Name)] == nil {
+	top := transcript.Top(part.Name)
+	if result := p.real.realResult(part.Name); !p.deferred[top] && (result != policy.NotRun || p.second.tallies[top] == nil) {
 		return result
 	}
-	return p.nodes.realResult(part.Name)
+	if p.second.tallies[top] == nil {
+		return policy.NotRun
+	}
+	return p.second.realResult(part.Name)
 }
 
-// markRepeats leaves those failures out of the output that add nothing: all but the first that a part always has, all but the first on
-// real Go, and that one too if a trial shows it, or if it may only be a line that a parent has logged.
+// markRepeats leaves those failures out of the output that add nothing: all but the first that a part always has, the checks that
+// follow another failure, all but the first on real Go, and that one too if a trial shows it, or if it may only be a line that a
+// parent has logged.
 func (t *Test) markRepeats() {
 	hasFailedPart := make(map[string]bool)
 	for _, f := range t.failures() {
@@ -81,7 +96,13 @@ func (f *Failure) repeats(earlier *Failure) bool {
 	if f.IsReal {
 		return earlier.IsReal || isAlike || !earlier.Evidence.HasPassed
 	}
-	return f.Is(earlier.Failure) || !f.Evidence.HasPassed && !earlier.Evidence.HasPassed && f.Evidence.Source == policy.Trial
+	return f.Is(earlier.Failure) || f.follows(earlier) || !f.Evidence.HasPassed && !earlier.Evidence.HasPassed && f.Evidence.Source == policy.Trial
+}
+
+// follows reports whether the failure is a check or a leak that has first occurred in the same trial as an earlier failure of its
+// part. It is mostly a consequence, as when a test complains about the error that dist has just reported.
+func (f *Failure) follows(earlier *Failure) bool {
+	return (f.How == trial.Check || f.How == trial.Stuck) && f.first != nil && f.first == earlier.first && f.Test == earlier.Test
 }
 
 // end gives the tests of a package their verdicts, once all has run.
@@ -106,14 +127,18 @@ func (r *run) end(ctx context.Context, p *Package) {
 	}
 	for _, t := range p.withMain() {
 		r.judge(p, t)
+		t.Details = append(t.Details, r.debugDetails(p, t)...)
+		if t.IsSearch {
+			t.Ignored = r.ignoredBySearches()
+		}
 	}
 	p.IsCutOff = p.IsCutOff || p.Main.outcome() == policy.Open && !r.hasFailure.Load()
-	p.searches, p.together, p.real, p.nodes = nil, nil, evidence{}, evidence{} // the logs of a large suite would fill the memory
+	p.searches, p.together, p.real, p.second = nil, nil, evidence{}, evidence{} // the logs of a large suite would fill the memory
 }
 
 // judge gives a test its verdict, its log, and the reports of its failures on real Go.
 func (r *run) judge(p *Package, t *Test) {
-	real := cmp.Or(p.nodes.logOf(t.Name), p.real.logOf(t.Name))
+	real := cmp.Or(p.second.logOf(t.Name), p.real.logOf(t.Name))
 	t.Verdict = r.verdictOf(p, t, real)
 	// If trials show a crash too, they have also run the subtests after it.
 	isCutShort := t.Log != nil && slices.ContainsFunc(t.failures(), func(f *Failure) bool { return f.IsReal && f.IsFatal && f.IsRepeat })
@@ -124,6 +149,9 @@ func (r *run) judge(p *Package, t *Test) {
 	for _, part := range t.Parts {
 		for _, f := range part.Failures {
 			p.complete(f, part.Evidence.Real)
+			if f.isShown() && f.trial != nil && f.trial.Artifacts != "" {
+				output.SaveResult(f.trial.Artifacts, f.Replay(), f.Report.String())
+			}
 			if f.isShown() && (failed[f.Test] == nil || f.IsReal) {
 				failed[f.Test] = cmp.Or(f.log(), p.real.logOf(f.Test), &transcript.Test{Name: f.Test})
 			}
@@ -134,6 +162,31 @@ func (r *run) judge(p *Package, t *Test) {
 	}
 }
 
+// debugDetails returns what -v adds to the failures of a test.
+func (r *run) debugDetails(p *Package, t *Test) (lines []string) {
+	for _, f := range t.failures() {
+		if !f.isShown() || f.IsReal || f.trial == nil {
+			continue
+		}
+		command := r.command(p, f.trial.recipe).Untimed()
+		if command.Simulate == "" {
+			command = command.With("DIST_DEBUG", "all")
+		} else {
+			command.Flags = append(command.Flags, "-debug")
+		}
+		facts := f.trial.Simulation
+		lines = append(lines, fmt.Sprintf("simulated, with fingerprint %s, for %v of virtual time", facts.Fingerprint, facts.Length.Round(time.Millisecond)), item("debug", command.String()))
+	}
+	return lines
+}
+
+// ignoredBySearches returns the note on the settings of the run that do not apply to explore.Run, or "".
+func (r *run) ignoredBySearches() string {
+	given := r.Values
+	given.Without = slices.DeleteFunc(slices.Clone(given.Without), func(kind vary.Kind) bool { return kind == vary.SplitWrite })
+	return given.NoteForSearch(r.Command)
+}
+
 // verdictOf returns the verdict of a test, given its log on real Go, which may be nil.
 func (r *run) verdictOf(p *Package, t *Test, real *transcript.Test) transcript.Verdict {
 	switch worst := t.outcome(); {
@@ -141,7 +194,7 @@ func (r *run) verdictOf(p *Package, t *Test, real *transcript.Test) transcript.V
 		return transcript.Fail
 	case worst == policy.Open, r.lacksSeeds(t), t.Name == "":
 		return ""
-	case real != nil && real.Verdict == transcript.Skip, real == nil && (!t.isSimulated() || p.real.hasRunAll):
+	case real != nil && real.Verdict == transcript.Skip, real == nil && (!t.isSimulated() || p.real.hasRunAll && !p.deferred[t.Name]):
 		return transcript.Skip
 	case real != nil:
 		return transcript.Pass
@@ -152,7 +205,7 @@ func (r *run) verdictOf(p *Package, t *Test, real *transcript.Test) transcript.V
 // lacksSeeds reports whether the run has ended before a test has had its trials.
 func (r *run) lacksSeeds(t *Test) bool {
 	if t.Seeds == 0 {
-		return !t.hasLimit() && !t.HasNodes
+		return !t.hasLimit()
 	}
 	return !t.IsSearched && r.For == 0
 }
@@ -173,7 +226,7 @@ func (p *Package) complete(f *Failure, real policy.Real) {
 	case f.Evidence.PassesWithOthers:
 		f.Report.Causes = append(f.Report.Causes, "it passes after the package's other tests, so it depends on their order")
 	case real == policy.Failed:
-		f.Report.Causes = append(f.Report.Causes, "it fails on real Go too")
+		f.Report.Causes = append(f.Report.Causes, failsOnReal)
 	}
 	if f.isShown() && slices.ContainsFunc(p.known[f.Test], func(entry known.Entry) bool { return entry.Names(f.Failure) }) {
 		f.Report.Notes = append(f.Report.Notes, "it is worse than the known failure at this line: it has other messages, or is no longer a flake")
@@ -184,8 +237,8 @@ func (p *Package) realHeadline(f *Failure) string {
 	switch {
 	case f.Test == "":
 		return "it fails on real Go, outside its tests"
-	case slices.Contains(p.nodes.tally(f.Test).failures, f) && p.hasSimulatedNodes(transcript.Top(f.Test)):
-		return "it fails on simulated nodes; its log is above"
+	case slices.Contains(p.second.tally(f.Test).failures, f) && p.isSimulatedBySecond(transcript.Top(f.Test)):
+		return "it fails when go test simulates it; its log is above"
 	case f.Evidence.HasPassed:
 		return "it is flaky on real Go: it has failed, and passed in another run; its log is above"
 	}

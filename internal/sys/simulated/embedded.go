@@ -11,3 +11,7 @@ var (
 	// TakeBypasses describes what has got past the faults of the nodes since the last call.
 	TakeBypasses = func() []string { return nil }
 )
+
+// NoteFinding precedes a failure that dist raises, with the signature of its finding. The first lines of two such failures may be
+// alike, as those of two crashes are. A simulation sets it.
+var NoteFinding = func(signature string) {}

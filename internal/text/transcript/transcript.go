@@ -31,10 +31,6 @@ type Test struct {
 	Verdict    Verdict
 	Elapsed    time.Duration // in real time; 0 if that is not known
 
-	// Cause is the message with which a simulated top-level test, or one of its subtests, has first failed: "kv_test.go:12: lost".
-	// It is "" if the test has logged nothing just before, and may be any message if it has panicked.
-	Cause string
-
 	Acts []Act
 }
 
@@ -51,7 +47,6 @@ func Parse(top, output string, cutFraming func(line string) (text, framing strin
 	root := &Test{Name: top}
 	tests := map[string]*Test{top: root}
 	current := root
-	hasFailed := false
 	for line := range strings.Lines(output) {
 		text, framing := cutFraming(strings.TrimSuffix(line, "\n"))
 		if strings.TrimSpace(text) != "" || framing == "" {
@@ -70,9 +65,6 @@ func Parse(top, output string, cutFraming func(line string) (text, framing strin
 		if tests[name] != nil {
 			current = tests[name]
 			current.note(verb, framing)
-			if verb == "FAILING" && !hasFailed { // only the edited package testing prints that
-				root.Cause, hasFailed = current.lastMessage(), true
-			}
 		}
 	}
 	return root

@@ -15,21 +15,6 @@ func parse(output string) *Test {
 	})
 }
 
-func TestCause(t *testing.T) {
-	const begun, fails = "^=== RUN   TestX\n", "^=== FAILING TestX\n"
-	for output, want := range map[string]string{
-		begun + "    a.go:1: log\n    a.go:2: wrong\n" + fails + "    a.go:3: later\n" + fails:            "a.go:2: wrong",
-		begun + "    my dir/a.go:2: \n        Error: unequal\n" + fails:                                   "my dir/a.go:2: \n    Error: unequal",
-		begun + "    a.go:1: log\n^=== RUN   TestX/a\n    a.go:2: wrong\n^=== FAILING TestX/a\n" + fails:  "a.go:2: wrong",
-		begun + "    a.go:1: log\nof a server\n" + fails:                                                  "",
-		begun + "^=== RUN   TestX/a\n^=== FAILING TestX/a\n^=== NAME  TestX\n    a.go:1: later\n" + fails: "",
-	} {
-		if got := parse(output).Cause; got != want {
-			t.Errorf("%q: got %q, want %q", output, got, want)
-		}
-	}
-}
-
 func TestEventsAreReadBack(t *testing.T) {
 	sub := &Test{Name: "TestX/a/b", HasBegun: true, Verdict: Skip, Acts: []Act{{Line: "a.go:2: not today"}}}
 	want := &Test{Name: "TestX", HasBegun: true, Verdict: Fail, Elapsed: time.Second, Acts: []Act{{Line: ""}, {Key: "k", Value: "v w"}, {Subtest: sub}}}

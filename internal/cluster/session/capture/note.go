@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/text/inert"
 )
 
@@ -63,5 +64,6 @@ func FailVerbatim(t testing.TB, message error) {
 func failure(t testing.TB, format string, args ...any) error {
 	text, f := inert.Text(fmt.Sprintf(format, args...)), finding.Classify(finding.Assertion, args...)
 	ownOf(t.Name()).Store(keyOf(text), f.Kind)
+	simulated.NoteFinding(f.Signature)
 	return f.Text(text)
 }

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -11,13 +12,27 @@ import (
 // Package is the import path of the package that sets Install.
 const Package = "github.com/distkit/dist/explore"
 
-// Install prepares the simulation of ordinary tests, before any test runs. It is nil unless Package is linked in.
+// Install prepares the simulation of test functions, before any test runs. It is nil unless Package is linked in.
 var Install func(Session) error
+
+// A Plan is what the bootstraps of a test binary say.
+type Plan struct {
+	Tests     []requirement.Test // all that have a directive, or need a cluster
+	ConfigDir string             // where the search for distributed.toml begins
+}
+
+// Find returns a top-level test. ok is false if the plan lacks it.
+func (p Plan) Find(name string) (_ requirement.Test, ok bool) {
+	if i := slices.IndexFunc(p.Tests, func(t requirement.Test) bool { return t.Name == name }); i >= 0 {
+		return p.Tests[i], true
+	}
+	return requirement.Test{}, false
+}
 
 // A Session is what the simulator needs of a test binary's session.
 type Session struct {
-	Tests  []requirement.Test // those that are going to run
-	Report *leaselog.Writer   // may be nil
+	Plan   Plan
+	Report *leaselog.Writer // may be nil
 
 	// Where the test binary, and programs, write their coverage. Both are "" if there is no such place.
 	CoverDir, ProgramCoverDir string
@@ -27,9 +42,6 @@ type Session struct {
 	// RecordHang saves the state of all clusters in the artifacts.
 	RecordHang func()
 }
-
-// NoteFaults is called at the end of a lease that has had faults. A simulation sets it.
-var NoteFaults = func() {}
 
 // BeforeRelease is called before the nodes of a lease are stopped or reset. A simulation sets it.
 var BeforeRelease = func() {}

@@ -94,5 +94,15 @@ func Listing(test, reason string) string {
 	return "dist: " + test + " is not simulated, and runs on real processes: " + reason
 }
 
-// Attribute is the key of an attribute that each test has whose nodes are simulated. distkit simulate reads it.
+// Attribute is the key of an attribute of tests with nodes, for distkit simulate. Its value is Simulated or Deferred.
 const Attribute = "dist.simulated"
+
+// The values of Attribute.
+const (
+	Simulated = "true"  // its test binary has simulated the test
+	Deferred  = "later" // it has skipped the test, and left the simulation to distkit simulate
+)
+
+// EnvCommand names a variable with which distkit simulate asks the test binaries of its go test to defer their simulations. Its value
+// is the path of that command's executable.
+const EnvCommand = "DISTKIT_SIMULATE_COMMAND"

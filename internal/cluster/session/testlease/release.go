@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/rerun"
@@ -74,6 +75,7 @@ func (h *Held) release() {
 		case m.Fails && scope.IsForeign(t):
 			defer t.Errorf("%v", m.Body) // last, because it may terminate the goroutine
 		case m.Fails:
+			simulated.NoteFinding(finding.Classify(0, m.Body).Signature)
 			t.Errorf("%v", m.Body)
 		default:
 			t.Logf("%v", m.Body)

@@ -21,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"
@@ -124,7 +125,9 @@ func refuse(t testing.TB, r session.Request, err error) *Held {
 		t.Skip(text)
 	}
 	attribute(t, attrArtifacts, session.Current.Recording(r.Scope).Dir())
-	t.Fatal(finding.Refusal(err).Text(text))
+	f := finding.Refusal(err)
+	simulated.NoteFinding(f.Signature)
+	t.Fatal(f.Text(text))
 	return nil
 }
 

@@ -24,14 +24,17 @@ const campaigns = "searches (explore.Run) and simulated tests"
 var (
 	Explore  = &Variable{name: "DIST_EXPLORE", needs: campaigns, quiet: []string{"0"}}
 	Shrink   = &Variable{name: "DIST_EXPLORE_SHRINK", needs: campaigns}
-	Parallel = &Variable{name: "DIST_EXPLORE_PARALLEL", needs: "searches, and under DIST_EXPLORE also for simulated tests"}
+	Parallel = &Variable{name: "DIST_EXPLORE_PARALLEL", needs: campaigns}
+	With     = &Variable{name: "DIST_WITH", needs: "simulated tests"}
+	Without  = &Variable{name: "DIST_WITHOUT", needs: "simulated tests"}
+	Known    = &Variable{name: "DIST_KNOWN", needs: "simulated tests"}
 	Failures = &Variable{name: "DIST_EXPLORE_FAILURES", needs: "tests that call explore.Run"}
 	Simulate = &Variable{name: "DIST_SIMULATE", needs: "searches, and tests with the word simulate; DIST_SIMULATE=all simulates the others too", quiet: []string{"off", "all", "all,twice"}}
 	Seed     = &Variable{name: "DIST_SEED", needs: "tests that make random choices through dist, or are simulated"}
 	Crash    = &Variable{name: "DIST_CRASH", needs: "explore.Crashes and explore.DiskErrors"}
 	Exchange = &Variable{name: "DIST_EXCHANGE", needs: "explore.Exchanges and explore.Interleavings, in the test that a failure has named"}
 
-	all = []*Variable{Explore, Shrink, Parallel, Failures, Simulate, Seed, Crash, Exchange}
+	all = []*Variable{Explore, Shrink, Parallel, With, Without, Known, Failures, Simulate, Seed, Crash, Exchange}
 )
 
 // Use records that a test acts on the variable, if it is set.

@@ -1,11 +1,11 @@
+//go:build !distsim
+
 package gotest
 
 import (
 	"errors"
 	"fmt"
 	"runtime"
-	"testing"
-	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
@@ -16,23 +16,13 @@ import (
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/harness"
-	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/load"
-	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/inert"
-	"github.com/distkit/dist/internal/text/progress"
+	"github.com/distkit/dist/requirement"
 )
 
 // This file decides whether trials are simulated.
-
-// guest is set only if simulated.On is.
-var guest interface {
-	Install(simulation.Session) error
-	Run(harness.Test) // replaces the campaign
-	BeginSweep()
-}
 
 // wantsSimulation reports whether a search asks for simulation, by its directive or by the environment.
 func (s subject) wantsSimulation() bool {
@@ -45,6 +35,7 @@ func (s subject) chooseBackend(trials harness.Test, plans corpus.Corpus) (*run, 
 	if !s.wantsSimulation() || s.isSwitchedOff() {
 		return s.newRun(real, plans), nil
 	}
+	s.deferToCommand()
 	r, err := s.simulateSearch(real, plans)
 	if err != nil {
 		listing, err := s.fallBack(err)
@@ -53,7 +44,7 @@ func (s subject) chooseBackend(trials harness.Test, plans corpus.Corpus) (*run, 
 		}
 		return s.newRun(real, plans), err
 	}
-	s.t.Attr(simulation.Attribute, "true")
+	s.t.Attr(simulation.Attribute, simulation.Simulated)
 	theSession.Report.Simulated(s.t.Name(), leaselog.Report{})
 	return r, nil
 }
@@ -65,7 +56,7 @@ func (s subject) simulateSearch(real campaign.Backend, plans corpus.Corpus) (*ru
 	}
 	r := s.newRun(s.simulatedBackend(simulator, real), plans)
 	if s.mayGiveUp() {
-		_, err = r.probe()
+		err = r.probe()
 	}
 	return r, err
 }
@@ -75,18 +66,12 @@ func (s subject) mayGiveUp() bool {
 	return s.word == simulation.NoWord && s.settings.simulate.Fallback(s.word) == simulation.Run
 }
 
-// probe runs the first seed. The error is for a test that may give up, and needs something that the simulation lacks.
-func (r *run) probe() (trial.Result, error) {
+// probe runs the first seed. It returns a sim.Unavailable if that needs something that the simulation lacks.
+func (r *run) probe() error {
 	ctx, cancel := beforeTimeout(r.t)
 	defer cancel()
-	first := r.campaign.Probe(ctx)
-	return first, r.limitIn(first)
-}
-
-// limitIn returns a sim.Unavailable if real processes have to decide after a trial, and the test may give up.
-func (r *run) limitIn(t trial.Result) error {
-	if t.Unsupported != nil && r.mayGiveUp() {
-		return sim.Unavailable{Err: errors.New(excerpt.FirstLine(t.Unsupported.Text))}
+	if limit := r.campaign.Probe(ctx).Unsupported; limit != nil {
+		return sim.Unavailable{Err: errors.New(limit.Line())}
 	}
 	return nil
 }
@@ -100,9 +85,9 @@ func (s subject) isSwitchedOff() bool {
 	return isOff
 }
 
-// needsSimulation reports whether the test is skipped without one. An ordinary test with embedded nodes runs until its first fault.
+// needsSimulation reports whether the test is skipped without one. A test with embedded nodes that is no search runs until its first fault.
 func (s subject) needsSimulation() bool {
-	return s.word == simulation.Only || s.word == simulation.Embedded && !s.ordinary
+	return s.word == simulation.Only || s.word == simulation.Embedded && s.isSearch
 }
 
 // whyNotReal says why the test's faults cannot be injected on real processes, or returns "".
@@ -144,44 +129,32 @@ func (s subject) list(listing string) {
 	scope.NotCovered(s.t.Name(), []string{listing})
 }
 
-// buildSimulator builds the simulation of the test.
+// buildSimulator builds the simulation of a search.
 func (s subject) buildSimulator() (*sim.Simulator, error) {
 	planned := scope.Planned(s.id.Top)
-	c, err := config.Load(scope.ConfigDir, config.Presets(needs.Programs(planned)...))
+	c, err := loadConfig(planned)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := beforeTimeout(s.t)
 	defer cancel()
-	simulator, err := sim.New(ctx, sim.Test{
-		ID: s.id, Ordinary: s.ordinary, Only: s.whyNotReal() != "", Package: packagePath(), Config: c, Programs: needs.Programs(planned),
-		Twice: s.settings.simulate.IsTwice(), Debug: s.settings.debug, Leaks: c.Simulation.Leaks, IsEmbedded: needs.Embeds(planned),
-		Progress: s.buildProgress(),
+	defer s.showBuilds()()
+	return ownPackage().NewSearch(ctx, sim.Test{
+		ID: s.id, Only: s.whyNotReal() != "", Config: c, Date: c.Simulation.Date, Programs: needs.Programs(planned), IsEmbedded: needs.Embeds(planned),
+		Twice: s.settings.simulate.IsTwice(), Debug: s.settings.debug, Leaks: c.Simulation.Leaks,
 		CoverDir: theSession.CoverDir, ProgramCoverDir: theSession.ProgramCoverDir,
 	})
-	if err == nil {
-		inputs.Uncache() // the cache cannot see what a simulation reads
-	}
-	return simulator, err
 }
 
-// buildProgress returns a function that prints the progress of a build: without -v, its first line and then ever fewer.
-func (s subject) buildProgress() func(format string, args ...any) {
-	var pacer *progress.Pacer
-	return func(format string, args ...any) {
-		if pacer == nil {
-			pacer = progress.NewPacer(time.Minute)
-		} else if !testing.Verbose() && !pacer.Due() {
-			return
-		}
-		s.live(s.t, fmt.Sprintf(format, args...))
-	}
+// loadConfig returns the configuration of a test's nodes.
+func loadConfig(planned requirement.Requirement) (*config.Config, error) {
+	return config.Load(scope.ConfigDir, config.Presets(needs.Programs(planned)...))
 }
 
 // simulatedBackend returns the backend of a simulator. real runs the same trials on real processes.
 func (s subject) simulatedBackend(simulator *sim.Simulator, real campaign.Backend) campaign.Backend {
 	b := campaign.Backend{Run: simulator.Run, Parallel: s.settings.parallel, Simulator: simulator, Real: &real}
-	if s.settings.search == 0 { // each trial learns from those before it, so their order has to be fixed
+	if s.settings.For == 0 { // each trial learns from those before it, so their order has to be fixed
 		b.Parallel = 1
 	} else if s.settings.adaptive {
 		b.Parallel = runtime.GOMAXPROCS(0)

@@ -1,3 +1,5 @@
+//go:build !distsim
+
 package gotest
 
 import (

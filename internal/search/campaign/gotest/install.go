@@ -1,3 +1,5 @@
+//go:build !distsim
+
 package gotest
 
 import (
@@ -7,12 +9,12 @@ import (
 	"testing"
 	_ "unsafe" // for go:linkname
 
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sys/simulated"
 )
 
-// This file replaces the ordinary tests that may be simulated. dist.Require would be too late for that: the code before it has
+// This file replaces the test functions that may be simulated. dist.Require would be too late for that: the code before it has
 // already run, and it cannot end a test as passed.
 
 // testTable is the table that go test generates. testing.M shares its array, and may be hidden behind a user's wrapper.
@@ -20,20 +22,26 @@ import (
 //go:linkname testTable main.tests
 var testTable []testing.InternalTest
 
-// theSession is set before any test runs.
-var theSession simulation.Session
+// These are set before any test runs.
+var (
+	theSession simulation.Session
+	standIns   = make(map[string]standIn) // by the names of their tests
+)
 
-func init() { simulation.Install = install }
+func init() {
+	simulation.Install = install
+	scope.AfterTests = func() (fails bool) {
+		endStreak() // -failfast may have cut it short
+		return reportOrphans()
+	}
+}
 
 // install implements simulation.Install.
 func install(s simulation.Session) error {
-	if simulated.On {
-		return guest.Install(s)
-	}
 	sim.ExitIfAsked()
 	theSession = s
 	mode, _ := simulation.ReadMode() // the test reports an error
-	for _, planned := range s.Tests {
+	for _, planned := range s.Plan.Tests {
 		if selected := planned.Simulated || mode.IsAll(); !selected || !strings.HasPrefix(planned.Name, "Test") {
 			continue
 		}
@@ -41,8 +49,12 @@ func install(s simulation.Session) error {
 			return fmt.Errorf("simulate %s: this binary lacks the table of tests that the go command generates: build it with go test", planned.Name)
 		}
 		if i := slices.IndexFunc(testTable, func(t testing.InternalTest) bool { return t.Name == planned.Name }); i >= 0 {
-			testTable[i].F = ordinaryTest{planned, testTable[i].F}.run
+			standIns[planned.Name] = standIn{planned, testTable[i].F}
+			testTable[i].F = standIns[planned.Name].run
 		}
 	}
 	return nil
 }
+
+// beginSweep has nothing to do outside a simulation.
+func beginSweep() {}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/search"
-	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // This file ends work early enough to report it: at Ctrl-C, and before -timeout.
@@ -46,19 +45,22 @@ var errNoTime = errors.New("-timeout is about to expire: raise it")
 // beforeTimeout returns a context that expires early enough for the caller to report its results before dist starts
 // to dump the nodes' stacks because of -timeout.
 func beforeTimeout(t testing.TB) (context.Context, context.CancelFunc) {
+	return withTimeLeft(t.Context(), t)
+}
+
+// withTimeLeft is beforeTimeout for any parent.
+func withTimeLeft(ctx context.Context, t testing.TB) (context.Context, context.CancelFunc) {
 	deadline, ok := scope.Deadline(t)
 	if !ok {
-		return context.WithCancel(t.Context())
+		return context.WithCancel(ctx)
 	}
 	margin := min(time.Until(deadline)/4, 10*time.Second)
-	return context.WithDeadlineCause(t.Context(), deadline.Add(-margin), errNoTime)
+	return context.WithDeadlineCause(ctx, deadline.Add(-margin), errNoTime)
 }
 
 // SweepContext returns a context that ends with Ctrl-C, or shortly before -timeout, so that a sweep can report what it has found.
 func SweepContext(t testing.TB) (_ context.Context, stop func()) {
-	if simulated.On {
-		guest.BeginSweep()
-	}
+	beginSweep()
 	ctx, cancel := beforeTimeout(t)
 	ctx, release := untilInterrupt(ctx)
 	return ctx, func() {

@@ -1,3 +1,5 @@
+//go:build !distsim
+
 package gotest
 
 import (
@@ -23,8 +25,6 @@ import (
 
 // replayed is the set of plan directories that calls of explore.Run have read, as slash-separated paths.
 var replayed sync.Map
-
-func init() { scope.AfterTests = reportOrphans }
 
 // reportOrphans prints the plans that no test has replayed, and reports whether that fails the run.
 func reportOrphans() (fails bool) {

@@ -1,3 +1,5 @@
+//go:build !distsim
+
 package gotest
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/session"
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/scope"
-	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/campaign/output"
@@ -35,17 +36,17 @@ type run struct {
 	running func(seeds []uint64) // see keepLastWords
 }
 
-// newRun begins a campaign. plans is zero for an ordinary test.
+// newRun begins a campaign.
 func (s subject) newRun(b campaign.Backend, plans corpus.Corpus) *run {
 	r := &run{subject: s, backend: b, seed: s.firstSeed(b), current: s.t, running: func([]uint64) {}}
 	r.simulator, _ = b.Simulator.(*sim.Simulator)
 	r.printer = &output.Printer{
-		Verbose: testing.Verbose(), Ordinary: s.ordinary, For: s.settings.search, Command: r.command, Distkit: rerun.Distkit(),
+		Verbose: testing.Verbose(), For: s.settings.For, Command: r.command, Distkit: rerun.Distkit(),
 		Print: func(text string) { r.live(r.current, text) },
 	}
 	r.campaign = campaign.New(campaign.Test{
-		Name: s.t.Name(), Policy: s.settings.policy, IsShard: os.Getenv(shard.EnvShard) != "", Ordinary: s.ordinary, Corpus: plans,
-		Seed: r.seed, For: s.settings.search, Shrink: s.settings.shrink, Keep: s.settings.keep, Verbose: testing.Verbose(),
+		Name: s.t.Name(), Policy: s.settings.policy, IsShard: os.Getenv(shard.EnvShard) != "", Corpus: plans,
+		Seed: r.seed, For: s.settings.For, Shrink: s.settings.shrink, Keep: s.settings.keep, Verbose: testing.Verbose(),
 		WantsSimulation: s.wantsSimulation(), SkipBy: s.settings.skipBy,
 		Observe: r.observe, Interruptible: untilInterrupt,
 	}, b)
@@ -67,12 +68,12 @@ func (r *run) observe(event campaign.Event) {
 func (r *run) beginSearch() (_ context.Context, stop func()) {
 	ctx, cancel := beforeTimeout(r.t)
 	s := r.settings
-	if s.search == 0 {
+	if s.For == 0 {
 		return ctx, cancel
 	}
 	ctx, release := untilInterrupt(ctx)
 	r.printer.Begin(r.seed, r.backend.Parallel)
-	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < s.search {
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < s.For {
 		r.live(r.current, fmt.Sprintf("-timeout leaves only %v: add -timeout=0 to search longer", max(time.Until(deadline), 0).Round(time.Second)))
 	}
 	var dismiss func()
@@ -87,11 +88,10 @@ func (r *run) beginSearch() (_ context.Context, stop func()) {
 // search runs new trials until the next failure, or to the end.
 func (r *run) search(ctx context.Context) campaign.Result {
 	least := 0
-	hasMinimum := r.ordinary || (r.backend.IsSimulated() && r.settings.search == 0)
-	if hasMinimum && r.settings.seed == 0 {
-		least = search.PlainTrials
+	if r.backend.IsSimulated() && r.settings.For == 0 && r.settings.Seed == 0 {
+		least = search.UsualTrials
 	}
-	return r.campaign.Search(ctx, r.settings.search, least)
+	return r.campaign.Search(ctx, r.settings.For, least)
 }
 
 // report prints a result, and fails t if it does. It leaves skipping to the caller, since that ends the goroutine.
@@ -116,7 +116,7 @@ func (r *run) report(t testing.TB, result campaign.Result) {
 		return
 	}
 	say := func(text string) { t.Helper(); t.Logf("explore: %s", text) }
-	if wasAwaited := result.Plan == nil && r.settings.search > 0; wasAwaited && !result.Fails() {
+	if wasAwaited := result.Plan == nil && r.settings.For > 0; wasAwaited && !result.Fails() {
 		say = func(text string) { r.live(t, text) }
 	}
 	short, details := r.printer.Result(result)
@@ -149,16 +149,8 @@ func (r *run) debug(ctx context.Context, t testing.TB, result campaign.Result) {
 // command implements output.Printer.Command.
 func (r *run) command(subtest string) rerun.Command {
 	c := r.id.Command()
-	if r.ordinary {
-		c = r.simulator.Command()
-	} else if _, hasSubtests := r.t.(*testing.T); hasSubtests && subtest != "" {
+	if _, hasSubtests := r.t.(*testing.T); hasSubtests && subtest != "" {
 		c = rerun.Test(r.t.Name() + "/" + subtest)
 	}
-	if mode := r.settings.simulate; mode != "" {
-		c = c.With(simulation.Env, string(mode))
-	}
-	if strict := os.Getenv("DIST_STRICT"); strict != "" && r.ordinary { // a gap may be the failure
-		c = c.With("DIST_STRICT", strict)
-	}
-	return c
+	return r.withMode(c)
 }

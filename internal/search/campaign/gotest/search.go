@@ -1,8 +1,9 @@
+//go:build !distsim
+
 package gotest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -21,17 +22,15 @@ import (
 	"github.com/distkit/dist/internal/search/harness"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/sys/inputs"
-	"github.com/distkit/dist/internal/sys/simulated"
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/text/inert"
 )
 
 // This file implements explore.Run.
 
-var (
-	searches scope.Counter // the calls of Search in each test
-	searched sync.Map      // the set of top-level tests that have called it
-)
+// searched is the set of top-level tests that have called Search.
+var searched sync.Map
 
 // Search replays the saved plans of a test, and then searches for a trial in which body fails. at is the "file:line" of the user's call.
 func Search(t testing.TB, at string, body func(*harness.Trial)) {
@@ -40,16 +39,12 @@ func Search(t testing.TB, at string, body func(*harness.Trial)) {
 	if err != nil {
 		t.Fatalf("explore.Run: %v", err)
 	}
-	if simulated.On {
-		guest.Run(trials)
-		return
-	}
 	simulation.Decide(s.id.Top)
 	unused.Failures.Use()
 	s.useVariables()
 	searched.Store(s.id.Top, true)
 	subtestsRun.watch(t)
-	if s.settings.search > 0 {
+	if s.settings.For > 0 {
 		inputs.Uncache() // a search runs new trials each time, even with the same seed
 	}
 	if interrupted.Load() {
@@ -63,6 +58,9 @@ func Search(t testing.TB, at string, body func(*harness.Trial)) {
 		}
 		t.Skip("explore: only listed")
 	}
+	if note := s.settings.NoteForSearch(rerun.Command{}); note != "" {
+		s.live(t, note)
+	}
 	r, err := s.chooseBackend(trials, plans)
 	if err != nil {
 		t.Fatalf("explore.Run: %v", err)
@@ -70,27 +68,16 @@ func Search(t testing.TB, at string, body func(*harness.Trial)) {
 	r.runSubtests(plans)
 }
 
-// prepareSearch also runs in each simulated trial, so it must do the same there for a search and for its replay.
 func prepareSearch(t testing.TB, body func(*harness.Trial)) (s subject, trials harness.Test, plans corpus.Corpus, err error) {
-	if searches.Next(t) > 1 {
-		return s, trials, plans, errors.New("called twice in one test, so both calls would share a directory of plans: give each call its own subtest")
-	}
 	dir := corpus.Dir(t.Name())
 	replayed.Store(filepath.ToSlash(dir), true)
 	if s.settings, err = readSettings(); err != nil {
 		return s, trials, plans, err
 	}
-	trials = Trials(t, body)
-	s.t, s.id = t, scope.Identify(t)
+	trials, err = searchTrials(t, body, s.settings.config)
+	s.t, s.id, s.isSearch = t, scope.Identify(t), true
 	s.word = simulation.WordOf(scope.Planned(s.id.Top))
-	trials.Instrumented, trials.Simulable = s.settings.instrumented, s.wantsSimulation()
-	return s, trials, corpus.Corpus{Base: source.WorkDir, Dir: filepath.Join(packageHome().dir, dir)}, nil
-}
-
-// Trials returns the harness.Test that runs trials of body on behalf of t.
-func Trials(t testing.TB, body func(*harness.Trial)) harness.Test {
-	deadline, _ := scope.Deadline(t)
-	return harness.Test{Name: scope.Identify(t).Path, Deadline: deadline, Body: body}
+	return s, trials, corpus.Corpus{Base: source.WorkDir, Dir: filepath.Join(packageHome().dir, dir)}, err
 }
 
 // runSubtests runs the campaign: a subtest for each saved plan, and then one for the search.
@@ -104,7 +91,7 @@ func (r *run) runSubtests(saved corpus.Corpus) {
 	}
 	if !r.campaign.Blocked() && r.wantsFailures() {
 		parts.run(output.SearchName, r.searchAll)
-	} else if r.settings.search > 0 && !r.namesSubtests() {
+	} else if r.settings.For > 0 && !r.namesSubtests() {
 		r.live(t, "not searching, because a saved plan fails: to search anyway, add /"+output.SearchName+" to -run")
 	}
 	for _, warning := range r.campaign.ReviewMarks() {

@@ -1,3 +1,5 @@
+//go:build !distsim
+
 package gotest
 
 import (
@@ -49,7 +51,7 @@ var fingerprint = sync.OnceValue(func() string {
 
 // open writes the initial result. It does nothing if the campaign runs only one trial, or if artifacts are never kept.
 func (s *shardFile) open(r *run) {
-	if r.settings.search == 0 || r.settings.artifacts.Keep == "never" {
+	if r.settings.For == 0 || r.settings.artifacts.Keep == "never" {
 		return
 	}
 	if base, err := artifacts.Base(r.settings.artifacts.Dir); err != nil {

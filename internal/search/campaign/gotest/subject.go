@@ -1,3 +1,5 @@
+//go:build !distsim
+
 package gotest
 
 import (
@@ -6,7 +8,6 @@ import (
 	"os"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/distkit/dist/internal/cluster/session"
@@ -16,18 +17,19 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/unused"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/campaign"
+	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/testflag"
 )
 
-// This file derives from a test and its settings what its campaign should do.
+// This file derives from a test and its settings how it should be searched or simulated.
 
-// A subject is a test that wants a campaign: one call of explore.Run, or an ordinary test.
+// A subject is one call of explore.Run, or a test function that is simulated as a whole.
 type subject struct {
 	t        testing.TB
 	id       scope.ID
 	settings settings
 	word     simulation.Word
-	ordinary bool
+	isSearch bool
 }
 
 // useVariables records that the variables of campaigns have a test.
@@ -36,8 +38,11 @@ func (s subject) useVariables() {
 	unused.Explore.Use()
 	unused.Shrink.Use()
 	unused.Simulate.Use()
-	if !s.ordinary || s.settings.search > 0 {
-		unused.Parallel.Use()
+	unused.Parallel.Use()
+	unused.With.Use()
+	unused.Without.Use()
+	if !s.isSearch {
+		unused.Known.Use()
 	}
 }
 
@@ -46,33 +51,58 @@ func (s subject) namesSubtests() bool {
 	return strings.Count(session.Narrow(testflag.Value("run"), s.id.Top), "/") > strings.Count(s.id.Name, "/")
 }
 
-// repetitions counts the simulated runs of each test, by its name. With -count or -cpu there are several.
-var repetitions sync.Map
+// repetitions counts the simulated runs of each test. With -count or -cpu there are several.
+var repetitions repetitionCounter
+
+// A repetitionCounter is safe for concurrent use.
+type repetitionCounter struct{ counts sync.Map }
+
+// Of returns how many runs a test has had.
+func (c *repetitionCounter) Of(key repetitionKey) int {
+	n, _ := c.counts.LoadOrStore(key, 0)
+	return n.(int)
+}
+
+// Add counts a run. Those of one test do not overlap.
+func (c *repetitionCounter) Add(key repetitionKey) { c.counts.Store(key, c.Of(key)+1) }
+
+// noteRepetition warns if the test is about to repeat its run.
+func (s subject) noteRepetition() {
+	if s.settings.Seed != 0 && repetitions.Of(repetitionKey{s.t.Name(), s.isSearch}) == 1 {
+		s.live(s.t, "-count repeats the same simulated run, because "+scope.EnvSeed+" is set: unset it to try new seeds")
+	}
+}
+
+// withMode returns a command that simulates the same tests as this run.
+func (s subject) withMode(c rerun.Command) rerun.Command {
+	if mode := s.settings.simulate; mode != "" {
+		return c.With(simulation.Env, string(mode))
+	}
+	return c
+}
 
 // firstSeed returns the seed of a campaign's first trial. A plain go test always has the same, so that it does not flake. But real
 // processes differ in each repetition of -count, and a simulation needs new seeds for that.
 func (s subject) firstSeed(b campaign.Backend) uint64 {
 	repetition := 0
-	if b.IsSimulated() {
-		count, _ := repetitions.LoadOrStore(repetitionKey{s.t.Name(), s.ordinary}, new(atomic.Int64))
-		repetition = int(count.(*atomic.Int64).Add(1)) - 1
-	}
-	if s.settings.seed != 0 && repetition == 1 {
-		s.live(s.t, "-count repeats the same simulated run, because "+scope.EnvSeed+" is set: unset it to try new seeds")
+	if key := (repetitionKey{s.t.Name(), true}); b.IsSimulated() {
+		s.noteRepetition()
+		repetition = repetitions.Of(key)
+		repetitions.Add(key)
 	}
 	switch {
-	case s.settings.seed != 0:
-		return s.settings.seed
-	case s.settings.search > 0:
+	case s.settings.Seed != 0:
+		return s.settings.Seed
+	case s.settings.For > 0:
 		return search.NewSeed(rand.Uint64())
 	}
-	return search.PlainSeed(repetition)
+	return search.UsualSeed(repetition)
 }
 
-// A repetitionKey tells a search from the ordinary test that it was first taken for.
+// A repetitionKey tells a search from the test function that it was first taken for.
 type repetitionKey struct {
 	test     string
-	ordinary bool
+	isSearch bool
 }
 
 // wantsDetails reports whether the details of results are printed.

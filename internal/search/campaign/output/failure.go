@@ -41,7 +41,7 @@ func (p *Printer) failure(f *campaign.Failure) (_ result.Text, details string) {
 		Headline: p.headline(f),
 		Problem:  withoutProof(f.Trial.Failure.Text),
 		Notes:    append(rarity(f), f.Notes...),
-		Next:     []result.Item{planItem(f), {Label: result.Replay, Text: p.ReplayCommand(f).String()}, p.reportItem(result.Report, f.Trial.Artifacts)},
+		Next:     []result.Item{planItem(f), {Label: result.Replay, Text: p.ReplayCommand(f).String()}, ReportItem(p.Distkit, result.Report, f.Trial.Artifacts)},
 	}
 	var more []string
 	if text.Problem != f.Trial.Failure.Text {
@@ -50,9 +50,7 @@ func (p *Printer) failure(f *campaign.Failure) (_ result.Text, details string) {
 
 	before := alsoWrong(f.Trial, excerpt.Lines(text.Problem, "  "))
 	needs, after := slices.Concat(race(f), variations(f)), slices.Concat(adaptations(f), doubts, saveError(f))
-	if !p.Ordinary {
-		before = append(before, stepsHeader(f)...)
-	}
+	before = append(before, stepsHeader(f)...)
 	text.Causes = slices.Concat(before, needs, after)
 	steps := stepsOf(f)
 	if room := max(maxLines-text.Lines(), 2); len(steps) > max(room, fewSteps) && f.Saved != nil {
@@ -71,8 +69,6 @@ func (p *Printer) failure(f *campaign.Failure) (_ result.Text, details string) {
 
 func (p *Printer) headline(f *campaign.Failure) string {
 	switch tries := plural.Either(f.Trials, "try", "tries"); {
-	case f.Trial.Ordinary != nil:
-		return fmt.Sprintf("the test fails with %s, after %s", p.seed(f.Seed), plural.Of(f.Trials, "seed"))
 	case f.From == nil:
 		return fmt.Sprintf("found a failure in %s and %v", plural.Of(f.Trials, "trial"), f.Elapsed.Round(100*time.Millisecond))
 	case f.From.Known != "":
@@ -135,7 +131,7 @@ func otherDiagnoses(all []trial.Diagnosis, shown string) (lines []string) {
 func otherChecks(o search.Outcome) (lines []string) {
 	shown := finding.Set{o.Failure.Broad()}
 	for _, f := range o.Failures {
-		isOtherCheck := f.Kind == finding.Assertion && f.Message != o.Failure.Message
+		isOtherCheck := f.Kind == finding.Assertion && f.Number != o.Failure.Number
 		if isOtherCheck && !shown.Has(f.Identity) && len(shown) <= maxOthers {
 			shown = append(shown, f.Broad())
 			lines = append(lines, "also:   "+f.Line())
@@ -194,7 +190,7 @@ func planItem(f *campaign.Failure) result.Item {
 		item.Text = f.Saved.Path
 	case f.Saved != nil:
 		item.Text = f.Saved.Path + " (go test replays it from now on)"
-	case f.Suspect && f.Trial.Ordinary == nil && f.Trial.Artifacts != "":
+	case f.Suspect && f.Trial.Artifacts != "":
 		item.Text = filepath.Join(f.Trial.Artifacts, replay.PlanFile) + " (not saved in testdata, since any run repeats this failure)"
 	}
 	return item
@@ -204,9 +200,6 @@ func planItem(f *campaign.Failure) result.Item {
 func (p *Printer) ReplayCommand(f *campaign.Failure) rerun.Command {
 	if f.Replay != nil {
 		return p.Command(f.Replay.Name())
-	}
-	if spec := f.Trial.Repeat; spec != nil && spec.Shrunk != nil {
-		return p.Command(SearchName).With(campaign.EnvShrunk, spec.Shrunk.String()).With("DIST_SEED", strconv.FormatUint(f.Seed, 10))
 	}
 	return p.SeedCommand(f.Seed)
 }
@@ -226,11 +219,11 @@ func (p *Printer) furtherCommands(f *campaign.Failure) (lines []string) {
 	if canShrink(f) {
 		lines = appendItem(lines, result.Item{Label: "shrink", Text: command.With(campaign.EnvShrink, "5m").String()})
 	}
-	if repeatsExactly := f.Trial.IsSimulated() && (f.Saved != nil || p.Ordinary); repeatsExactly {
+	if repeatsExactly := f.Trial.IsSimulated() && f.Saved != nil; repeatsExactly {
 		lines = appendItem(lines, result.Item{Label: "debug", Text: command.With(session.EnvDebug, "all").Untimed().String()})
 	}
 	if f.First != f.Trial.Artifacts {
-		lines = appendItem(lines, p.reportItem("first failure", f.First))
+		lines = appendItem(lines, ReportItem(p.Distkit, "first failure", f.First))
 	}
 	return lines
 }

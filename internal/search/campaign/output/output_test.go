@@ -105,7 +105,7 @@ type simulator struct{}
 
 func (simulator) Sites(context.Context, faultplan.Plan) []string { return nil }
 
-func (simulator) Explain(context.Context, trial.Spec, judge.Judgment, bool) *cause.Cause {
+func (simulator) Explain(context.Context, trial.Spec, func(trial.Result) (trial.Failure, bool), bool) *cause.Cause {
 	return nil
 }
 
@@ -179,7 +179,7 @@ func TestPass(t *testing.T) {
 }
 
 func TestNoReportWithoutEvents(t *testing.T) {
-	if item := new(Printer).reportItem("report", t.TempDir()); !strings.Contains(item.String(), "no report, because") {
+	if item := ReportItem("", "report", t.TempDir()); !strings.Contains(item.String(), "no report, because") {
 		t.Errorf("got %q", item)
 	}
 }

@@ -15,11 +15,10 @@ const SearchName = "search"
 
 // A Printer words what one campaign does. Set its fields before the first call, and call it from one goroutine.
 type Printer struct {
-	Verbose  bool
-	Ordinary bool          // see campaign.Test
-	For      time.Duration // likewise
+	Verbose bool
+	For     time.Duration // see campaign.Test
 
-	// Command returns the command that runs one subtest of a search, or with "" the whole test. An ordinary test ignores the name.
+	// Command returns the command that runs one subtest of a search, or with "" the whole test.
 	Command func(subtest string) rerun.Command
 	// Distkit is the command that starts distkit.
 	Distkit string

@@ -30,7 +30,7 @@ func (p *Printer) Observe(event campaign.Event) {
 	case campaign.Progress:
 		p.showTrials(e)
 	case campaign.Found:
-		if p.Verbose && !p.Ordinary { // now, because shrinking takes a while
+		if p.Verbose { // now, because shrinking takes a while
 			p.say("%s", p.coverage(e.Result))
 		}
 	case campaign.NeedsNoFault:
@@ -51,7 +51,7 @@ func (p *Printer) showTrials(e campaign.Progress) {
 	if e.Plan != nil {
 		p.mention("replaying %s: elapsed: %v, %d of %s%s", e.Plan.Path, elapsed, trials, plural.Either(e.Tally.Tries(), "try", "tries"), activities(e.Stalled))
 	} else if p.For > 0 {
-		p.mention("elapsed: %v, %s, %.3g trials/sec%s", elapsed, p.counts(e.Tally), float64(trials)/e.Elapsed.Seconds(), activities(e.Stalled))
+		p.mention("elapsed: %v, %s, %.3g trials/sec%s", elapsed, e.Tally.Counts(), float64(trials)/e.Elapsed.Seconds(), activities(e.Stalled))
 	}
 }
 
@@ -65,10 +65,6 @@ func (p *Printer) beginShrinking(f *campaign.Failure, budget time.Duration) {
 
 func (p *Printer) showShrinking(e campaign.Shrinking) {
 	elapsed, steps := e.Elapsed.Round(time.Second), len(e.Best.Plan.Steps)
-	if p.Ordinary {
-		p.mention("%s fails; finding out what it needs: elapsed: %v", p.seed(e.Failure.Seed), elapsed)
-		return
-	}
 	show := p.mention
 	if steps < p.fewestSteps && p.improvements.Due() {
 		show, p.fewestSteps = p.say, steps

@@ -9,7 +9,6 @@ import (
 
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/judge"
@@ -41,18 +40,23 @@ func (p *Printer) Result(r campaign.Result) (short, details string) {
 // artifacts, an error must not change the verdict.
 func (p *Printer) Record(r campaign.Result) {
 	f := r.Failure
-	command := p.ReplayCommand(f).String() + "\n"
+	command := p.ReplayCommand(f).String()
 	if f.Saved != nil {
-		command += f.Saved.Path + "\n"
+		command += "\n" + f.Saved.Path
 	}
 	short, details := p.Result(r)
-	output := short + "\n\n" + details + "\n\n" + p.coverage(r) + "\n"
+	output := short + "\n\n" + details + "\n\n" + p.coverage(r)
 	for _, dir := range []string{f.Trial.Artifacts, f.First} {
 		if dir != "" {
-			os.WriteFile(filepath.Join(dir, replay.CommandFile), []byte(secret.Mask(command)), 0o600)
-			os.WriteFile(filepath.Join(dir, replay.OutputFile), []byte(secret.Mask(output)), 0o600)
+			SaveResult(dir, command, output)
 		}
 	}
+}
+
+// SaveResult adds the replay command and the text of a failure to its artifacts, for the report.
+func SaveResult(artifacts, command, text string) {
+	os.WriteFile(filepath.Join(artifacts, replay.CommandFile), []byte(secret.Mask(command)+"\n"), 0o600)
+	os.WriteFile(filepath.Join(artifacts, replay.OutputFile), []byte(secret.Mask(text)+"\n"), 0o600)
 }
 
 func (p *Printer) pass(r campaign.Result) result.Text {
@@ -60,7 +64,7 @@ func (p *Printer) pass(r campaign.Result) result.Text {
 	if r.Plan != nil {
 		return result.Pass("the saved plan has passed "+plural.Either(t.With(judge.Passed), "try", "tries"), "")
 	}
-	work := fmt.Sprintf("%s in %v", p.counts(t), t.Elapsed.Round(100*time.Millisecond)) + circumstances(r)
+	work := fmt.Sprintf("%s in %v", t.Counts(), t.Elapsed.Round(100*time.Millisecond)) + circumstances(r)
 	if r.Earlier > 0 {
 		return result.Text{Headline: "no other failure found: " + work}
 	}
@@ -74,8 +78,8 @@ func (p *Printer) pass(r campaign.Result) result.Text {
 	return text
 }
 
-// longestTimed is the longest search that leaves time for shrinking before the default -timeout.
-const longestTimed = Budget(5 * time.Minute)
+// LongestTimed is the longest search that leaves time for shrinking before the default -timeout.
+const LongestTimed = Budget(5 * time.Minute)
 
 // moreCommand returns a search that is clearly longer than one that has passed, unless that one was cut short.
 func (p *Printer) moreCommand(r campaign.Result) string {
@@ -84,7 +88,7 @@ func (p *Printer) moreCommand(r campaign.Result) string {
 		longer = Longer(p.For)
 	}
 	command := p.Command("").With(campaign.EnvExplore, longer.String())
-	if longer > longestTimed {
+	if longer > LongestTimed {
 		command = command.Untimed()
 	}
 	return command.String()
@@ -114,12 +118,9 @@ func (p *Printer) inconclusive(r campaign.Result) result.Text {
 		text.Causes = []string{p.coverage(r)}
 	default:
 		end := r.Tally.End
-		if p.Ordinary {
-			text.Headline = fmt.Sprintf("the test cannot be simulated with %s", p.seed(end.Plan.Seed))
-		}
 		text.Headline += ":"
 		text.Causes = []string{end.Failure.Text} // whole, since a diagnosis ends with its remedy
-		text.Next = []result.Item{p.reportItem(result.Report, end.Artifacts)}
+		text.Next = []result.Item{ReportItem(p.Distkit, result.Report, end.Artifacts)}
 	}
 	if r.Blame != nil {
 		if doubts, _ := p.blame(r.Blame); doubts != nil {
@@ -136,22 +137,19 @@ func (p *Printer) coverage(r campaign.Result) string {
 		lines := append([]string{"replayed " + r.Plan.Path + ": " + t.Counts()}, t.IdleSteps(r.Plan.Steps)...)
 		return strings.Join(lines, "\n") + t.Details()
 	}
-	first := fmt.Sprintf("%s in %v with %s", p.counts(t), t.Elapsed.Round(100*time.Millisecond), p.seed(r.Seed)) + circumstances(r)
+	first := fmt.Sprintf("%s in %v with %s", t.Counts(), t.Elapsed.Round(100*time.Millisecond), p.seed(r.Seed)) + circumstances(r)
 	if r.ReducedTo > 0 {
 		first += fmt.Sprintf("; reduced to %s at once because of timeouts", plural.Of(r.ReducedTo, "trial"))
 	}
 	lines := []string{first}
-	for _, o := range r.Passes {
-		lines = append(lines, Trial(p.seed(o.Plan.Seed), o.Simulation))
-	}
-	if isPlainSearch := p.For == 0 && !p.Ordinary; isPlainSearch && t.End == nil {
+	if p.For == 0 && t.End == nil {
 		lines = append(lines, stepLines(t.Earliest.Plan.Nodes, t.Earliest.Plan.Steps, t.Earliest.Steps)...)
-		lines = appendItem(lines, p.reportItem(result.Report, t.Earliest.Artifacts))
+		lines = appendItem(lines, ReportItem(p.Distkit, result.Report, t.Earliest.Artifacts))
 	}
 	return strings.Join(lines, "\n") + t.Details()
 }
 
-// Trial describes a trial of an ordinary test that has passed. seed is the setting that selects it.
+// Trial describes a trial of test functions that has passed. seed is the setting that selects it.
 func Trial(seed string, s facts.Simulation) string {
 	line := fmt.Sprintf("%s: %v of virtual time, fingerprint %s", seed, s.Length.Round(time.Millisecond), s.Fingerprint)
 	if s.Unvaried {
@@ -174,27 +172,16 @@ func circumstances(r campaign.Result) (text string) {
 	return text
 }
 
-func (p *Printer) counts(t *search.Tally) string {
-	if !p.Ordinary {
-		return t.Counts()
-	}
-	counts := plural.Of(t.Trials(), "trial") // its own log has its operations
-	if n := t.With(judge.Skipped); n > 0 {
-		counts += fmt.Sprintf(" (%d skipped)", n)
-	}
-	return counts
-}
-
-// reportItem returns the command that renders a trial's artifacts. It has no text if there are none, and says where they are if they
+// ReportItem returns the command that renders a trial's artifacts. It has no text if there are none, and says where they are if they
 // lack the events that a report needs, as on a full disk.
-func (p *Printer) reportItem(label, artifacts string) result.Item {
+func ReportItem(distkit, label, artifacts string) result.Item {
 	if artifacts == "" {
 		return result.Item{}
 	}
 	if info, err := os.Stat(filepath.Join(artifacts, events.FileName)); err != nil || info.Size() == 0 {
 		return result.Item{Label: "files", Text: artifacts + " (no report, because its events could not be written: is the disk full?)"}
 	}
-	return result.Item{Label: label, Text: rerun.Report(p.Distkit, artifacts)}
+	return result.Item{Label: label, Text: rerun.Report(distkit, artifacts)}
 }
 
 func appendItem(lines []string, item result.Item) []string {

@@ -22,13 +22,10 @@ const maxYields = 6
 
 // variations says what the failure needs besides its steps.
 func variations(f *campaign.Failure) (lines []string) {
-	if !f.Trial.IsSimulated() {
+	if !f.Trial.IsSimulated() || f.Plan.Vary == nil {
 		return nil
 	}
-	if f.Trial.Ordinary == nil && f.Plan.Vary == nil {
-		return nil
-	}
-	yielded := f.Yielded
+	var yielded []vary.Yielded
 	if f.Trial.Simulation.Fingerprint == f.Plan.Fingerprint {
 		yielded = f.Trial.Simulation.Yielded
 	}
@@ -109,9 +106,6 @@ func (p *Printer) blame(f *campaign.Failure) (doubts, details []string) {
 
 func measurements(f *campaign.Failure) (lines []string) {
 	s := f.Trial.Simulation
-	if f.Trial.Ordinary != nil {
-		lines = append(lines, fmt.Sprintf("it ended after %v of virtual time", s.Length.Round(time.Millisecond)))
-	}
 	lines = append(lines, "simulated, with fingerprint "+s.Fingerprint)
 	if f.Inevitable != nil {
 		lines = append(lines, fmt.Sprintf("inevitable after %v on the report's timeline: from there, all %d continuations with other schedules and no new faults fail",

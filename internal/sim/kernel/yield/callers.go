@@ -50,6 +50,9 @@ var roles = []struct {
 // loggers has the prefixes of the functions that Chooser.InLoggers makes primitives.
 var loggers = []string{"log.", "log/slog.", "testing.(*common).Log", "testing.(*common).log", "testing.(*outputWriter)"}
 
+// ownLibraries has the prefixes of the functions that Chooser.TrustsOwnLibraries makes conduits.
+var ownLibraries = []string{"github.com/fxamacker/cbor/", "golang.org/x/net/http2/hpack.init"}
+
 // hookPackage is what instrumented code calls.
 const hookPackage = "distkit/preempt/hook"
 
@@ -126,29 +129,30 @@ func (c *Chooser) callerAt(pc uintptr) *caller {
 	}
 	added := &caller{pc: pc, isOpaque: r == opaque, isOnlyForIO: r == conduit}
 	if r == user {
-		added = newCaller(pc, c.expand(pc), c.InLoggers)
+		added = c.newCaller(pc)
 	}
 	added.next = *first
 	*first = added
 	return added
 }
 
-func newCaller(pc uintptr, frames []stack.Frame, inLoggers bool) *caller {
-	c := &caller{pc: pc}
-	for _, f := range frames {
-		if inLoggers && slices.ContainsFunc(loggers, func(prefix string) bool { return strings.HasPrefix(f.Function, prefix) }) {
+func (c *Chooser) newCaller(pc uintptr) *caller {
+	at := &caller{pc: pc}
+	for _, f := range c.expand(pc) {
+		isIn := func(prefix string) bool { return strings.HasPrefix(f.Function, prefix) }
+		if c.InLoggers && slices.ContainsFunc(loggers, isIn) {
 			continue
 		}
-		switch roleOf(f, stack.Frame.IsUser) {
-		case conduit:
-			c.isOnlyForIO = true
-		case opaque:
-			c.isOpaque = true
-			return c
-		case user:
-			c.call = &call{frame: f}
-			return c
+		switch role := roleOf(f, stack.Frame.IsUser); {
+		case role == conduit, c.TrustsOwnLibraries && slices.ContainsFunc(ownLibraries, isIn):
+			at.isOnlyForIO = true
+		case role == opaque:
+			at.isOpaque = true
+			return at
+		case role == user:
+			at.call = &call{frame: f}
+			return at
 		}
 	}
-	return c
+	return at
 }

@@ -35,6 +35,9 @@ type Chooser struct {
 	// InLoggers lets goroutines yield in the standard library's loggers too. Under the race detector, the lock of a logger would
 	// otherwise order all that one goroutine does between two lines before the other.
 	InLoggers bool
+	// TrustsOwnLibraries leaves out what dist's libraries do in each node. Their pauses would use up its Budget, and so shorten those
+	// of the user's code. A search keeps them, since saved plans depend on that.
+	TrustsOwnLibraries bool
 	// RoleAt is a shortcut, and may be nil. It returns what [Role.Within] makes of the frames at a return address.
 	RoleAt func(pc uintptr) Role
 	// Taken has all yields so far, if ListsYields is set, up to vary.MaxSingles.

@@ -63,6 +63,15 @@ func TestOnlyTheUsersCodeYields(t *testing.T) {
 	}
 }
 
+func TestOwnLibrariesYieldOnlyInSearches(t *testing.T) {
+	for _, isTrusted := range []bool{false, true} {
+		c, o := newOffer("sync.(*Map).Load github.com/fxamacker/cbor/v2.getEncodeFunc github.com/distkit/dist.Call")
+		if c.TrustsOwnLibraries = isTrusted; yields(c, o) == isTrusted {
+			t.Errorf("with TrustsOwnLibraries=%t, it yields: %[1]t", isTrusted)
+		}
+	}
+}
+
 // A restored process remembers roles, and has to have the same heap as a new one.
 func TestWithinAllocatesNothing(t *testing.T) {
 	for _, function := range []string{"sync.(*Mutex).Lock", "unique.Make[go.shape.int]", "github.com/distkit/dist/internal/cluster/wire.New", "main.put"} {

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
-	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/text/secret"
 )
 
@@ -21,6 +21,7 @@ type Entry struct {
 	// These are its finding.Identity.
 	Signature string   `toml:"signature"`
 	Code      []string `toml:"code,omitempty"`
+	Detail    string   `toml:"detail,omitempty"`
 
 	// These keep it from accepting something worse.
 	Flaky    bool     `toml:"flaky,omitempty"`    // some runs have passed
@@ -34,16 +35,18 @@ type Entry struct {
 	Shuffle string      `toml:"shuffle,omitempty"`
 	With    []vary.Kind `toml:"with,omitempty"`
 	Without []vary.Kind `toml:"without,omitempty"`
+
+	isOfNodes bool // see ForNodes
 }
 
 func (e Entry) identity() finding.Identity {
-	return finding.Identity{Signature: e.Signature, Code: e.Code}
+	return finding.Identity{Signature: e.Signature, Code: e.Code, Detail: e.Detail}
 }
 
 // Names reports whether a failure of the entry's test has its identity. Real Go shows only the place of a check, and ends a deadlock
 // like any hang. So where it is involved, it is enough that one of the two has all the code of the other.
-func (e Entry) Names(f sim.Failure) bool {
-	id := f.Identity()
+func (e Entry) Names(f trial.Failure) bool {
+	id := f.Identity
 	if e.Seed != 0 && !f.IsReal {
 		return e.identity().Covers(id)
 	}
@@ -56,8 +59,8 @@ func headOf(signature string) string {
 	if i := strings.LastIndex(signature, ", in "); i >= 0 {
 		signature = signature[:i]
 	}
-	if signature == string(sim.Deadlock) {
-		return string(sim.Hang)
+	if signature == string(trial.Deadlock) {
+		return string(trial.Hang)
 	}
 	return signature
 }

@@ -6,9 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
-	"github.com/distkit/dist/internal/sim"
 )
 
 // here returns the frame of its caller, which has a statement in the source.
@@ -21,44 +22,61 @@ func TestNames(t *testing.T) {
 	helper := here("shop.check")
 	caller := here("shop.TestSell")
 	other := here("shop.TestSell")
-	onReal := func(how sim.How, message string, at ...stack.Frame) sim.Failure {
+	onReal := func(how trial.How, message string, at ...stack.Frame) trial.Failure {
 		for i := range at {
 			at[i].Function = ""
 		}
-		return sim.Failure{How: how, Message: message, Callers: at, IsReal: true}
+		return trial.Failure{How: how, Message: message, Callers: at, IsReal: true}
 	}
-	entryOf := func(f sim.Failure) Entry {
-		e := Entry{Signature: f.Identity().Signature, Code: f.Identity().Code}
+	identified := func(f trial.Failure) trial.Failure {
+		id := finding.Identify(string(f.How), f.Gist(), f.Callers)
+		f.Signature, f.Code = id.Signature, id.Code
+		return f
+	}
+	crash := func(detail string) (f trial.Failure) {
+		f.How, f.Message, f.Detail = trial.Check, "a node had exited", detail
+		return f
+	}
+	silent := Entry{Signature: "a check failed"}
+	silentOfNodes := ForNodes(map[string][]Entry{"TestSell/a": {silent}}, "TestSell")["TestSell/a"][0]
+	entryOf := func(f trial.Failure) Entry {
+		f = identified(f)
+		e := Entry{Signature: f.Signature, Code: f.Code, Detail: f.Detail}
 		if !f.IsReal {
 			e.Seed = 7
 		}
 		return e
 	}
-	inTrial := sim.Failure{How: sim.Check, Message: "sold 2 times", Callers: []stack.Frame{helper, caller}}
-	deadlock := sim.Failure{How: sim.Deadlock, Callers: []stack.Frame{caller}}
-	testify := onReal(sim.Check, "Not equal", caller)
+	inTrial := trial.Failure{How: trial.Check, Message: "sold 2 times", Callers: []stack.Frame{helper, caller}}
+	deadlock := trial.Failure{How: trial.Deadlock, Callers: []stack.Frame{caller}}
+	testify := onReal(trial.Check, "Not equal", caller)
 	for name, test := range map[string]struct {
 		Entry
-		sim.Failure
+		trial.Failure
 		want bool
 	}{
 		"another trial":              {entryOf(inTrial), inTrial, true},
-		"another caller":             {entryOf(inTrial), sim.Failure{How: sim.Check, Message: "sold 2 times", Callers: []stack.Frame{helper, other}}, false},
-		"on real Go":                 {entryOf(inTrial), onReal(sim.Check, "sold 3 times", caller), true},
-		"at another line there":      {entryOf(inTrial), onReal(sim.Check, "sold 2 times", other), false},
-		"with another message there": {entryOf(inTrial), onReal(sim.Check, "never sold", caller), false},
-		"from real Go to a trial":    {entryOf(onReal(sim.Check, "sold 2 times", caller)), inTrial, true},
-		"a deadlock times out":       {entryOf(deadlock), onReal(sim.Hang, ""), true},
-		"a deadlock is no panic":     {entryOf(deadlock), onReal(sim.Panic, ""), false},
-		"not UTF-8":                  {entryOf(sim.Failure{How: sim.Check, Message: "caf\xe9 is closed"}), onReal(sim.Check, "caf\ufffd is closed"), true},
+		"another caller":             {entryOf(inTrial), trial.Failure{How: trial.Check, Message: "sold 2 times", Callers: []stack.Frame{helper, other}}, false},
+		"on real Go":                 {entryOf(inTrial), onReal(trial.Check, "sold 3 times", caller), true},
+		"at another line there":      {entryOf(inTrial), onReal(trial.Check, "sold 2 times", other), false},
+		"with another message there": {entryOf(inTrial), onReal(trial.Check, "never sold", caller), false},
+		"from real Go to a trial":    {entryOf(onReal(trial.Check, "sold 2 times", caller)), inTrial, true},
+		"a deadlock times out":       {entryOf(deadlock), onReal(trial.Hang, ""), true},
+		"a deadlock is no panic":     {entryOf(deadlock), onReal(trial.Panic, ""), false},
+		"the same crash of a node":   {entryOf(crash("no quorum")), crash("no quorum"), true},
+		"another crash of a node":    {entryOf(crash("no quorum")), crash("nil map"), false},
 
 		"released, one of two messages": {Entry{Signature: "it fails on real Go: no tax; sold times"}, inTrial, true},
-		"released, another message":     {Entry{Signature: "it fails on real Go: no tax"}, sim.Failure{Message: "no sale", Released: "no sale", IsReal: true}, false},
+		"released, another message":     {Entry{Signature: "it fails on real Go: no tax"}, trial.Failure{Message: "no sale", Meaning: trial.Meaning{Identity: finding.Identity{Released: "no sale"}}, IsReal: true}, false},
 		"released, by testify":          {Entry{Signature: "it fails on real Go"}, testify, true},
-		"released, too long":            {Entry{Signature: "it takes longer than the timeout", Seed: 1}, onReal(sim.Hang, ""), true},
+		"released, a hang with nodes":   {silentOfNodes, deadlock, true},
+		"released, a check with nodes":  {silentOfNodes, inTrial, false},
+		"a silent failure with nodes":   {Entry{Signature: silent.Signature, Detail: Silent, isOfNodes: true}, deadlock, false},
+		"a hang without nodes":          {silent, deadlock, false},
+		"released, too long":            {Entry{Signature: "it takes longer than the timeout", Seed: 1}, onReal(trial.Hang, ""), true},
 	} {
-		if got := test.Names(test.Failure); got != test.want {
-			t.Errorf("%s: got %t for %+v and %+v", name, got, test.Entry, test.Identity())
+		if got := test.Names(identified(test.Failure)); got != test.want {
+			t.Errorf("%s: got %t for %+v and %+v", name, got, test.Entry, identified(test.Failure).Identity)
 		}
 	}
 }

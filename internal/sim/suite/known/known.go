@@ -14,10 +14,21 @@ import (
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
+
+	"github.com/distkit/dist/internal/sys/goflags"
 )
 
 type file struct {
 	Failures []Entry `toml:"failure"`
+}
+
+// InModule returns the file that DIST_KNOWN names, for a process in some directory. go test runs each package in its own, so a relative
+// name begins at the root of the module.
+func InModule(dir, name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(cmp.Or(goflags.Root(dir), dir), name)
 }
 
 // Read returns the entries of a file. The error wraps fs.ErrNotExist if there is none, and otherwise says what to mend.
@@ -68,7 +79,7 @@ func Format(entries []Entry) []byte {
 	entries = slices.Clone(entries)
 	for i, e := range entries {
 		id := e.identity().Masked()
-		entries[i].Signature, entries[i].Code = id.Signature, id.Code
+		entries[i].Signature, entries[i].Code, entries[i].Detail = id.Signature, id.Code, id.Detail
 	}
 	text, _ := toml.Marshal(file{entries}) // plain data
 	return text

@@ -2,7 +2,7 @@
 
 package main
 
-// This file has the edits that give each line of a plain test its own random numbers: see sim_dice.go. Those of math/rand and of
+// This file has the edits that give each line of a test function its own random numbers: see sim_dice.go. Those of math/rand and of
 // select pass through simRandom and simSelectVaries.
 
 var diceEdits = map[string][]edit{

@@ -4,23 +4,22 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/search/facts"
-	"github.com/distkit/dist/internal/sim"
-	"github.com/distkit/dist/internal/sim/job"
+	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// A trial is a process that has run some tests. One on real Go has only a Log and Failures.
-type trial struct {
+// An attempt is a trial that has run, with its recipe. One on real Go has only a Transcript and Failures.
+type attempt struct {
 	recipe
-	sim.PlainRun
+	trial.Result
 	logs map[string]*transcript.Test // see logOf
 }
 
-func (t *trial) isCalm() bool { return t.plan().Plan.Vary == nil }
+func (t *attempt) isCalm() bool { return t.spec().Plan.Vary == nil }
 
 // crash returns the failure that has ended the trial, or nil.
-func (t *trial) crash() *sim.Failure {
+func (t *attempt) crash() *trial.Failure {
 	if n := len(t.Failures); n > 0 && t.Failures[n-1].IsFatal {
 		return &t.Failures[n-1]
 	}
@@ -28,18 +27,18 @@ func (t *trial) crash() *sim.Failure {
 }
 
 // logOf returns the log of a part; nil if that has not begun. A test that has run alone also gets what was printed before it.
-func (t *trial) logOf(name string) *transcript.Test {
+func (t *attempt) logOf(name string) *transcript.Test {
 	if t.logs == nil {
 		t.logs = make(map[string]*transcript.Test)
-		for log := range t.Log.All() {
+		for log := range t.Transcript.All() {
 			if t.logs[log.Name] != nil { // the name of a test and of an external one, or TestMain runs the tests twice
-				log = t.Log.Find(log.Name)
+				log = t.Transcript.Find(log.Name)
 			}
 			t.logs[log.Name] = log
 		}
 		if own := t.logs[t.top]; own != nil {
 			whole := *own
-			whole.Acts = append(slices.DeleteFunc(slices.Clone(t.Log.Acts), func(a transcript.Act) bool { return a.Subtest != nil }), own.Acts...)
+			whole.Acts = append(slices.DeleteFunc(slices.Clone(t.Transcript.Acts), func(a transcript.Act) bool { return a.Subtest != nil }), own.Acts...)
 			t.logs[t.top] = &whole
 		}
 	}
@@ -47,8 +46,8 @@ func (t *trial) logOf(name string) *transcript.Test {
 }
 
 // deniedTo returns what the trial has denied to a part, to its parents, or to TestMain, before that had failed.
-func (t *trial) deniedTo(name string) (denials []job.Limit) {
-	for _, l := range t.Limits {
+func (t *attempt) deniedTo(name string) (denials []facts.Limit) {
+	for _, l := range t.Denials {
 		if transcript.Contains(l.Test, name) && !l.IsAfterFailure {
 			denials = append(denials, l)
 		}
@@ -58,13 +57,13 @@ func (t *trial) deniedTo(name string) (denials []job.Limit) {
 
 // likeliestDenial returns the first in deniedTo that is not TestMain's, since libraries probe the machine as they start, or else the
 // first. There has to be one.
-func (t *trial) likeliestDenial(name string) job.Limit {
+func (t *attempt) likeliestDenial(name string) facts.Limit {
 	denials := t.deniedTo(name)
-	return denials[max(slices.IndexFunc(denials, func(l job.Limit) bool { return l.Test != "" }), 0)]
+	return denials[max(slices.IndexFunc(denials, func(l facts.Limit) bool { return l.Test != "" }), 0)]
 }
 
 // lackedBy returns the things in deniedTo, sorted, in words that are the same with each seed.
-func (t *trial) lackedBy(name string) (things []string) {
+func (t *attempt) lackedBy(name string) (things []string) {
 	for _, l := range t.deniedTo(name) {
 		things = append(things, digits().ReplaceAllString(subject(l), "")) // a port, for example, may follow the seed
 	}
@@ -74,16 +73,16 @@ func (t *trial) lackedBy(name string) (things []string) {
 var digits = lazy.Regexp(`\d+`)
 
 // subject returns what was denied, without who has asked for it.
-func subject(l job.Limit) string {
+func subject(l facts.Limit) string {
 	thing, _ := facts.CutRequest(l.Request)
 	return thing
 }
 
-func (f *Failure) occursIn(t *trial) bool { return slices.ContainsFunc(t.Failures, f.Is) }
+func (f *Failure) occursIn(t *attempt) bool { return slices.ContainsFunc(t.Failures, f.Is) }
 
 // moveTo has another trial show the failure, which occurs in that.
-func (f *Failure) moveTo(t *trial) {
-	i := slices.IndexFunc(t.Failures, func(other sim.Failure) bool { return f.Is(other) && other.Gist() == f.Gist() })
+func (f *Failure) moveTo(t *attempt) {
+	i := slices.IndexFunc(t.Failures, func(other trial.Failure) bool { return f.Is(other) && other.Gist() == f.Gist() })
 	if i < 0 {
 		i = slices.IndexFunc(t.Failures, f.Is)
 	}
