@@ -61,7 +61,7 @@ func simulationLines() []line {
 		bytes:   true,
 		measure: inRing(func(c trialCost) float64 { return float64(c.memory) }),
 		rounds:  1,
-	}, firstBuildLine}, seedCostLines, unchangedLines, verdictLines, stressLines())
+	}, firstBuildLine}, seedCostLines, coreLines, unchangedLines, verdictLines, stressLines())
 }
 
 func measureSimulatedCPU(ctx context.Context, z zoo) (sample, error) {
