@@ -19,7 +19,7 @@ func newProjectWithDetector(t *testing.T) project {
 func TestDetectorFindsRaces(t *testing.T) {
 	p := newProjectWithDetector(t)
 	const accesses = `detector_test.go:\d+: data race with detector_test.go:\d+.*\n.* at detector_test.go:\d+, in simulation.countWithoutLock`
-	p.run("TestWay", "DIST_SIMULATE=on WAY=race-on-node", 1, accesses, `, on node-1\n`, `replay: DIST_SEED=1 .*-race`, `!simulator`)
+	p.run("TestWay", "DIST_SIMULATE=on WAY=race-on-node", 1, accesses, `, on node-1\n`, `replay: `+firstSeed+` .*-race`, `!simulator`)
 	p.run("TestWay", "DIST_SIMULATE=on WAY=race-in-test", 1, accesses, `!simulator`)
 	p.run("TestVary", search+"DIST_SIMULATE=on WAY=race", 1, `found a failure`, accesses, `, on node-1\n`, `!simulator`)
 	p.run("TestVary", search+"DIST_SIMULATE=on WAY=race-in-trial", 1, `found a failure`, accesses, `!simulator`)
