@@ -10,6 +10,9 @@ const (
 	randomBits           = 48 // of search.NewSeed
 	diceMark, sharedMark = 14, 15
 
+	// rareMark lies above those marks. Only the user sees it: it says that the trial has the rare variations which its seed draws.
+	rareMark = 1 << (randomBits + 4)
+
 	// The random bits of a shared seed are those of its set-up, and then a number.
 	numberBits = 12
 	// SeedsPerSetUp is how many seeds can share one.
@@ -36,4 +39,15 @@ func SharedSeed(bits uint64, n int) uint64 {
 // IsShared reports whether the trial of a seed shares its set-up with others.
 func IsShared(seed uint64) bool {
 	return seed>>randomBits == sharedMark
+}
+
+// WithRareMark returns the seed by which the user repeats a trial whose rare variations were drawn.
+func WithRareMark(seed uint64) uint64 { return seed | rareMark }
+
+// CutRareMark is the inverse of [WithRareMark]. It returns any other seed as it is.
+func CutRareMark(seed uint64) (_ uint64, isMarked bool) {
+	if rest := seed - rareMark; rest>>randomBits == diceMark || IsShared(rest) {
+		return rest, true
+	}
+	return seed, false
 }

@@ -26,7 +26,7 @@ func (s *search) keep(t *attempt) {
 		s.shown = t
 	}
 	if len(s.details) < usualSeeds && t.Failures == nil && t.Unsupported == nil {
-		s.details = append(s.details, output.Trial(s.seedWord(t.seed), t.Simulation))
+		s.details = append(s.details, output.Trial(s.seedWord(t.recipe), t.Simulation))
 	}
 	if s.test.Faked == nil && s.alone == nil {
 		s.test.Faked = t.Simulation.Faked
@@ -116,7 +116,7 @@ func (s *search) describePart(own *tally, hasStopped bool) {
 	case hasStopped:
 		shown = own.stopped
 		part.Evidence.Limit, part.Reason = shown.Unsupported.Line(), shown.Unsupported.Details()
-		part.Limit, part.Seed = shown.Unsupported, shown.seed
+		part.Limit, part.Seed = shown.Unsupported, shown.shownSeed()
 		s.test.IsSearch = s.test.IsSearch || shown.Unsupported.IsSearch
 	case own.failures != nil:
 		shown, part.Reason = own.failures[0].trial, own.failures[0].Text

@@ -73,13 +73,13 @@ func (s *search) announce(f *Failure) {
 	if !f.How.IsHang() {
 		problem = excerpt.FirstLine(problem)
 	}
-	s.Progress(fmt.Sprintf("%s of %s fails with %s: %s", f.Test, s.pkg.Path, s.seedWord(f.trial.seed), problem))
+	s.Progress(fmt.Sprintf("%s of %s fails with %s: %s", f.Test, s.pkg.Path, s.seedWord(f.trial.recipe), problem))
 }
 
 // describe words a failure as its trial has had it, without its causes.
 func (s *search) describe(f *Failure) {
 	f.Report = result.Text{
-		Headline: fmt.Sprintf("the test fails with %s, after %s", s.seedWord(f.trial.seed), plural.Of(f.seeds, "seed")),
+		Headline: fmt.Sprintf("the test fails with %s, after %s", s.seedWord(f.trial.recipe), plural.Of(f.seeds, "seed")),
 		Problem:  f.Text,
 		Next:     []result.Item{{Label: result.Replay, Text: s.command(s.pkg, f.trial.recipe).String()}},
 	}

@@ -35,6 +35,8 @@ type recipe struct {
 	without []vary.Kind
 	shrunk  *vary.Shrunk // nil for all that the seed draws
 	shuffle string       // the number for -shuffle; "" for the order of the source
+
+	isDrawn bool // with follows from the seed
 }
 
 // spec returns what the simulator needs to know of it, apart from the Selection.
@@ -165,7 +167,7 @@ func (r *run) command(p *Package, c recipe) rerun.Command {
 	command := r.Command
 	run, skip := c.patterns()
 	command.Pattern, command.Flags, command.Env = run, nil, nil
-	command = setting.Seed.Add(command, fmt.Sprint(c.seed))
+	command = setting.Seed.Add(command, fmt.Sprint(c.shownSeed()))
 	if command.Simulate != "" { // go test has its date from the configuration
 		command.Flags = append(command.Flags, "-date="+epoch.Format(r.dateOf(p, c)))
 		command.Package = p.Path
@@ -201,6 +203,14 @@ func addVariations(c rerun.Command, with, without []vary.Kind) rerun.Command {
 }
 
 // seedWord returns the flag or the variable that selects a seed.
-func (r *run) seedWord(seed uint64) string {
-	return fmt.Sprint(setting.Seed.Name(r.Command), "=", seed)
+func (r *run) seedWord(c recipe) string {
+	return fmt.Sprint(setting.Seed.Name(r.Command), "=", c.shownSeed())
+}
+
+// shownSeed returns the seed that repeats the trial, even without -with.
+func (c recipe) shownSeed() uint64 {
+	if c.isDrawn && len(c.with) > 0 {
+		return sim.WithRareMark(c.seed)
+	}
+	return c.seed
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/setting"
@@ -163,4 +164,16 @@ func (l *lateDenial) RunTests(ctx context.Context, t trial.Spec) (trial.Result, 
 		run.Denials = []facts.Limit{{Test: "TestA", Request: "dial example.com"}}
 	}
 	return run, err
+}
+
+func TestSeedAloneRepeatsARareTrial(t *testing.T) {
+	stalls := func(spec trial.Spec) (bool, time.Duration) { return spec.Plan.Vary[vary.Stall] > 0, time.Millisecond }
+	found := searched(t.Context(), Options{Selection: sim.Selection{Run: "TestA"}}, stalls)
+	if found.failures == nil {
+		t.Fatal("no trial has had a stall")
+	}
+	seed := found.failures[0].trial.shownSeed()
+	if again := searched(t.Context(), Options{Values: setting.Values{Seed: seed}}, stalls); again.failures == nil || again.failures[0].trial.shownSeed() != seed {
+		t.Errorf("the seed %d has not failed again under that number", seed)
+	}
 }

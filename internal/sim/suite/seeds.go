@@ -221,6 +221,7 @@ func (s *search) recipeAt(at cursor) (recipe, cursor) {
 	n := at.n
 	c := s.base.withSeed(s.nextSeed(&at))
 	c.with = s.rareKinds(n, c.seed)
+	c.isDrawn = s.With == nil || n == 0 && s.seedDrawsRare
 	if isReplayed := n == 0 && (s.alone != nil || len(s.pkg.searches) == 1); isReplayed {
 		c.shrunk = s.Shrunk
 	}
@@ -236,6 +237,8 @@ func (s *search) recipeAt(at cursor) (recipe, cursor) {
 // failure is a flake: see tally.addEnd.
 func (s *search) rareKinds(n int, seed uint64) []vary.Kind {
 	switch {
+	case n == 0 && s.seedDrawsRare && s.With == nil:
+		return vary.DrawRare(seed)
 	case n == 0 && s.Seed != 0:
 		return s.With
 	case n%2 == 0, s.rules.IsReplay:

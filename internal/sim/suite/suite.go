@@ -99,6 +99,8 @@ type run struct {
 	servers     *server.Pool
 	abort       context.CancelCauseFunc
 
+	seedDrawsRare bool // the user's Seed had the mark for that
+
 	// simulatorOf returns the simulator for the tests of a recipe. Unit tests replace it.
 	simulatorOf func(*Package, recipe) simulator
 	// passesOnReal runs a test that go test would simulate on real processes instead.
@@ -123,6 +125,7 @@ const serversPerSlot = 4
 func newRun(o Options) *run {
 	o.Parallel = cmp.Or(o.Parallel, runtime.GOMAXPROCS(0))
 	r := &run{Options: o, realShuffle: o.Shuffle, shuffleSalt: rand.Uint64(), built: make(chan struct{})}
+	r.Seed, r.seedDrawsRare = sim.CutRareMark(o.Seed)
 	r.slots, r.searchSlots, r.realSlots = make(chan struct{}, o.Parallel), make(chan struct{}, o.Parallel), make(chan struct{}, o.Parallel)
 	r.rules = policy.Rules{RunsReal: o.Real && !o.Debug, HasDate: o.HasDate, WantsAnyOrder: o.Shuffle == "on"}
 	r.rules.IsReplay = o.Seed != 0 && o.For == 0 && !r.rules.RunsReal

@@ -164,7 +164,7 @@ func (s *Summary) addPart(p *Package, part *Part) {
 	}
 	for _, f := range part.Failures {
 		if m.Seed = f.Entry.Seed; f.trial != nil {
-			m.Seed = f.trial.seed
+			m.Seed = f.trial.shownSeed()
 		}
 		if f.IsAdded {
 			s.Accepted = append(s.Accepted, f.Entry)
