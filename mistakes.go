@@ -12,6 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/call"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/cluster/session/testlease"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
@@ -116,6 +117,9 @@ func (r *tester) injected(err error) error {
 	if errors.Is(err, fault.ErrNotSimulated) {
 		if t := runningTest(); t != nil && t.Context().Err() == nil {
 			t.Helper()
+			if simulation.RunAgain(t.Name()) { // which only a top-level test can
+				panic(simulation.Stop{})
+			}
 			t.Skip("dist: " + err.Error())
 		}
 		return err

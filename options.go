@@ -54,7 +54,8 @@ func Ports(names ...string) Option {
 // names and addresses, which the others know, and start when the test calls [Node.Start].
 func Late() Option { return option(nil, func(r *requirement.Requirement) { r.Late = true }) }
 
-// Embedded makes the nodes objects in the test's process, which [Node.Embed] starts: embedded in a directive. The test is then simulated.
+// Embedded makes the nodes objects in the test's process, which [Embed] starts: embedded in a directive. A test that injects faults
+// is then simulated.
 func Embedded() Option { return option(nil, func(r *requirement.Requirement) { r.Embedded = true }) }
 
 // Args adds arguments to those of the nodes' [program.NAME], for this test. They are templates as the

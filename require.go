@@ -59,8 +59,8 @@ func Require(t testing.TB, opts ...Option) *Cluster {
 // wrapper in place of m.
 //
 // While no test has or awaits a cluster, dist keeps no goroutines in the test
-// process, so leak checks such as goleak.VerifyNone pass as before. A distributed
-// test must register its check with t.Cleanup before it calls Require: a deferred
+// process, so leak checks such as goleak.VerifyNone pass as before. A test whose
+// nodes are not all embedded must register its check with t.Cleanup before it calls Require: a deferred
 // check runs while the test still has its cluster. Engines for containers and pods
 // are the exception: once used, they keep goroutines until Main returns.
 func Main(m interface{ Run() int }) int { return session.Main(m) }

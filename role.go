@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
+	"github.com/distkit/dist/internal/sys/private"
 )
 
 // A Role is something that one node at a time is, such as the leader. It is safe for concurrent use.
@@ -27,7 +28,7 @@ type Role struct {
 }
 
 // Role returns a role among the nodes of the cluster or group. holds asks one node whether it has the role. It is called for several
-// nodes at once, but never for one that is down or paused. An error counts as no.
+// nodes at once, but never for one that is down or paused, or an embedded one without a server. An error counts as no.
 //
 //	leader := c.Role("leader", func(ctx context.Context, n *dist.Node) (bool, error) { … })
 //	old := leader.Wait(ctx)
@@ -103,6 +104,8 @@ func (r *Role) await(ctx context.Context, nodes []*Node, once bool) (*Node, erro
 				return false, role.ErrDown
 			case state.Paused:
 				return false, role.ErrPaused
+			case slices.Contains(private.Get(r.cluster).Spares(), n.node.Name()):
+				return false, role.ErrSpare
 			}
 			return r.holds(ctx, n)
 		}}

@@ -78,6 +78,8 @@ func (n *Node) settings(opts []Option) (*fault.Settings, error) {
 //
 // [Node.Addr] returns the new addresses at once, and nothing answers at the old ones. Each node gets them at its next start, in its
 // templates or from [Self]. Running nodes have to learn them from the system. Containers and pods cannot move.
+//
+// The server of an embedded node without ports has to choose another address, since it can no longer bind its old ones.
 func (n *Node) Move() error {
 	n.held.T().Helper()
 	return n.apply(context.Background(), fault.Move, fault.Args{})

@@ -113,8 +113,11 @@ func (p *planPass) readIdent(f *file, fn *function, id *ast.Ident, call *ast.Cal
 	if fn != nil && isNetworkFault(obj) {
 		fn.network = true
 	}
+	if fn != nil && isFault(obj) {
+		fn.injects = true
+	}
 	switch name := heldMethod(obj); {
-	case fn != nil && (name == "Node.Embed" || name == "Node.Run"):
+	case fn != nil && needsEmbedding(obj):
 		fn.embeds = true
 	case call != nil && (name == "Node.Start" || name == "Cluster.Start"):
 		p.checkStart(call)

@@ -48,6 +48,12 @@ type diskFaults struct{}
 func (*diskFaults) AFact()         {}
 func (*diskFaults) String() string { return "disk faults" }
 
+// otherFaults is the fact that a function may inject faults, but none of those two kinds.
+type otherFaults struct{}
+
+func (*otherFaults) AFact()         {}
+func (*otherFaults) String() string { return "other faults" }
+
 // servesValues is the fact that a function may give Serve or Do a function of its caller's.
 type servesValues struct{}
 
@@ -70,6 +76,9 @@ func (p *planPass) exportFacts() {
 		}
 		if p.spoils(fn) {
 			p.pass.ExportObjectFact(fn.obj, new(diskFaults))
+		}
+		if p.injecting()[fn] && !p.parts(fn) && !p.spoils(fn) {
+			p.pass.ExportObjectFact(fn.obj, new(otherFaults))
 		}
 		var fact requires
 		var kinds []*reached

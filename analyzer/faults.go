@@ -18,6 +18,21 @@ func isNetworkFault(fn *types.Func) bool { return needsOf(fn)&fault.NeedNetwork 
 // isDiskFault reports whether a test that references fn may inject power failures or disk faults.
 func isDiskFault(fn *types.Func) bool { return needsOf(fn)&fault.NeedDisk != 0 }
 
+// isFault reports whether a test that references fn may inject a fault of any kind. Starting a late node counts as one, and so does a
+// look at a node as a process, since only a simulation can tell embedded nodes apart.
+func isFault(fn *types.Func) bool {
+	path, ok := strings.CutSuffix(fn.Pkg().Path(), "/nemesis")
+	return ok && isDistPath(path) || needsOf(fn) != 0 || fault.IsInjectedBy(heldMethod(fn)) || slices.Contains(looksAtProcess, heldMethod(fn))
+}
+
+var looksAtProcess = []string{"Node.Wait", "Node.Log", "Node.WaitLog", "Node.WatchLog", "Cluster.WaitLog", "Cluster.WatchLog", "Node.Goroutines"}
+
+// needsEmbedding reports whether fn works only on embedded nodes.
+func needsEmbedding(fn *types.Func) bool {
+	isFunction := isDistPath(fn.Pkg().Path()) && fn.Signature().Recv() == nil
+	return slices.Contains([]string{"Node.Embed", "Node.Run", "Cluster.Spare"}, heldMethod(fn)) || isFunction && (fn.Name() == "Embed" || fn.Name() == "Send")
+}
+
 // damagedDisk returns the identifier Disk in a call such as n.Disk().Files("db").FlipBits(1), which does not need a
 // simulated disk. For other calls it returns nil.
 func (p *planPass) damagedDisk(call *ast.CallExpr) *ast.Ident {
@@ -92,6 +107,14 @@ func (p *planPass) spoils(fn *function) bool {
 		p.spoiling = p.gettingTo(func(fn *function) bool { return fn.disk }, new(diskFaults))
 	}
 	return p.spoiling[fn]
+}
+
+// injecting returns the functions that can reach a fault of any kind.
+func (p *planPass) injecting() map[*function]bool {
+	if p.injectors == nil {
+		p.injectors = p.gettingTo(func(fn *function) bool { return fn.injects || p.parts(fn) || p.spoils(fn) }, new(otherFaults))
+	}
+	return p.injectors
 }
 
 // gettingTo returns the functions that can reach a function that satisfies is, or a function of another package

@@ -26,7 +26,7 @@ var planAnalyzer = &analysis.Analyzer{
 	Doc:        "find which test needs which cluster",
 	Run:        runPlan,
 	ResultType: reflect.TypeFor[*planPass](),
-	FactTypes:  []analysis.Fact{new(requires), new(isRegistered), new(networkFaults), new(diskFaults), new(servesValues)},
+	FactTypes:  []analysis.Fact{new(requires), new(isRegistered), new(networkFaults), new(diskFaults), new(otherFaults), new(servesValues)},
 }
 
 // A planPass is one run of planAnalyzer. The other two go by its source and result.
@@ -41,8 +41,9 @@ type planPass struct {
 	assignedVars map[*types.Var]bool // see assigned
 	parting      map[*function]bool  // see parts
 	spoiling     map[*function]bool  // see spoils
+	injectors    map[*function]bool  // see injecting
 
-	// These return the functions that lead to a search, to a sweep, and to Embed or Run.
+	// These return the functions that lead to a search, to a sweep, and to what needs embedded nodes.
 	searching, sweeping, embedding func() map[*function]bool
 }
 

@@ -25,7 +25,7 @@ func (p *planPass) planSimulation(fn *function, stated requirement.Requirement, 
 	case r.SimulateOnly: // even as a default, since such a test must never run on real processes
 		word = needs.WordSimulateOnly
 	case needs.Embeds(*r) && !stated.Simulate:
-		if word = needs.WordEmbedded; fn.kind != 'T' { // a shared harness must not cost a project its benchmarks
+		if word = needs.WordEmbedded; fn.kind != 'T' || !p.reaches(fn, p.injecting()) { // a shared harness must change no other test
 			return
 		}
 	case !stated.Simulate: // the package's default is meant for its searches
@@ -84,7 +84,7 @@ func (p *planPass) obstacleToSimulation(fn *function, r requirement.Requirement)
 func (p *planPass) checkEmbedding(fn *function, r requirement.Requirement, calls []*reached) {
 	mayEmbed := needs.Embeds(r) || len(calls) == 0 || slices.ContainsFunc(calls, func(c *reached) bool { return c.Open || needs.Embeds(c.Requirement) })
 	if !mayEmbed && p.embedding()[fn] {
-		p.report(vet.BadRequirement, fn.decl.Name, nil, "%s calls Node.Embed or Node.Run, but its nodes are processes: add the word %s to its directive",
+		p.report(vet.BadRequirement, fn.decl.Name, nil, "%s needs embedded nodes, as Embed does, but its nodes are processes: add the word %s to its directive",
 			fn.decl.Name.Name, needs.WordEmbedded)
 	}
 }

@@ -50,7 +50,8 @@ type function struct {
 	edges  []edge
 
 	network bool            // names a method that injects network faults
-	embeds  bool            // names Node.Embed or Node.Run
+	injects bool            // names a function that injects any fault
+	embeds  bool            // names a function that needs embedded nodes
 	disk    bool            // names a method that takes a node's power, or has its disk fail
 	groups  []*ast.CallExpr // that get a group by its name
 	reached []*reached      // see planPass.findReached

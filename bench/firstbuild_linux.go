@@ -39,7 +39,7 @@ func measureFirstBuild(ctx context.Context, _ *place, _ int) (sample, error) {
 		return sample{}, err
 	}
 
-	const simulatedTest, noTest = "^TestReplication$", "^$"
+	const simulatedTest, noTest = "^TestPartition$", "^$"
 	if _, err := testEmbedded(ctx, checkout, simulatedTest); err != nil { // which fills the caches
 		return sample{}, err
 	}

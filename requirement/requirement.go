@@ -10,7 +10,7 @@ type Requirement struct {
 	Program  string        // name of the [program.NAME] the nodes run; "": the test binary
 	Ports    []string      // named ports, in the order given
 	Late     bool          // of a group: its nodes do not start with the others
-	Embedded bool          // the nodes are objects in the test's process; that implies Simulate
+	Embedded bool          // the nodes are objects in the test's process; with faults, that implies Simulate
 	Reuse    bool          // used nodes will do, if provably clean
 	Shared   bool          // other tests may use the cluster, with its data
 	Optional bool          // the test may be skipped if no cluster can be had

@@ -97,7 +97,7 @@ func start[C any](t testing.TB, c *dist.Cluster, w clients.Workload, dial func(*
 		return &Workload{t, clients.Refuse(t, w.Name, o.err)}
 	}
 	if o.driver.Clients == 0 {
-		o.driver.Clients, o.driver.Standbys = max(3*len(c.Nodes()), 8), true
+		o.driver.Clients, o.driver.Standbys = max(3*len(clients.Members(c)), 8), true
 	}
 	w.Generator, w.Checker = generator(o.driver), cmp.Or[clients.Checker](w.Checker, builtIn{})
 	w.Dial = func(n *dist.Node) (any, error) { return dial(n) }

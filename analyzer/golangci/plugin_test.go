@@ -74,7 +74,7 @@ func TestStaleBootstrapIsShown(t *testing.T) {
 func TestErrcheckExclusions(t *testing.T) {
 	const module = "github.com/distkit/dist"
 	// These leave the error to their caller.
-	returned := []string{"Emit", "Cluster.Barrier", "Cluster.Join", "Cluster.WaitHealthy", "Node.Run", "Node.WriteFile"}
+	returned := []string{"Emit", "Cluster.Barrier", "Cluster.Join", "Cluster.WaitHealthy", "Node.Run", "Servers[S].Err", "Node.WriteFile"}
 
 	var want []string
 	for _, dir := range []string{"", "/nemesis"} {

@@ -19,7 +19,7 @@ func init() {
 	runtime.Load(requirement.Plan{
 		Package: "github.com/distkit/dist/examples/embedded",
 		Tests: []requirement.Test{
-			{Name: "TestReplication", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
+			{Name: "TestReplication", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}},
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestCrash", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Disks: true, Simulated: true},
 			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true},

@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,32 +19,26 @@ import (
 type cluster struct {
 	*dist.Cluster
 	t      testing.TB
-	stores []atomic.Pointer[kv.Store] // the newest of each node
+	stores *dist.Servers[*kv.Store]
 }
 
 func newCluster(t testing.TB) *cluster {
-	c := &cluster{Cluster: dist.Require(t), t: t}
-	c.stores = make([]atomic.Pointer[kv.Store], c.Size())
+	c := dist.Require(t)
 	var peers []raft.Server
 	for _, n := range c.Nodes() {
 		peers = append(peers, raft.Server{ID: raft.ServerID(n.Name()), Address: raft.ServerAddress(freeAddr(t))})
 	}
-	for i, n := range c.Nodes() {
-		n.Embed(t.Context(), func(ctx context.Context) error {
-			addr := string(peers[i].Address)
-			s, err := kv.Open(kv.Config{
-				ID: n.Name(), Dir: n.Dir(), Listen: addr, Advertise: addr, Peers: peers, Heartbeat: 200 * time.Millisecond, Log: os.Stderr,
-				TrailingLogs: raft.DefaultConfig().TrailingLogs, QueueHeartbeats: true, // examples/raft says why
-			})
-			if err != nil {
-				return err
-			}
-			c.stores[i].Store(s)
-			dist.Self(ctx).Cleanup(func() { s.Close() })
-			return nil
+	return &cluster{c, t, dist.Embed(t.Context(), c, func(ctx context.Context, n *dist.Node) (*kv.Store, error) {
+		addr := string(peers[n.Index()].Address)
+		s, err := kv.Open(kv.Config{
+			ID: n.Name(), Dir: n.Dir(), Listen: addr, Advertise: addr, Peers: peers, Heartbeat: 200 * time.Millisecond, Log: os.Stderr,
+			TrailingLogs: raft.DefaultConfig().TrailingLogs, QueueHeartbeats: true, // examples/raft says why
 		})
-	}
-	return c
+		if err == nil {
+			dist.Self(ctx).Cleanup(func() { s.Close() })
+		}
+		return s, err
+	})}
 }
 
 func freeAddr(t testing.TB) string {
@@ -56,8 +49,6 @@ func freeAddr(t testing.TB) string {
 	defer l.Close()
 	return l.Addr().String()
 }
-
-func (c *cluster) store(n *dist.Node) *kv.Store { return c.stores[n.Index()].Load() }
 
 // leader waits until a node leads that is not among some others.
 func (c *cluster) leader(except ...*dist.Node) (leader *dist.Node) {
@@ -75,12 +66,12 @@ func (c *cluster) leader(except ...*dist.Node) (leader *dist.Node) {
 func (c *cluster) leads(n *dist.Node) bool {
 	ctx, cancel := context.WithTimeout(c.t.Context(), 20*time.Millisecond)
 	defer cancel()
-	return c.store(n).WaitLeading(ctx) == nil
+	return c.stores.On(n).WaitLeading(ctx) == nil
 }
 
 func (c *cluster) put(n *dist.Node, key, value string) {
 	c.t.Helper()
-	if _, err := c.store(n).Put(key, value); err != nil {
+	if _, err := c.stores.On(n).Put(key, value); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -89,7 +80,7 @@ func (c *cluster) put(n *dist.Node, key, value string) {
 func (c *cluster) expect(n *dist.Node, key, want string) {
 	c.t.Helper()
 	dist.Eventually(c.t, 30*time.Second, func(t testing.TB) {
-		if got := c.store(n).Values()[key]; got != want {
+		if got := c.stores.On(n).Values()[key]; got != want {
 			t.Errorf("%s has %q, want %q", n.Name(), got, want)
 		}
 	})

@@ -26,7 +26,7 @@ func TestPartition(t *testing.T) {
 	c := newCluster(t)
 	old := c.leader()
 	c.Isolate(old)
-	if _, err := c.store(old).Put("k", "lost"); err == nil {
+	if _, err := c.stores.On(old).Put("k", "lost"); err == nil {
 		t.Fatal("a leader without a majority has taken a write")
 	}
 	c.put(c.leader(old), "k", "kept")
@@ -51,35 +51,26 @@ func TestExplore(t *testing.T) {
 		c := newCluster(t)
 		w := workload.Register(t, c.Cluster, func(n *dist.Node) (workload.RegisterClient, error) { return client{c, n}, nil })
 		t.Faults(c.Cluster, explore.Action("snapshot", func(ctx context.Context, n *dist.Node) error {
-			return n.Run(ctx, func(context.Context) error { return c.store(n).Compact() })
+			return n.Run(ctx, func(context.Context) error { return c.stores.On(n).Compact() }) // which does not wait for a paused node
 		}))
 		w.Check()
 	})
 }
 
-// client is the adapter for workload.Register. Run lets a request time out although its node is paused or dead.
+// client is the adapter for workload.Register.
 type client struct {
 	c *cluster
 	n *dist.Node
 }
 
-func (cl client) Get(ctx context.Context, key string) (string, error) {
-	var value string
-	err := cl.n.Run(ctx, func(context.Context) (err error) {
-		value, err = cl.c.store(cl.n).Get(key)
-		return err
-	})
-	if err != nil { // the closure may still be running
-		return "", classify(err)
-	}
-	return value, nil
+func (cl client) Get(_ context.Context, key string) (string, error) {
+	value, err := cl.c.stores.On(cl.n).Get(key)
+	return value, classify(err)
 }
 
-func (cl client) Put(ctx context.Context, key, value string) error {
-	return classify(cl.n.Run(ctx, func(context.Context) error {
-		_, err := cl.c.store(cl.n).Put(key, value)
-		return err
-	}))
+func (cl client) Put(_ context.Context, key, value string) error {
+	_, err := cl.c.stores.On(cl.n).Put(key, value)
+	return classify(err)
 }
 
 func classify(err error) error {

@@ -58,7 +58,8 @@ type Executor interface {
 	Close() error
 }
 
-// ErrNotSimulated refuses any fault of a test whose embedded nodes run on real Go. That skips the test.
+// ErrNotSimulated refuses any fault of a test whose embedded nodes run on real Go. The test then runs again in a
+// simulation, or is skipped.
 var ErrNotSimulated = errors.New("the faults of embedded nodes need a simulation, and this test runs on real Go")
 
 // ErrEmbedded refuses a kind of fault that needs a process of its own.

@@ -112,6 +112,7 @@ func (in *Injector) Track(ctx context.Context, op Op, hits func() int64) (Applie
 func (in *Injector) apply(ctx context.Context, op Op, tracked func() int64) (Applied, error) {
 	in.log.T.Helper()
 	defer simulated.ActAsTest()()
+	simulated.ExpectBypasses()
 	in.settleFor(op.Subject())
 	defer in.settleFor(op.Subject()) // a trigger may fire while a node stops or starts
 	a := attempt{Event: Event{Applied: Applied{Op: op}, Began: time.Now()}, words: words{done: "given " + op.Kind}, tracked: tracked}

@@ -158,6 +158,16 @@ func Needing(need Need) (names []string) {
 // NeedsOf returns what a cluster must be prepared for if its test names a function, such as
 // "Cluster.Partition", "Node.Disk" or "nemesis.Halves".
 func NeedsOf(function string) (need Need) {
+	for _, k := range kindsOf(function) {
+		need |= k.Needs
+	}
+	return need
+}
+
+// IsInjectedBy reports whether a test that names such a function may inject any fault.
+func IsInjectedBy(function string) bool { return kindsOf(function) != nil }
+
+func kindsOf(function string) (kinds []Kind) {
 	name, scheduled := strings.CutPrefix(function, "nemesis.")
 	makes := func(method string) bool {
 		receiver, _, _ := strings.Cut(method, ".")
@@ -165,10 +175,10 @@ func NeedsOf(function string) (need Need) {
 	}
 	for _, k := range Kinds {
 		if k.Hits != "" && (scheduled && slices.Contains(k.Nemesis, name) || slices.ContainsFunc(k.Methods, makes)) {
-			need |= k.Needs
+			kinds = append(kinds, k)
 		}
 	}
-	return need
+	return kinds
 }
 
 // verb returns the say function of a kind that has no arguments.

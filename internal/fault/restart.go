@@ -75,6 +75,17 @@ func (in *Injector) Servers() (names []string) {
 	return names
 }
 
+// Spares returns the names of the embedded nodes that have no server, although another node has one.
+func (in *Injector) Spares() (names []string) {
+	servers := in.Servers()
+	for _, n := range in.cluster.Nodes {
+		if n.IsEmbedded && servers != nil && !slices.Contains(servers, n.Name) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
 // Quiet returns an Injector that leaves its errors to the caller, without logging them.
 func (in *Injector) Quiet() *Injector {
 	return in.Logging(Log{T: noTest{}, Logf: in.log.Logf, Fail: func(error) {}})

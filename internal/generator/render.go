@@ -112,8 +112,8 @@ func (p *bootstrapPlan) renderFile(g guard, tests []requirement.Test, functions 
 	if slices.ContainsFunc(tests, func(t requirement.Test) bool { return t.Disks }) {
 		f.Anon(diskPath) // only here: every node is this binary run again, and pays for what is in it
 	}
-	if slices.ContainsFunc(tests, func(t requirement.Test) bool { return t.Simulated }) {
-		f.Anon(explorePath) // likewise; it has the simulator
+	if slices.ContainsFunc(tests, func(t requirement.Test) bool { return t.Simulated || needs.Embeds(t.Requirement) }) {
+		f.Anon(explorePath) // likewise; it has the simulator, which a fault that distgen cannot see needs too
 	}
 
 	var statements []jen.Code

@@ -110,6 +110,8 @@ func (o testOutput) checks() (all []trial.Failure) {
 		switch specs := ginkgoFailures(next, o.text, text); {
 		case specs != nil:
 			all = append(all, specs...)
+		case next.Detail == finding.Bypass: // it is found last, but explains the others
+			all = slices.Insert(all, 0, next)
 		case !isRepeat && !(text == "" && hasFailedJustBefore(all, next)):
 			all = append(all, next)
 		}

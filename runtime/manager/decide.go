@@ -108,6 +108,12 @@ func Decide(s Situation) Decision {
 		return s.attached(len(a.Nodes), want, least)
 	}
 	limit, code := s.limit()
+	if embedded := embeddedAmong(r, want); embedded > 0 { // they are no processes, so only the size of a cluster bounds them
+		limit.Nodes += embedded
+		if most := c.Cluster.MaxNodes; limit.Nodes >= most {
+			limit, code = Limit{most, "cluster.max_nodes (" + c.Source("cluster.max_nodes") + ")"}, diagnostics.SizeMaxNodes
+		}
+	}
 	if least > limit.Nodes {
 		reason := fmt.Sprintf("%d nodes are needed and %d allowed by %s", least, limit.Nodes, limit.Source)
 		return s.unavailable("too-large", code, limit, reason)
@@ -139,6 +145,17 @@ func Decide(s Situation) Decision {
 	}
 	return Decision{Action: Start, Row: "start", Nodes: size,
 		Reason: plural.Of(size, "node") + ", as set by " + source}
+}
+
+// embeddedAmong returns how many of the nodes of a cluster are embedded.
+func embeddedAmong(r requirement.Requirement, size int) (embedded int) {
+	groups, sizes := groupsOf(r, size)
+	for i, g := range groups {
+		if g.Embedded {
+			embedded += sizes[i]
+		}
+	}
+	return embedded
 }
 
 // attached decides about a cluster that runs already, of has nodes.

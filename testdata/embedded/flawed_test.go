@@ -3,9 +3,11 @@ package embedded
 import (
 	"context"
 	"errors"
+	"expvar"
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -73,7 +75,23 @@ var flaws = map[string]func(t *testing.T, c *dist.Cluster){
 		c.Node(0).Kill()
 		s.Send(b.addr(), "from the dead")
 	},
+	"values": func(t *testing.T, c *dist.Cluster) {
+		servers := make([]Server, c.Size())
+		for i, n := range c.Nodes() {
+			n.Embed(t.Context(), func(context.Context) error { return servers[i].ListenAndStart(n.Dir()) })
+		}
+		c.Isolate(c.Node(1))
+		servers[1].Send(servers[2].Addr, "isolated")
+	},
 	"never-embedded": func(t *testing.T, c *dist.Cluster) { c.Node(2).Kill() },
+	"moved-out": func(t *testing.T, c *dist.Cluster) {
+		n := c.Node(0)
+		relays := dist.Embed(t.Context(), n, func(context.Context, *dist.Node) (*Relay, error) { return NewRelay("nowhere"), nil })
+		close(relays.On(n).lines)
+		NewRelay("nowhere")
+		time.Sleep(time.Second)
+		n.Kill()
+	},
 	"replaced-outside": func(t *testing.T, c *dist.Cluster) {
 		a := start(t, c.Node(0))
 		must(t, a.Close())
@@ -96,6 +114,92 @@ var flaws = map[string]func(t *testing.T, c *dist.Cluster){
 		var r *Relay
 		must(t, b.Run(t.Context(), func(context.Context) error { r = NewRelay("nowhere"); return nil }))
 		useRelay(c, a, b, r)
+	},
+	"channel-and-assertion": func(t *testing.T, c *dist.Cluster) {
+		a, b := start(t, c.Node(0)), start(t, c.Node(1))
+		pipe := b.Pipe()
+		c.Isolate(a.Node)
+		if a.SendOn(pipe, "isolated") == nil {
+			t.Error("a minority has taken a write")
+		}
+	},
+	"buffer": func(t *testing.T, c *dist.Cluster) {
+		a, b, buffer := start(t, c.Node(0)), start(t, c.Node(1)), NewBuffer()
+		b.Drain(buffer)
+		time.Sleep(time.Second)
+		c.Isolate(a.Node)
+		a.Fill(buffer, "isolated")
+		time.Sleep(time.Second)
+	},
+	"peer": func(t *testing.T, c *dist.Cluster) {
+		a, b := start(t, c.Node(0)), start(t, c.Node(1))
+		c.Isolate(a.Node)
+		a.Ask(b.Server, "isolated")
+	},
+	"dead-peer": func(t *testing.T, c *dist.Cluster) {
+		a, b := start(t, c.Node(0)), start(t, c.Node(1))
+		b.Kill()
+		a.Ask(b.Server, "dead")
+	},
+	"paused-peer": func(t *testing.T, c *dist.Cluster) {
+		a, b := start(t, c.Node(0)), start(t, c.Node(1))
+		b.Pause()
+		a.Ask(b.Server, "paused")
+	},
+	"old-instance": func(t *testing.T, c *dist.Cluster) {
+		n := c.Node(0)
+		servers := dist.Embed(t.Context(), n, open)
+		must(t, Say(servers.On(n).Addr, "in memory"))
+		n.Kill()
+		old := servers.On(n)
+		n.Restart(t.Context())
+		if !old.HasHeard("in memory") {
+			t.Error("the line is lost")
+		}
+	},
+	"never-resumed": func(t *testing.T, c *dist.Cluster) {
+		a := start(t, c.Node(0))
+		a.Pause()
+		a.Append("x", true)
+	},
+	"global": func(t *testing.T, c *dist.Cluster) {
+		n := c.Node(0)
+		dist.Embed(t.Context(), n, func(ctx context.Context, n *dist.Node) (*Server, error) {
+			expvar.NewInt("requests")
+			return open(ctx, n)
+		})
+		n.Kill()
+		n.Restart(t.Context())
+	},
+	"program": func(t *testing.T, c *dist.Cluster) {
+		start(t, c.Node(0)).Kill()
+		must(t, exec.Command("true").Run())
+	},
+	"leak": func(t *testing.T, c *dist.Cluster) {
+		defer wantNoLeak(t)
+		a, b := start(t, c.Node(0)), start(t, c.Node(1))
+		defer a.Close()
+		b.Kill()
+		a.Pipe()
+	},
+	"wrong-sender": func(t *testing.T, c *dist.Cluster) {
+		b := newBank(t)
+		c.Isolate(c.Node(0))
+		c.Node(0).Run(t.Context(), func(ctx context.Context) error { return b.send(ctx, 1, 2) })
+	},
+	"no-spare": func(t *testing.T, c *dist.Cluster) {
+		for range 4 {
+			c.Spare()
+		}
+	},
+	"error-of-all": func(t *testing.T, c *dist.Cluster) {
+		dist.Embed(t.Context(), c, func(ctx context.Context, n *dist.Node) (*Server, error) {
+			if n.Index() == 1 {
+				return nil, errors.New("no configuration")
+			}
+			return open(ctx, n)
+		})
+		t.Log("the test goes on")
 	},
 	"old-listener": func(t *testing.T, c *dist.Cluster) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")

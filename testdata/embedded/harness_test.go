@@ -26,6 +26,9 @@ func start(t testing.TB, n *dist.Node) *member {
 	return m
 }
 
+// open is a start for dist.Embed.
+func open(_ context.Context, n *dist.Node) (*Server, error) { return Open(n.Dir(), "127.0.0.1:0") }
+
 func (m *member) addr() string { return m.Server.Addr }
 
 func startAll(t testing.TB) (c *dist.Cluster, a, b, third *member) {

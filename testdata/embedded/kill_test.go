@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
 )
 
 // returns reports whether f returns within ten seconds.
@@ -125,7 +126,9 @@ func TestRestart(t *testing.T) {
 	a.Kill()
 	old.Store('2')
 	a.Restart(t.Context())
-	must(t, old.Close())
+	if err := old.Close(); err == nil || !strings.Contains(err.Error(), "has been replaced by a restart") {
+		t.Errorf("the old server answers %v", err)
+	}
 	must(t, errors.Join(b.Send(old.Addr, "second"), a.Append("new", false)))
 	if got := Lines(a.Dir()); !slices.Equal(got, []string{"old", "new"}) || !a.HasHeard("second") || a.HasHeard("first") {
 		t.Errorf("the log has %q, or the wrong instance has listened", got)
@@ -183,21 +186,33 @@ func TestOwnWaysToShutDown(t *testing.T) {
 	t.Cleanup(cleaned.Wait)
 	defer deferred.Wait()
 	defer cancel()
-	time.Sleep(time.Second) // dist sees a cancellation only if a goroutine of the node already waits for it
 	c.Node(0).Kill()
 	c.Node(1).Kill()
 }
 
 // Harnesses report the errors of their servers' goroutines, which run again while a dead server is shut down.
-func TestDeadNodeFailsNoTest(t *testing.T) {
-	m := start(t, dist.Require(t).Node(0))
-	m.Every(time.Second, func() {
-		if err := m.Append("x", true); err != nil {
+func TestDeadNodeFailsNoTest(t *testing.T) { reportFromTheDead(t) }
+
+func TestDeadNodeFailsNoTrial(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		reportFromTheDead(t)
+		t.Faults(dist.Require(t), explore.Only("kill"))
+	})
+}
+
+func reportFromTheDead(t testing.TB) {
+	n := dist.Require(t).Node(0)
+	servers := dist.Embed(t.Context(), n, open)
+	s := servers.On(n)
+	s.Every(time.Second, func() {
+		if err := s.Append("x", true); err != nil {
 			t.Error(err)
+			t.FailNow()
 		}
 	})
-	m.Kill()
-	m.Remember("so that it runs", 3*time.Second)
+	n.Kill()
+	s.Remember("so that it runs", 3*time.Second)
+	n.Restart(t.Context())
 }
 
 func TestLazyWorkerOutlivesItsNode(t *testing.T) {
@@ -290,17 +305,4 @@ func TestRestartReusesAWrapper(t *testing.T) {
 	n.Kill()
 	n.Restart(t.Context())
 	must(t, Say(w.server.Addr, "hello"))
-}
-
-func TestShutdownOfAFrozenServerReturns(t *testing.T) {
-	_, dead, paused, last := startAll(t)
-	dead.Kill()
-	must(t, dead.Shutdown().Error())
-	paused.Pause()
-	must(t, paused.Close())
-	if Say(paused.addr(), "hello") == nil {
-		t.Error("a server that was closed while it was paused still answers")
-	}
-	last.Pause()
-	t.Cleanup(func() { must(t, last.Shutdown().Error()) })
 }

@@ -216,6 +216,15 @@ func (s *Server) Map(name string) error {
 // Store changes the mapped byte.
 func (s *Server) Store(b byte) { s.mapped[0] = b }
 
+// CloseAccount is Remember, under a name that sounds like a shutdown.
+func (s *Server) CloseAccount(value string) error { return s.Remember(value, 0) }
+
+// Finish is Close, under a name that does not.
+func (s *Server) Finish() error { return s.Close() }
+
+// Await returns once the server has been closed, which nothing but its own goroutine would tell.
+func (s *Server) Await() { <-s.stop }
+
 // A Status is plain data.
 type Status struct{ addr string }
 

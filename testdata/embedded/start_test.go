@@ -62,12 +62,17 @@ func TestSignalIsRefused(t *testing.T) {
 	}
 }
 
-// The server has chosen its own address, so dist has none to replace.
-func TestMoveWithoutPortsIsRefused(t *testing.T) {
-	m := start(t, dist.Require(t).Node(0))
-	wantRefusal(t, "Move", m.Try().Move(), "the node has no ports: declare them")
-	if !m.Running() || !delivers(Say, m, "still there") {
-		t.Error("a refused move has ended the server")
+func TestMoveWithoutPorts(t *testing.T) {
+	n, ctx := dist.Require(t).Node(0), t.Context()
+	servers := dist.Embed(ctx, n, open)
+	old := servers.On(n).Addr
+	n.Move()
+	n.Start(ctx)
+	if must(t, Say(servers.On(n).Addr, "moved")); Say(old, "after") == nil {
+		t.Error("the old address answers")
+	}
+	if n.Run(ctx, func(context.Context) error { _, err := Open(t.TempDir(), old); return err }) == nil {
+		t.Error("the old address can be bound again")
 	}
 }
 

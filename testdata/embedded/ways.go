@@ -1,8 +1,10 @@
 package embedded
 
 import (
+	"bufio"
 	"fmt"
 	"net"
+	"net/http"
 	"sync"
 	"time"
 )
@@ -127,6 +129,65 @@ func (s *Server) SendFromPool(addr, line string) (err error) {
 	}
 	return err
 }
+
+// Ask sends a line by a call of the peer's method.
+func (s *Server) Ask(peer *Server, line string) error { return peer.Remember(line, 0) }
+
+// Client returns a client of the standard library.
+func (s *Server) Client() *http.Client {
+	return &http.Client{Transport: new(http.Transport), Timeout: time.Second}
+}
+
+// Pipe returns a connection in memory, as bufconn does.
+func (s *Server) Pipe() net.Conn {
+	ours, theirs := net.Pipe()
+	go func() {
+		for lines := bufio.NewScanner(ours); lines.Scan(); fmt.Fprintln(ours) {
+			s.hear(lines.Text())
+		}
+	}()
+	return theirs
+}
+
+// SendOn uses any connection.
+func (s *Server) SendOn(c net.Conn, line string) error { return exchange(c, line) }
+
+// A Buffer is a pipe in memory that is made of a lock and a condition, as the one of bufconn is.
+type Buffer struct {
+	mu      sync.Mutex
+	changed sync.Cond
+	lines   []string
+}
+
+// NewBuffer returns an empty buffer.
+func NewBuffer() *Buffer {
+	b := new(Buffer)
+	b.changed.L = &b.mu
+	return b
+}
+
+func (b *Buffer) put(line string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.lines = append(b.lines, line)
+	b.changed.Signal()
+}
+
+func (b *Buffer) take() (line string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for len(b.lines) == 0 {
+		b.changed.Wait()
+	}
+	line, b.lines = b.lines[0], b.lines[1:]
+	return line
+}
+
+// Drain has the server hear the first line of a buffer.
+func (s *Server) Drain(b *Buffer) { go func() { s.hear(b.take()) }() }
+
+// Fill writes a line to a buffer.
+func (s *Server) Fill(b *Buffer, line string) { b.put(line) }
 
 // A Relay sends lines on a goroutine of its own, as a client of gRPC does.
 type Relay struct{ lines chan string }

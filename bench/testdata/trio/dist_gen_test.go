@@ -40,9 +40,9 @@ func init() {
 			{Name: "TestSerial18", Requirement: requirement.Requirement{Nodes: 3, Simulate: true}, Simulated: true},
 			{Name: "TestSerial19", Requirement: requirement.Requirement{Nodes: 3, Simulate: true}, Simulated: true},
 			{Name: "TestProcesses", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"greet"}, Simulate: true}, Simulated: true},
-			{Name: "TestEmbedded", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
+			{Name: "TestEmbedded", Requirement: requirement.Requirement{Nodes: 3, Embedded: true, Simulate: true}, Simulated: true},
 		},
-		Digest: "b9be27bc3a2dc0ce",
+		Digest: "bbefdb7ea7c92d63",
 	})
 	runtime.Func("github.com/distkit/dist/bench/testdata/trio.fetch", fetch) // undefined? run: go generate
 	dist.RegisterFunc(serve)                                                 // undefined? run: go generate

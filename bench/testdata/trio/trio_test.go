@@ -57,7 +57,7 @@ func TestProcesses(t *testing.T) {
 	}
 }
 
-//dist:nodes=3 embedded
+//dist:nodes=3 embedded simulate
 func TestEmbedded(t *testing.T) {
 	var addrs []string
 	for _, n := range dist.Require(t).Nodes() {

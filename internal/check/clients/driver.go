@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/recording"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/fault"
@@ -91,11 +92,17 @@ type service struct {
 // serves reports whether the node has served a write, or a read.
 func (s *service) serves(write bool) bool { return write && s.wrote || !write && s.read }
 
+// Members returns the nodes that get clients. A spare embedded node gets none.
+func Members(c *dist.Cluster) []*dist.Node {
+	spares := private.Get(c).Spares()
+	return slices.DeleteFunc(c.Nodes(), func(n *dist.Node) bool { return slices.Contains(spares, n.Name()) })
+}
+
 // Start starts the clients of a workload. It returns once a write is acknowledged, or after one Timeout.
 func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver {
 	t.Helper()
 	d := newDriver(t, o, workload)
-	d.nodes, d.faults, d.pending = c.Nodes(), private.Get(c), make(map[*client]*oplog.Op)
+	d.nodes, d.faults, d.pending = Members(c), private.Get(c), make(map[*client]*oplog.Op)
 	d.names = make(map[*dist.Node]string)
 	for _, n := range d.nodes {
 		d.names[n] = n.Name()
@@ -165,7 +172,7 @@ func (d *Driver) cleanup() {
 	if reported || checked {
 		return
 	}
-	endedEarly := d.t.Failed() || d.t.Skipped() || scope.Panics(d.t)
+	endedEarly := d.t.Failed() || d.t.Skipped() || scope.Panics(d.t) || simulation.IsAbandoned(d.t.Name())
 	if !endedEarly {
 		d.errorf("not checked: the test ended without calling Check")
 	}

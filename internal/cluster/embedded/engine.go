@@ -1,12 +1,11 @@
 // Package embedded runs embedded nodes on real Go. They answer calls as in a simulation, but nothing sets their goroutines apart from
-// those of the test, so no fault can reach them.
+// those of the test, so no fault can reach them. Between calls they have no goroutine of their own.
 package embedded
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"runtime"
 	"sync"
@@ -26,13 +25,19 @@ func (e Engine) Start(_ context.Context, spec engine.Spec) (engine.Node, error) 
 	if err != nil {
 		return nil, fmt.Errorf("open the log of an embedded node: %w", err)
 	}
-	ours, theirs := net.Pipe()
-	n := &life{conn: wire.New(ours, spec.Handler), theirs: theirs, log: log, logFrom: engine.LogSize(log.Name()), done: make(chan struct{})}
+	ours, theirs, hangUp, err := pipe()
+	if err != nil {
+		log.Close()
+		return nil, fmt.Errorf("connect to an embedded node: %w", err)
+	}
+	n := &life{conn: wire.New(ours, spec.Handler), hangUp: hangUp, log: log, logFrom: engine.LogSize(log.Name()), done: make(chan struct{})}
 	embedding := &node.Embedding{Log: log, Exit: func(status int) {
+		hangUp()
+		<-n.conn.Done() // the test reads the node's last replies first
 		n.end(diagnostics.Exit{Code: status})
 		runtime.Goexit()
 	}}
-	go embedding.Serve(n)
+	embedding.Start(theirs)
 	n.conn.Start()
 	if spec.Spawned != nil {
 		spec.Spawned(n)
@@ -52,10 +57,10 @@ func (e Engine) openLog(name string) (*os.File, error) {
 	return os.CreateTemp(root, "embedded-*.log")
 }
 
-// A life is one run of a node. It implements [engine.Node] for the test's side, and [node.Parent] for its own.
+// A life is one run of a node. It implements [engine.Node].
 type life struct {
 	conn    *wire.Conn
-	theirs  net.Conn
+	hangUp  func() error // closes the node's end of conn
 	log     *os.File
 	logFrom int64
 
@@ -73,7 +78,6 @@ func (n *life) Exit() diagnostics.Exit { return n.exit }
 func (n *life) Pause() error           { return errors.ErrUnsupported }
 func (n *life) Resume() error          { return nil }
 func (n *life) Interrupt(string) error { return errors.ErrUnsupported }
-func (n *life) Abandoned()             {}
 
 // Kill only ends the node's calls. The goroutines of its server run on.
 func (n *life) Kill() error {
@@ -85,18 +89,8 @@ func (n *life) end(exit diagnostics.Exit) {
 	n.ending.Do(func() {
 		n.exit = exit
 		n.log.Close()
-		n.theirs.Close()
+		n.conn.Close()
+		n.hangUp()
 		close(n.done)
 	})
 }
-
-func (n *life) Serve(h wire.Handler, ready func(*wire.Conn)) error {
-	conn := wire.New(lingering{n.theirs}, h)
-	ready(conn)
-	return conn.Serve()
-}
-
-// lingering leaves it to the test's side to close a pipe. That has no buffer, so the last answer could be lost.
-type lingering struct{ net.Conn }
-
-func (lingering) Close() error { return nil }

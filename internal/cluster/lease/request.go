@@ -103,6 +103,9 @@ type Debug struct {
 // Size returns the number of nodes.
 func (r *Request) Size() int { return r.count(func(Group) bool { return true }) }
 
+// Processes returns the number of nodes that are not embedded.
+func (r *Request) Processes() int { return r.count(func(g Group) bool { return !g.Embedded }) }
+
 // Containers returns the number of nodes that run an image.
 func (r *Request) Containers() int {
 	return r.count(func(g Group) bool { return g.Program != nil && g.Program.Image != "" })

@@ -38,6 +38,9 @@ func (o *operation) start(ctx context.Context, c *supervisor.Control) error {
 		err = c.Launch(ctx, o.Settings.NoWait)
 	}
 	e, ok := errors.AsType[*engine.Error](err)
+	if d, is := errors.AsType[*diagnostics.Diagnosis](err); is && d.Code == diagnostics.NodePanic && o.node.Group.Embedded {
+		d.Remedies = append([]string{survivingVariables}, d.Remedies...)
+	}
 	if !ok || e.Code != diagnostics.ProgramNotReady {
 		return err
 	}
@@ -47,6 +50,9 @@ func (o *operation) start(ctx context.Context, c *supervisor.Control) error {
 	}
 	return err
 }
+
+const survivingVariables = "package variables survive the restart of an embedded node: " +
+	"if the server registers something globally, such as a metric, give each start a registry of its own"
 
 // downSince returns the names of the nodes that are down, and that nobody has tried to start since a value of c.tries.
 func (c *Cluster) downSince(try int64) (names []string) {
@@ -59,7 +65,7 @@ func (c *Cluster) downSince(try int64) (names []string) {
 }
 
 func checkMove(_ context.Context, o *operation) error {
-	return o.tenancy.cluster.placement.CheckMove(&o.node.Site)
+	return o.tenancy.cluster.placement.CheckMove(&o.node.Site, o.node.Group.Embedded)
 }
 
 func move(ctx context.Context, o *operation, c *supervisor.Control) error {

@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"io"
+	"net"
 	"os"
 	"slices"
 
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/wire"
+	"github.com/distkit/dist/internal/sys/standby"
 )
 
 // An Embedding is what a node in the test's process has in place of a process of its own. Such a node leaves the environment, the
@@ -24,10 +26,24 @@ func (e *Embedding) Serve(c Parent) {
 		n.conn = c
 		c.Hear(n.hear)
 	})
+	n.exitEmbedded()
+}
+
+// Start is Serve in the background, on a stream. It needs no goroutine while the test process is in standby.
+func (e *Embedding) Start(stream net.Conn) {
+	n := &nodeSide{embedding: e}
+	n.conn = wire.New(stream, n.handle)
+	n.conn.Hear(n.hear)
+	n.conn.Start()
+	standby.When(n.exitEmbedded, n.conn.Done())
+}
+
+// exitEmbedded follows the end of the control channel.
+func (n *nodeSide) exitEmbedded() {
 	if n.stopped.Load() {
-		e.Exit(0)
+		n.embedding.Exit(0)
 	}
-	e.Exit(1)
+	n.embedding.Exit(1)
 }
 
 func (e *Embedding) exit(status int) {

@@ -7,8 +7,9 @@ import (
 )
 
 // CheckMove returns an error if the node of a site cannot get other addresses.
-func (p *Placement) CheckMove(s *Site) error {
+func (p *Placement) CheckMove(s *Site, isEmbedded bool) error {
 	switch {
+	case isEmbedded: // its server may choose them
 	case len(s.Addr()) == 0:
 		return errors.New("the node has no ports: declare them, with ports= in the directive or in its program")
 	case p.pods != nil || p.containers != nil:
@@ -22,6 +23,10 @@ func (p *Placement) CheckMove(s *Site) error {
 // Move gives new addresses to the node of a site, which must be down and pass CheckMove. The old ones stay leased, so that nothing
 // else answers there.
 func (p *Placement) Move(s *Site, ports []string) error {
+	if len(ports) == 0 { // only an embedded node gets here, and only in a simulation
+		p.simulated[s.index].Retire()
+		return nil
+	}
 	front, behind := 0, 0
 	if p.network != nil {
 		behind = 1

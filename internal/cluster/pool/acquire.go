@@ -215,7 +215,7 @@ func (p *Pool) awaitCapacity(ctx context.Context, c *claim) (done func(), err er
 	if p.table.beginStart(c, interrupt) {
 		return nil, errMoved
 	}
-	if p.Quota != nil && c.Pods == nil && c.slot.grant.Load() == nil {
+	if p.Quota != nil && c.Pods == nil && c.Processes() > 0 && c.slot.grant.Load() == nil {
 		grant, quotaErr := p.Quota(ctx, c.Request)
 		c.slot.grant.Store(grant)
 		err = quotaErr

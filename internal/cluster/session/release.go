@@ -45,6 +45,9 @@ func (s *Session) Release(ctx context.Context, h *tenant.Tenant, failing bool, f
 	logf := func(format string, args ...any) {
 		log = append(log, Message{Body: inert.Text(fmt.Sprintf(format, args...))})
 	}
+	if mayRest(h) {
+		standby.Hold()
+	}
 	defer standby.Release()
 	s.inspector.Remove(h)
 	scope.Nodes.Delete(h.Scope)

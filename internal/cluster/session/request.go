@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/gobuild"
+	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -114,7 +115,8 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 	if n.Debugged, err = readDebug(); err != nil {
 		return n, err
 	}
-	n.faults, n.disks = plan.Faults, plan.Disks
+	isUnforeseen := simulated.On && needs.Embeds(plan.Requirement) && !plan.Simulated && !plan.Faults && !plan.Disks // its fault may be of any kind
+	n.faults, n.disks = plan.Faults || isUnforeseen, plan.Disks || isUnforeseen
 	if n.merged, err = bootstrap.Effective(plan.Requirement, r.Options); err != nil {
 		return n, r.misuse(diagnostics.UseConflict, diagnostics.Failure{Err: err, Source: diagnostics.SourceDirective, Details: []string{
 			"the plan of this package: " + bootstrap.Describe(plan.Requirement, 0),
@@ -191,7 +193,16 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	s.recordingOf(h).Began(h)
 	s.recordingOf(h).OpenSoon()
 	report.Leased(h.Lease)
+	if mayRest(h) {
+		standby.Release()
+	}
 	return h, nil
+}
+
+// mayRest reports whether a lease lets dist enter standby. With only embedded nodes on real Go, a test was written without dist, and
+// may look for leaked goroutines at any time.
+func mayRest(h *tenant.Tenant) bool {
+	return !simulated.On && !slices.ContainsFunc(h.Nodes, func(n *manager.Node) bool { return !n.IsEmbedded() })
 }
 
 // unplanned returns an entry for a test that the bootstrap does not know, if the options of its call specify what it needs.

@@ -62,7 +62,7 @@ var Words = []Word{
 		"Do not start the last N nodes with the others. They have names and addresses, and wait for Start.",
 		func(r *requirement.Requirement) any { return &r.LateNodes }, func(v any) error { return CheckSize(WordLate, v.(int)) }},
 	{WordEmbedded, "embedded",
-		"Make the nodes objects in the test's process, which Node.Embed starts. This implies simulate. Where the test cannot be simulated, it runs until its first fault, and is then skipped.",
+		"Make the nodes objects in the test's process, which dist.Embed starts. For a test with faults, this implies simulate. Where it cannot be simulated, it runs until its first fault, and is then skipped.",
 		func(r *requirement.Requirement) any { return &r.Embedded }, nil},
 	{WordGroup, "group=NAME",
 		"Declare one of several groups of nodes. Write one directive for each group, with its own nodes=N. A group that runs a program is named after it by default.",

@@ -151,6 +151,9 @@ func Refusal(err error) Finding {
 	return f
 }
 
+// Bypass is the signature of a test whose embedded nodes have got past a fault. Its other failures say nothing about the system.
+const Bypass = "a fault was bypassed"
+
 // MisuseOnNode is the signature of a diagnosis for which [IsMisuse] is true.
 const MisuseOnNode = "a node misused dist"
 

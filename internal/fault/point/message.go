@@ -10,6 +10,9 @@ import (
 
 // This file names message points. In the name of one, the last * may stand for any text.
 
+// SendPath begins the path of a request of dist.Send. The rest is its name, which is its whole label.
+const SendPath = "/dist.Send/"
+
 // AnyMessage matches all message points.
 const AnyMessage = "*"
 

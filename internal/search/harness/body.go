@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // goroutines tracks the goroutines that run a trial's body and its cleanups. There is more than one if some were abandoned.
@@ -88,6 +89,7 @@ func (t *Trial) start(body func(*Trial)) (done <-chan struct{}) {
 	ended := make(chan struct{})
 	t.goroutines.join()
 	go func() {
+		simulated.OwnTrial()
 		defer close(ended)
 		defer t.leave()
 		defer t.cleanUp(t.goroutines.takeOver())
@@ -119,6 +121,7 @@ func (t *Trial) cleanUp(goroutine string) {
 	}
 	t.callers.behalf.Store(&c.at)
 	defer t.cleanUp(goroutine) // also after FailNow
+	defer simulated.CleanUp()()
 	t.guard(c.f)
 }
 

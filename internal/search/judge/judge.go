@@ -95,6 +95,9 @@ func decide(r trial.Result) Judgment {
 		return Judgment{Verdict: v, Excuse: because, Failure: f, TimedOut: v == Failed && f.Load == load.Unmeasured}
 	}
 
+	if i := first(func(f trial.Failure) bool { return f.Signature == finding.Bypass }); i >= 0 {
+		return by(i, Unusable, nil)
+	}
 	// The first failure usually causes the others. But crashes and accidents are found last, after the
 	// timeouts and errors that they have caused.
 	if i := kind(finding.Violation); i >= 0 {

@@ -2,11 +2,13 @@ package message
 
 import (
 	"cmp"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/protocol"
 	"github.com/distkit/dist/internal/text/secret"
 )
@@ -96,6 +98,11 @@ func (c *cache) get(command protocol.Command) string {
 			c.labels = make(map[protocol.Command]string)
 		}
 		label = protocol.CommandLabel(command, withoutValues)
+		if name, isSent := strings.CutPrefix(command.Object, point.SendPath); isSent {
+			name, _, _ = strings.Cut(name, "?")
+			name, _ = url.PathUnescape(name) // which dist has escaped
+			label = protocol.CommandLabel(protocol.Command{Verb: name}, nil)
+		}
 		label = strings.Join(strings.Fields(strings.ReplaceAll(label, "|", " ")), " ") // see point.Or
 		label = WithoutSecrets(label)
 		c.labels[command] = label

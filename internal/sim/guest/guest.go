@@ -35,7 +35,10 @@ func init() {
 	simulation.BeforeRelease = machine.BeforeRelease
 	simulation.BeginOperation = machine.BeginOperation
 	simulated.ActAsTest, simulated.Visit, simulated.TakeBypasses = machine.ActAsTest, machine.Visit, machine.TakeBypasses
-	simulated.NoteVictim, simulated.NoteFinding = machine.NoteVictim, machine.NoteFinding
+	simulated.NoteVictim, simulated.NoteFinding, simulated.IsGhost = machine.NoteVictim, machine.NoteFinding, machine.IsGhost
+	simulated.OwnTrial, simulated.CleanUp, simulated.EndPause = machine.OwnTrial, machine.CleanUp, machine.EndPause
+	simulated.ExpectBypasses, simulated.GoOn, simulated.NoteSender = machine.ExpectBypasses, machine.GoOn, machine.NoteSender
+	simulated.Replace, simulated.LookUp, simulated.AwaitOverdue = machine.Replace, machine.LookUp, machine.AwaitOverdue
 	events.IsSimulated = true
 	events.LoggedAt = func(path string, offset int64) (at time.Time, ok bool) {
 		machine.InKernel(func() { at, ok = machine.Kernel.LoggedAt(path, offset) })
@@ -69,7 +72,7 @@ func (Guest) Install(s simulation.Session) error {
 		machine.NotePlan(plan)
 	}
 	machine.OnHang = func(isCutOff bool) []string {
-		obstacles := harness.Obstacles()
+		obstacles := append(machine.TakeBypasses(), harness.Obstacles()...)
 		if !isCutOff {
 			s.RecordHang()
 		}

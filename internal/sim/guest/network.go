@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
 	"github.com/distkit/dist/internal/sim/machine"
+	"github.com/distkit/dist/internal/sys/simulated"
 )
 
 // A simulatedNetwork implements network.Faults.
@@ -45,6 +46,10 @@ func tagOf(c *netstack.Conn) *tag {
 
 func (s *simulator) Declare(addr, listen string) {
 	machine.InKernel(func() { s.host.Net.Declare(netip.MustParseAddrPort(addr), netip.MustParseAddrPort(listen)) })
+}
+
+func (s *simulator) Retire() {
+	machine.InKernel(func() { s.host.Net.Retire(simulated.SendPort) })
 }
 
 func (s *simulator) Network(engines []placement.Simulator) network.Faults {

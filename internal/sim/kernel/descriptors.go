@@ -42,6 +42,7 @@ type descriptor struct {
 	*description
 	closeOnExec bool
 	poller      poller
+	user        *Process // it has made the descriptor, or is the life that has used it
 }
 
 // A descriptorTable has descriptors by their numbers. A test shares its table with its embedded nodes.
@@ -84,7 +85,7 @@ func (p *Process) duplicate(d *description, fd int, closeOnExec bool) int {
 		p.descriptors = append(p.descriptors, nil)
 	}
 	d.users++
-	p.descriptors[fd] = &descriptor{description: d, closeOnExec: closeOnExec}
+	p.descriptors[fd] = &descriptor{description: d, closeOnExec: closeOnExec, user: p}
 	return fd
 }
 

@@ -57,10 +57,16 @@ func (p *Process) fence() {
 		case d == nil || d.owner != p:
 		case d.file != nil:
 			d.file.Unlock()
-		case d.isSocket():
+		case d.isSocket() && (d.user == p || d.socket.Conn() != nil):
 			closed := d.description
-			d.description = &description{socket: closed.socket.Remains(), flags: closed.flags, users: 1, owner: p}
+			d.description, d.user = &description{socket: closed.socket.Remains(), flags: closed.flags, users: 1, owner: p}, p
 			closed.release()
+		}
+	}
+	for _, d := range p.descriptors { // as on Linux, a port stays open while the test holds a descriptor of its own for it
+		if d != nil && d.owner == p && d.user != p && d.isSocket() {
+			d.owner = p.life.test
+			d.socket.MoveTo(d.owner.Host.Net)
 		}
 	}
 }
@@ -98,7 +104,9 @@ func (p *Process) openFenced() (int, syscall.Errno) {
 
 // writeFile writes to a regular file.
 func (t target) writeFile(b []byte) (int, syscall.Errno) {
-	if t.process.isFenced() {
+	if t.process.isFenced() && t.isStandard { // a logger may not survive an error
+		return len(b), 0
+	} else if t.process.isFenced() {
 		return t.process.refuse(len(b))
 	}
 	t.noteStore(false)
@@ -115,11 +123,13 @@ func (t target) noteStore(isSync bool) {
 // learn the addresses.
 func (t target) useSocket() syscall.Errno {
 	switch p := t.process; {
-	case p.life == nil, t.owner == p, t.isChannel:
+	case p.life == nil, t.isChannel:
+	case t.owner == p:
+		t.user = p
 	case p.life.isFenced:
 		return syscall.ENETDOWN
 	case t.owner == p.life.test:
-		t.owner = p
+		t.owner, t.user = p, p
 		t.socket.MoveTo(p.Host.Net)
 	}
 	return 0

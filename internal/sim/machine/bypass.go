@@ -5,11 +5,13 @@ package machine
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sim/kernel"
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
+	"github.com/distkit/dist/internal/sim/kernel/yield"
 )
 
 // This file finds what embedded nodes do past their faults, by means that separate processes do not have.
@@ -43,14 +45,19 @@ func noteBypass(what, remedy string) {
 	}
 }
 
-// userPlace returns " at" and the innermost line of the user's code on the calling goroutine, or "".
+// userPlace returns " at" and the innermost line of the user's code on the calling goroutine, or "". If a test has called that code,
+// its line follows.
 func userPlace() string {
-	for _, f := range framesOf(ownCallers()) {
-		if !f.IsStandard() && !f.IsOwn() {
-			return " at " + f.Place()
-		}
+	frames := slices.DeleteFunc(framesOf(ownCallers()), func(f stack.Frame) bool {
+		return f.IsStandard() || f.IsOwn() || f.Package() == yield.HookPackage
+	})
+	if len(frames) == 0 {
+		return ""
 	}
-	return ""
+	if i := slices.IndexFunc(frames, func(f stack.Frame) bool { return isTestFile(&f) }); i > 0 {
+		return " at " + frames[0].Place() + ", called from " + frames[i].Place()
+	}
+	return " at " + frames[0].Place()
 }
 
 func (l *life) host() *netstack.Host { return l.process.Host.Net }
@@ -62,7 +69,7 @@ func (l *life) isAway() bool { return l.process.Exited() || l.process.IsStopped(
 func noteSend(from, to *netstack.Host) {
 	if h := Kernel.Net.Replaced(); h != nil && (from == Test.Host.Net || to == Test.Host.Net) {
 		aside(func() {
-			noteBypass("a server of the test has the address of "+h.Name+", and has traffic", "start it again with Restart or Embed")
+			noteBypass("a server of the test has the address of "+nameOf(h)+", and has traffic", "start it again with Restart or Embed")
 		})
 	}
 	acting, origin, isOutside := actorOfCaller()
@@ -77,12 +84,12 @@ func noteSend(from, to *netstack.Host) {
 		return
 	}
 	aside(func() {
-		name := sender.host().Name
+		name := nameOf(sender.host())
 		switch {
 		case isOutside:
-			noteBypass(fmt.Sprintf("the server of %s sends to %s as the test", name, to.Name), "construct the server inside the closure of Embed")
+			noteBypass(fmt.Sprintf("the server of %s sends to %s as the test", name, nameOf(to)), "allocate the server inside the closure of Embed")
 		case origin == 0 || !runsTestCode():
-			noteBypass(fmt.Sprintf("%s sends to %s through a connection or a goroutine of %s", name, to.Name, nameOf(from)),
+			noteBypass(fmt.Sprintf("%s sends to %s through a connection or a goroutine of %s", name, nameOf(to), nameOf(from)),
 				"give each node its own client or pool, inside the closure of Embed")
 		}
 	})
@@ -92,7 +99,8 @@ func nameOf(h *netstack.Host) string {
 	if h == Test.Host.Net {
 		return "the test"
 	}
-	return h.Name
+	name, _, _ := strings.Cut(h.Name, "#") // which tells the hosts of several clusters apart
+	return name
 }
 
 // runsTestCode reports whether the calling goroutine is one of the test itself. That may act as a client on what a node has told it.
@@ -102,20 +110,56 @@ func runsTestCode() bool {
 	return slices.ContainsFunc(frames[max(trap, 0):], func(f stack.Frame) bool { return isTestFile(&f) || f.IsOwn() })
 }
 
-// noteHandOver follows a value that the calling goroutine has sent through a channel, to a goroutine of another life.
-func noteHandOver(to *life) {
-	acting, _, _ := actorOfCaller()
-	from := lives[acting]
+// workingLife returns the life that the calling goroutine acts as, or else the one that has started the server which it is in.
+func workingLife() *life {
+	acting, origin, isOutside := actorOfCaller()
+	if isOutside {
+		return lives[origin]
+	}
+	return lives[acting]
+}
+
+// noteHandOver follows a value that the calling goroutine has passed in memory to a goroutine of another life.
+func noteHandOver(to *life, through string) {
+	from := workingLife()
 	if from.isAway() || !to.isAway() && (from.host() == to.host() || !from.host().To(to.host()).HasFault()) {
 		return
 	}
 	aside(func() {
 		if from.host() == to.host() {
-			noteBypass(from.host().Name+" sends on a channel of its dead instance", "create the server's configuration and channels inside the closure of Embed")
+			noteBypass(nameOf(from.host())+" uses "+through+" of its dead instance", "create the server's configuration and channels inside the closure of Embed")
 			return
 		}
-		noteBypass(fmt.Sprintf("%s reaches a goroutine of %s through a channel", from.host().Name, to.host().Name),
-			"let nodes talk over sockets, and start what they share before the first Embed")
+		noteBypass(fmt.Sprintf("%s reaches a goroutine of %s through %s", nameOf(from.host()), nameOf(to.host()), through), useSend)
+	})
+}
+
+const useSend = "let nodes talk over sockets or through dist.Send, and start what they share before the first Embed"
+
+// notePeerCall follows an operation of the calling goroutine within a method of another node's life.
+func notePeerCall(peer *life) {
+	from := workingLife()
+	if !from.isAway() && (peer.isAway() || from.host().To(peer.host()).HasFault() || peer.host().To(from.host()).HasFault()) {
+		aside(func() {
+			noteBypass(fmt.Sprintf("%s calls a method of an object of %s", nameOf(from.host()), nameOf(peer.host())), useSend)
+		})
+	}
+}
+
+// NoteSender precedes a request of dist.Send between the lives with two process IDs. Another node must not use it to get past a fault.
+func NoteSender(fromPID, toPID int) {
+	acting, _, _ := actorOfCaller()
+	defer enter()()
+	caller, from, to := lives[acting], lifeOf(fromPID), lifeOf(toPID)
+	if caller != nil && from != nil && to != nil && caller.host() != from.host() && caller.host().To(to.host()).HasFault() {
+		noteBypass(fmt.Sprintf("%s sends to %s in the name of %s", nameOf(caller.host()), nameOf(to.host()), nameOf(from.host())), "pass the calling node to dist.Send")
+	}
+}
+
+// noteReplaced follows a call that a life has answered although a restart has replaced it.
+func noteReplaced(old *life) {
+	aside(func() {
+		noteBypass("a server that the restart of "+nameOf(old.host())+" has replaced still answers", "call the newest one, which dist.Embed keeps track of")
 	})
 }
 
@@ -123,7 +167,7 @@ func noteHandOver(to *life) {
 func noteDeadSocket(owner *life) {
 	acting, _, _ := actorOfCaller()
 	aside(func() {
-		noteBypass(fmt.Sprintf("%s uses a socket that was closed when %s went down", lives[acting].host().Name, owner.host().Name),
+		noteBypass(fmt.Sprintf("%s uses a socket that was closed when %s went down", lives[acting].host().Name, nameOf(owner.host())),
 			"listen and dial inside the closure of Embed, which runs again after a restart")
 	})
 }
@@ -132,15 +176,24 @@ func noteDeadSocket(owner *life) {
 // may be the one that was meant. hasClosure says whether Embed has been called on its node.
 func NoteVictim(pid int, hasClosure bool) {
 	defer enter()()
-	i := slices.IndexFunc(lives, func(l *life) bool { return l != nil && l.process.PID() == pid })
-	if i < 0 {
+	victim := lifeOf(pid)
+	if victim == nil {
 		return
 	}
-	ownsAny, _ := lives[i].process.Holdings()
-	if _, testListens := Test.Holdings(); !ownsAny && (testListens || !hasClosure) {
-		const remedy = "start the server inside the closure of Embed, and start it again with Restart or Embed"
-		bypasses = append(bypasses, escape{remedy, "a fault hits " + lives[i].host().Name + ", which has no socket or file open: " + remedy})
+	ownsAny, _ := victim.process.Holdings()
+	var why string
+	switch _, testListens := Test.Holdings(); {
+	case !hasClosure && !ownsAny:
+		why = "which has no server"
+	case testListens && !ownsAny:
+		why = "which has no socket or file open"
+	case hasMovedOut(victim.handle):
+		why = "whose server now runs as the test"
+	default:
+		return
 	}
+	const remedy = "start the server inside the closure of Embed, and start it again with Restart or Embed"
+	bypasses = append(bypasses, escape{remedy, "a fault hits " + nameOf(victim.host()) + ", " + why + ": " + remedy})
 }
 
 // A storage is what the lives of one node have done with files.
@@ -185,7 +238,7 @@ func (l *life) Stores(file *memfs.Inode, isOnDisk, isSync bool) {
 // bypass describes the data that the faults of the disk have missed, or returns "". A file that is only written may be a log.
 func (s *storage) bypass() string {
 	const remedy = ", where no power failure or disk fault reaches it: keep the data in Node.Dir"
-	switch name := s.host.Net.Name; {
+	switch name := nameOf(s.host.Net); {
 	case !s.hasFaults:
 	case s.synced != "":
 		return name + " syncs " + s.synced + remedy

@@ -4,9 +4,12 @@ package machine
 
 import (
 	"fmt"
+	"slices"
 	"syscall"
+	"time"
 
 	"github.com/distkit/dist/internal/sim/kernel"
+	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
 // This file joins the runtime's lives to those of the kernel. A life is one run of an embedded node.
@@ -43,8 +46,121 @@ func ActAsTest() (restore func()) {
 	return func() { restoreActor(saved) }
 }
 
-// Visit says that the calling goroutine of a life is about to run a closure of the test's, which may call into other nodes too.
-func Visit() { visit() }
+// Visit says that the calling goroutine of a life is about to run a closure of the test's. The argument is a simulated.Closure.
+func Visit(closure uint8) { visit(closure) }
+
+// OwnTrial says that the calling goroutine is the one of a trial, so its deferred calls are cleanups.
+func OwnTrial() { ownTest() }
+
+// CleanUp says that the calling goroutine runs a cleanup of a trial, until it calls done.
+func CleanUp() (done func()) {
+	beginCleanup()
+	return endCleanup
+}
+
+// EndPause lets the life with a process ID run, because its test is over.
+func EndPause(pid int) {
+	defer enter()()
+	if l := lifeOf(pid); l != nil && l.process.IsStopped() {
+		endPause(l.handle)
+	}
+}
+
+// ExpectBypasses precedes each fault.
+func ExpectBypasses() {
+	if len(lives) > 1 {
+		InKernel(watchWaits)
+	}
+}
+
+// IsGhost reports whether the calling goroutine is one of a dead life.
+func IsGhost() bool { return isGhost() }
+
+// Replace follows the start of a server by the calling goroutine. Until then, the former one counts as down.
+func Replace() { replace() }
+
+// LookUp says that the calling goroutine has asked for the newest server of a node.
+func LookUp() { lookUp() }
+
+// A delay is the next cleanup that becomes overdue.
+type delay struct {
+	test  string
+	known chan struct{}
+}
+
+// nextDelay is nil unless somebody waits for it.
+var nextDelay *delay
+
+// AwaitOverdue waits until a cleanup or a deferred call has lasted for minutes, and returns its test. After stop, it returns "".
+func AwaitOverdue(stop <-chan struct{}) (test string) {
+	var d *delay
+	InKernel(func() {
+		if nextDelay == nil {
+			nextDelay = &delay{known: make(chan struct{})}
+		}
+		d = nextDelay
+	})
+	select {
+	case <-d.known:
+		InKernel(func() { test = d.test })
+	case <-stop:
+	}
+	return test
+}
+
+// GoOn starts a goroutine of the life with a process ID, and returns a channel that is closed when the life ends. It returns nil if
+// there is no such life, or if the caller is a dead one, which must not act as its successor.
+func GoOn(pid int, f func()) (ended <-chan struct{}) {
+	var l *life
+	InKernel(func() { l = lifeOf(pid) })
+	if caller, _, _ := actorOfCaller(); l == nil || l.process.Exited() || caller != 0 && lives[caller].process.Exited() {
+		return nil
+	}
+	goAs(l.handle, f)
+	return l.process.Done
+}
+
+// lifeOf returns the life with a process ID, or nil.
+func lifeOf(pid int) *life {
+	for _, l := range slices.Backward(lives[1:]) {
+		if l.process.PID() == pid {
+			return l
+		}
+	}
+	return nil
+}
+
+// Kill implements kernel.Body.
+func (l *life) Kill() {
+	l.body.Kill()
+	watchWaits()
+}
+
+// SetPaused implements kernel.Body.
+func (l *life) SetPaused(paused bool) {
+	l.body.SetPaused(paused)
+	watchWaits()
+}
+
+// waitInterval is the time between two calls of checkWaits.
+const waitInterval = 5 * time.Second
+
+// nextCheck is nil until the first fault.
+var nextCheck *sched.Event
+
+// watchWaits has the runtime look for calls that would wait for a fault for good, as long as the tests run.
+func watchWaits() {
+	if expectBypasses(); !nextCheck.Pending() && !isRunningOn {
+		nextCheck = Kernel.Queue.At(now()+waitInterval, func() {
+			if test := checkWaits(); test != "" && nextDelay != nil {
+				nextDelay.test = test
+				close(nextDelay.known)
+				nextDelay = nil
+			}
+			watchWaits()
+		})
+	}
+}
 
 // The handlers of signals, the clock and the random numbers are those of the test's process.
 

@@ -27,15 +27,17 @@ const (
 	eventSelected                 // the test that the text names is about to run; the answer 1 leaves it out
 	eventTestsBegin               // the first test is about to run; the answer 1 has it wait for eventTestsResume
 	eventTestsResume              // the answer is the value for DIST_SEED
-	eventHandOver                 // a life has sent a value to a goroutine of the life n
+	eventHandOver                 // a life has woken a goroutine of the life n, through what text names
 	eventDeadSocket               // a life uses a socket of the dead life n
+	eventPeerCall                 // a life synchronizes in a method of the life n
+	eventReplaced                 // the life n has answered a call, although a restart has replaced it
 )
 
 // watchEvents is called before the test's process starts, and again after a shared set-up.
 func watchEvents() {
 	wanted := uint(1<<eventVariable | 1<<eventEnvironment)
 	if Job.IsEmbedded {
-		wanted |= 1<<eventHandOver | 1<<eventDeadSocket
+		wanted |= 1<<eventHandOver | 1<<eventDeadSocket | 1<<eventPeerCall | 1<<eventReplaced
 	}
 	if !Job.IsSearch() {
 		Kernel.DeniesServers, Kernel.Net.ScattersPorts = true, true
@@ -87,9 +89,13 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 			return 1
 		}
 	case eventHandOver:
-		noteHandOver(lives[n])
+		noteHandOver(lives[n], text)
 	case eventDeadSocket:
 		noteDeadSocket(lives[n])
+	case eventPeerCall:
+		notePeerCall(lives[n])
+	case eventReplaced:
+		noteReplaced(lives[n])
 	case eventOperation:
 		withRecorder(func(r *recorder) { r.noteOperation(b, text, uint64(n), callers) })
 	}

@@ -28,10 +28,18 @@ func (s *search) compareWithReal(ctx context.Context) error {
 	})
 	planned, _ := s.pkg.plan.Find(s.test.Name)
 	mayBeReal := simulation.WordOf(planned.Requirement) < simulation.Only
-	if i < 0 || !s.test.MustSimulate || !mayBeReal || s.rules.IsReplay || s.Debug || s.failures[i].trial.Simulation.Length > maxRealLength {
+	if i < 0 || !s.test.MustSimulate || s.rules.IsReplay || s.Debug {
 		return nil
 	}
 	f := s.failures[i]
+	date := "the simulated date is " + f.trial.Simulation.Date + ": to change it, set date in [simulation] of distributed.toml"
+	if simulation.WordOf(planned.Requirement) == simulation.Embedded {
+		date += "; and no server of this machine is in reach: start it on a node"
+	}
+	if !mayBeReal || f.trial.Simulation.Length > maxRealLength {
+		f.Report.Notes = append(f.Report.Notes, date) // at which a certificate may have expired
+		return nil
+	}
 	limited, cancel := context.WithTimeout(ctx, 2*f.trial.Simulation.Length+realSlack)
 	defer cancel()
 	switch passes, err := s.passesOnReal(limited, s.pkg, s.test.Name); {
@@ -42,7 +50,7 @@ func (s *search) compareWithReal(ctx context.Context) error {
 	case passes:
 		f.Report.Causes = append(f.Report.Causes,
 			"it passes on real Go, so the two modes differ: this is either a limit of the simulation, or a bug that its latency exposes",
-			"the simulated date is "+f.trial.Simulation.Date+": to change it, set date in [simulation] of distributed.toml",
+			date,
 			simulation.Env+"=off go test runs the test on real processes")
 	default:
 		f.Report.Causes = append(f.Report.Causes, failsOnReal)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/policy"
@@ -127,7 +128,7 @@ func sourceOf(f trial.Failure) policy.Source {
 	switch {
 	case f.IsReal:
 		return policy.RealGo
-	case f.How == trial.Race, f.HasCycle, f.IsAfterEnd:
+	case f.How == trial.Race, f.HasCycle, f.IsAfterEnd, f.Detail == finding.Bypass:
 		return policy.Proof
 	}
 	return policy.Trial

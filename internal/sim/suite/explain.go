@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/campaign/output"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
@@ -93,6 +94,9 @@ func (s *search) explain(ctx context.Context, f *Failure) error {
 		return nil
 	}
 	s.explained = append(s.explained, f.Origin())
+	if f.Detail == finding.Bypass { // it has its line and its remedy, whatever the schedule
+		return nil
+	}
 	limited, cancel := ctx, func() {}
 	if s.ShrinkTime != nil {
 		limited, cancel = context.WithTimeout(ctx, *s.ShrinkTime)
@@ -127,8 +131,9 @@ func (s *search) shrink(ctx context.Context, f *Failure) (*vary.Shrunk, *cause.C
 			return s.simulatorOf(s.pkg, t.recipe).Explain(ctx, spec, f.findIn, s.Verbose)
 		},
 	}.Shrink(ctx, s.specOf(t.recipe), t.Result)
+	needsVariation := len(least.Proven) > 0 // the other seeds may have been skipped, and so have not passed
 	switch {
-	case f.Evidence.IsSteady() && f.Evidence.Source == policy.Trial && !s.rules.IsReplay:
+	case f.Evidence.IsSteady() && f.Evidence.Source == policy.Trial && !s.rules.IsReplay && !needsVariation:
 		report.Causes = append(report.Causes, "it fails with every seed")
 	case least.Plan.Vary != nil, why == nil || why.Dice == nil:
 		report.Causes = append(report.Causes, output.Needs(least.Plan.Vary, least.Proven)...)

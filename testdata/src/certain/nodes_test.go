@@ -58,9 +58,9 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-func kill(c *dist.Cluster, i int) { c.Node(i).Kill() }
+func kill(c *dist.Cluster, i int) { c.Node(i).Kill() } // want kill:"other faults"
 
-func killIfAny(c *dist.Cluster, i int) {
+func killIfAny(c *dist.Cluster, i int) { // want killIfAny:"other faults"
 	if i < 0 {
 		return
 	}
@@ -69,7 +69,7 @@ func killIfAny(c *dist.Cluster, i int) {
 
 type harness struct{ c *dist.Cluster }
 
-func (h harness) killFifth() { h.c.Node(4).Kill() } // want `index 4: TestHarnessOfThree has 3 nodes`
+func (h harness) killFifth() { h.c.Node(4).Kill() } // want killFifth:"other faults" `index 4: TestHarnessOfThree has 3 nodes`
 
 func TestHarnessOfThree(t *testing.T) { harness{dist.Require(t, dist.Nodes(3))}.killFifth() }
 func TestHarnessOfFive(t *testing.T)  { harness{dist.Require(t, dist.Nodes(5))}.killFifth() }
@@ -125,7 +125,7 @@ func TestAdapts(t *testing.T) {
 	c.Node(4).Kill()
 }
 
-func largeOnly(t *testing.T, c *dist.Cluster) {
+func largeOnly(t *testing.T, c *dist.Cluster) { // want largeOnly:"other faults"
 	needFive(t, c)
 	c.Node(4).Kill()
 }

@@ -1,6 +1,7 @@
 package quiet
 
 import (
+	"clustertest"
 	"context"
 	"flag"
 	"fmt"
@@ -14,7 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"clustertest"
 	"github.com/distkit/dist"
 )
 
@@ -50,7 +50,7 @@ type harness struct {
 	log []string
 }
 
-func newHarness(t testing.TB, opts ...dist.Option) *harness { // want newHarness:"requires"
+func newHarness(t testing.TB, opts ...dist.Option) *harness { // want newHarness:"other faults" newHarness:"requires"
 	t.Helper()
 	h := &harness{t: t, c: dist.Require(t, opts...)}
 	peers := make(map[string]string)
@@ -66,7 +66,7 @@ func newHarness(t testing.TB, opts ...dist.Option) *harness { // want newHarness
 	return h
 }
 
-func (h *harness) stop() {
+func (h *harness) stop() { // want stop:"other faults"
 	for _, n := range h.c.Nodes() {
 		if n.Running() {
 			n.Stop(context.Background())
@@ -178,7 +178,7 @@ func TestChaos(t *testing.T) {
 	wg.Wait()
 }
 
-func chaos(ctx context.Context, c *dist.Cluster) {
+func chaos(ctx context.Context, c *dist.Cluster) { // want chaos:"other faults"
 	for ctx.Err() == nil {
 		c.Node(0).Kill()
 	}
@@ -280,7 +280,7 @@ type kvSuite struct {
 
 func (s *kvSuite) SetupTest() { s.c = dist.Require(s.T, dist.Nodes(size), dist.Reuse()) } // want SetupTest:"requires"
 
-func (s *kvSuite) TestKill() { s.c.Node(2).Kill() }
+func (s *kvSuite) TestKill() { s.c.Node(2).Kill() } // want TestKill:"other faults"
 
 func runSuite(t *testing.T, s interface{ SetupTest() }) { s.SetupTest() }
 
@@ -407,7 +407,7 @@ func TestCase(t *testing.T) {
 
 type killCase struct{}
 
-func (killCase) Run(t *testing.T) { dist.Require(t).Node(0).Kill() } // want Run:"requires"
+func (killCase) Run(t *testing.T) { dist.Require(t).Node(0).Kill() } // want Run:"other faults" Run:"requires"
 
 // Subtests that ask for ports of their own, and one for a program's.
 
@@ -431,7 +431,7 @@ func TestPortsAndProgram(t *testing.T) {
 
 // What init registers is run by tests.
 
-func init() { // want init:"requires"
+func init() { // want init:"other faults" init:"requires"
 	register("literal", func(t *testing.T) { dist.Require(t, dist.Nodes(1)) })
 	register("named", testAll)
 	register("made", sized(3))

@@ -19,4 +19,4 @@ func TestEmbeddedByOption(t *testing.T) {
 }
 
 //dist:nodes=3
-func TestProcesses(t *testing.T) { embed(t) } // want `TestProcesses calls Node.Embed or Node.Run, but its nodes are processes: add the word embedded`
+func TestProcesses(t *testing.T) { embed(t) } // want `TestProcesses needs embedded nodes, as Embed does, but its nodes are processes: add the word embedded`

@@ -43,7 +43,7 @@ func (n *node) startProgram() error {
 	if err != nil {
 		return err
 	}
-	ours, theirs, err := socketpair()
+	ours, theirs, err := Socketpair()
 	if err != nil {
 		return err
 	}

@@ -178,7 +178,7 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, o launch.Options, hello
 	failed := func(phase diagnostics.Phase, op, path string, err error) error {
 		return &engine.Error{Failure: diagnostics.Failure{Phase: phase, Op: op, Path: path, Err: err}}
 	}
-	ours, theirs, err := socketpair()
+	ours, theirs, err := Socketpair()
 	if err != nil {
 		return nil, failed(diagnostics.PhasePrepare, "make a control channel", "", err)
 	}
@@ -339,8 +339,8 @@ func begin(cmd *exec.Cmd, host *namespaces.Host) error {
 // scheduled: with the usual 208 KiB a call with a MiB takes a third longer.
 const sendBuffer = 1 << 20
 
-// socketpair returns two ends that no child inherits by accident.
-func socketpair() (ours, theirs *os.File, err error) {
+// Socketpair returns two ends that no child inherits by accident.
+func Socketpair() (ours, theirs *os.File, err error) {
 	syscall.ForkLock.RLock()
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM, 0)
 	if err == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/diagnostics"
 	"github.com/distkit/dist/runtime/manager"
 )
@@ -56,6 +57,10 @@ func send[In any](ctx context.Context, n *manager.Node, op, method string, in In
 	body, err := wire.Marshal(in)
 	if err != nil {
 		return nil, Mistake(fmt.Errorf("%s: encode the argument: %w", op, err))
+	}
+	if n.IsEmbedded() { // its lease may let dist rest
+		standby.Hold()
+		defer standby.Release()
 	}
 	result, err := n.Call(ctx, op, method, body)
 	switch {

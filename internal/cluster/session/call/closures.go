@@ -48,6 +48,13 @@ func Embed(ctx context.Context, n *manager.Node, start func(context.Context) err
 	return err
 }
 
+// EmbedAll is Embed for several nodes at once.
+func EmbedAll(ctx context.Context, nodes []*manager.Node, start func(ctx context.Context, i int) error) error {
+	return each(nodes, func(i int, n *manager.Node) error {
+		return Embed(ctx, n, func(ctx context.Context) error { return start(ctx, i) })
+	})
+}
+
 // Run has a node call fn, and returns its very error. If the node is down or dies first, the error is a *supervisor.LostError.
 func Run(ctx context.Context, n *manager.Node, fn func(context.Context) error) error {
 	c := &closure{node: n, fn: fn, values: ctx}
@@ -75,7 +82,11 @@ func startClosure(ctx context.Context, number int64) (struct{}, error) {
 	if !ok {
 		return struct{}{}, errAbandoned
 	}
-	return struct{}{}, c.(*closure).call(ctx)
+	err := c.(*closure).call(ctx, simulated.OfEmbed)
+	if err == nil {
+		simulated.Replace()
+	}
+	return struct{}{}, err
 }
 
 // runClosure gives the closure a goroutine of its own, on which a panic is a crash of the node.
@@ -89,7 +100,7 @@ func runClosure(ctx context.Context, number int64) (struct{}, error) {
 		err := errors.New("the closure has exited its goroutine, as FailNow does")
 		defer close(done)
 		defer c.result.Store(&err)
-		err = c.call(ctx)
+		err = c.call(ctx, simulated.OfRun)
 	}()
 	<-done
 	return struct{}{}, nil
@@ -97,8 +108,8 @@ func runClosure(ctx context.Context, number int64) (struct{}, error) {
 
 var errAbandoned = errors.New("the test no longer waits for the closure")
 
-func (c *closure) call(ctx context.Context) error {
-	simulated.Visit()
+func (c *closure) call(ctx context.Context, of simulated.Closure) error {
+	simulated.Visit(of)
 	return c.fn(withValues{ctx, c.values})
 }
 

@@ -37,6 +37,9 @@ var ErrDown = errors.New("it is down")
 // ErrPaused is the answer of a node that the test has paused.
 var ErrPaused = errors.New("it is paused")
 
+// ErrSpare is the answer of an embedded node that a harness has not needed.
+var ErrSpare = errors.New("it has no server")
+
 // A Candidate is a node that may hold the role.
 type Candidate struct {
 	Name string

@@ -115,6 +115,11 @@ func (h *Tenant) Obstacles() []string {
 	for _, text := range fault.Active(h.Faults()) {
 		lines = append(lines, "active fault: "+text)
 	}
+	for _, n := range h.Nodes {
+		if n.IsEmbedded() && n.State().Paused {
+			lines = append(lines, "a call into "+n.Name()+" waits for Resume, which nobody has called: resume it first, or use Node.Run with a deadline")
+		}
+	}
 	return lines
 }
 

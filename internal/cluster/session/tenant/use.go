@@ -9,6 +9,10 @@ type Use struct {
 	Reached atomic.Int64
 	// Named counts those for its name, which dist makes too.
 	Named atomic.Int64
+
+	// These are for an embedded node, and are here because all handles of a node share its Use.
+	Server  atomic.Pointer[any] // of its latest start
+	IsTaken atomic.Bool         // Cluster.Spare has returned it
 }
 
 // UseOf returns the counters of the node with a name.

@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/recording"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
@@ -102,8 +103,10 @@ func (h *Held) Fail(err error) {
 		return
 	}
 	if errors.Is(err, fault.ErrNotSimulated) {
-		scope.Skipped(h.t.Name(), err.Error())
-		account.SkipAtEnd(h.t)
+		if !simulation.RunAgain(h.request.Top) {
+			scope.Skipped(h.t.Name(), err.Error())
+			account.SkipAtEnd(h.t)
+		}
 		return
 	}
 	h.fail(finding.Classify(finding.Unusable, err), text)

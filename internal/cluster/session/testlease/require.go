@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/deadlock"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
@@ -97,6 +98,10 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 		h.release()
 	})
 	context.AfterFunc(t.Context(), h.Mark) // the context ends with the test function
+	if simulated.On && needs.Embeds(h.Request.Requirement) {
+		context.AfterFunc(t.Context(), h.endPauses)
+		t.Cleanup(h.healForCleanups())
+	}
 	deadline, ok := scope.Timeout(t)
 	if ok && !h.Debugged() {
 		h.alarm = s.Watch(leased, deadline, h.isOver, h.logHang)

@@ -56,10 +56,13 @@ var (
 
 // simulated returns the result of the test whose turn it is, and the runner that has had it.
 func (s subject) simulated(own standIn) (*suite.Test, *suite.Runner, error) {
+	if own.isLate { // it may be running in parallel, and not have its turn
+		return s.simulatedAlone(own)
+	}
 	if current == nil || current.tests[0].planned.Name != own.planned.Name {
 		endStreak()
 		var err error
-		if current, err = s.newStreak(own); err != nil {
+		if current, err = s.newStreak(own, longestStreak); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -76,17 +79,31 @@ func (s subject) simulated(own standIn) (*suite.Test, *suite.Runner, error) {
 	return test.result, k.runner, test.err
 }
 
-// newStreak returns the streak that begins with a test.
-func (s subject) newStreak(first standIn) (*streak, error) {
+// simulatedAlone is simulated for a test that belongs to no streak.
+func (s subject) simulatedAlone(own standIn) (*suite.Test, *suite.Runner, error) {
+	k, err := s.newStreak(own, 1)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer k.end()
+	defer s.showBuilds()()
+	test := k.tests[0]
+	k.begin(test)
+	<-test.ended
+	return test.result, k.runner, test.err
+}
+
+// newStreak returns the streak that begins with a test, and has at most so many.
+func (s subject) newStreak(first standIn, most int) (*streak, error) {
 	o, err := s.options()
 	if err != nil {
 		return nil, err
 	}
 	k := &streak{runner: suite.NewRunner(o, ownPackage(), theSession)}
 	k.ctx, k.cancel = s.streakContext()
-	most := longestStreak
-	if s.settings.For > 0 || s.settings.debug { // the test has all cores, or the terminal, to itself
-		most = 1
+	if most == 1 || s.settings.For > 0 || s.settings.debug { // the test has all cores, or the terminal, to itself
+		k.tests = []*earlyTest{{standIn: first, repetition: repetitions.Of(repetitionKey{test: first.planned.Name})}}
+		return k, nil
 	}
 	earlier := make(map[string]int)
 	for name := range turnsFrom(first.planned.Name, o.Selection) {
@@ -142,8 +159,12 @@ func (k *streak) begin(test *earlyTest) {
 func endStreak() {
 	if k := current; k != nil {
 		current = nil
-		k.cancel()
-		k.wg.Wait()
-		k.runner.Close()
+		k.end()
 	}
+}
+
+func (k *streak) end() {
+	k.cancel()
+	k.wg.Wait()
+	k.runner.Close()
 }

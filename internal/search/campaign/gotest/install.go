@@ -4,6 +4,7 @@ package gotest
 
 import (
 	"fmt"
+	"github.com/distkit/dist/internal/directive/needs"
 	"slices"
 	"strings"
 	"testing"
@@ -42,15 +43,20 @@ func install(s simulation.Session) error {
 	theSession = s
 	mode, _ := simulation.ReadMode() // the test reports an error
 	for _, planned := range s.Plan.Tests {
-		if selected := planned.Simulated || mode.IsAll(); !selected || !strings.HasPrefix(planned.Name, "Test") {
+		isSelected := planned.Simulated || mode.IsAll()
+		if !isSelected && !needs.Embeds(planned.Requirement) || !strings.HasPrefix(planned.Name, "Test") {
 			continue
 		}
 		if len(testTable) == 0 {
 			return fmt.Errorf("simulate %s: this binary lacks the table of tests that the go command generates: build it with go test", planned.Name)
 		}
-		if i := slices.IndexFunc(testTable, func(t testing.InternalTest) bool { return t.Name == planned.Name }); i >= 0 {
-			standIns[planned.Name] = standIn{planned, testTable[i].F}
+		switch i := slices.IndexFunc(testTable, func(t testing.InternalTest) bool { return t.Name == planned.Name }); {
+		case i < 0:
+		case isSelected:
+			standIns[planned.Name] = standIn{planned: planned, function: testTable[i].F}
 			testTable[i].F = standIns[planned.Name].run
+		case mode != simulation.Off:
+			testTable[i].F = standIn{planned: planned, function: testTable[i].F}.runUntilFault
 		}
 	}
 	return nil

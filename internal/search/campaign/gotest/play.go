@@ -9,6 +9,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
+	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/campaign/output"
@@ -28,7 +29,7 @@ const maxStuck = 10
 // conclude acts out the result of a test, and passes, fails or skips t.
 func (s subject) conclude(t *testing.T, result *suite.Test, runner *suite.Runner) {
 	failed, known := result.Reports()
-	if result.Log != nil && result.Log.IsParallel && s.settings.For == 0 {
+	if result.Log != nil && result.Log.IsParallel && s.settings.For == 0 && !scope.IsParallel(t) {
 		t.Parallel()
 	}
 	t.Attr(simulation.Attribute, simulation.Simulated)
@@ -69,6 +70,8 @@ func (s subject) describeLimit(part *suite.Part) string {
 		return "the test cannot be simulated: " + details
 	case part.Limit.IsCutOff:
 		return fmt.Sprintf("the trial of DIST_SEED=%d may be hung: -timeout cut it off; if it is only slow, raise that\n%s", part.Seed, part.Reason)
+	case s.word == simulation.Embedded:
+		details += "\nthe faults of embedded nodes need the simulation: move that step to a test without faults, or use nodes that are processes"
 	case s.whyNotReal() == "":
 		details += "\n" + simulation.Env + "=off runs the test on real processes."
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/suite"
@@ -34,6 +35,7 @@ import (
 type standIn struct {
 	planned  requirement.Test
 	function func(*testing.T)
+	isLate   bool // the function has run on real Go, up to a fault
 }
 
 // run stands in for the test's function.
@@ -44,6 +46,40 @@ func (o standIn) run(t *testing.T) {
 		hasFallenBack = true
 		o.function(t)
 	}
+}
+
+// runUntilFault stands in for a test with embedded nodes in which distgen has seen no fault. It runs the function on real Go, and
+// simulates the test only if a fault comes nevertheless.
+func (o standIn) runUntilFault(t *testing.T) {
+	const unseen, remedy = "dist: a fault has come that distgen has not seen", "add the word simulate to the test's directive"
+	t.Cleanup(simulation.WatchForFaults(t.Name()))
+	t.Cleanup(func() {
+		if simulation.IsAbandoned(t.Name()) && !o.isLate { // the test has failed without its fault, or that came in a parallel subtest
+			placeless{t}.Errorf("%s, too late for a simulation: %s", unseen, remedy)
+		}
+	})
+	o.callUntilStop(t)
+	if !simulation.IsAbandoned(t.Name()) || t.Failed() {
+		return
+	}
+	placeless{t}.Logf("%s, so the test runs again in a simulation\nto go there at once, %s", unseen, remedy)
+	o.planned.Simulated, o.isLate = true, true
+	if !o.simulate(t) {
+		placeless{t}.Skip("dist: " + fault.ErrNotSimulated.Error())
+	}
+}
+
+// callUntilStop calls the function. Unless a fault has come, it does not recover, so that a panic of the test looks as ever.
+func (o standIn) callUntilStop(t *testing.T) {
+	defer func() {
+		if !simulation.IsAbandoned(t.Name()) {
+			return
+		}
+		if value := recover(); value != nil && value != any(simulation.Stop{}) {
+			panic(value)
+		}
+	}()
+	o.function(t)
 }
 
 // simulate returns false if the test's own function has to run in this process.

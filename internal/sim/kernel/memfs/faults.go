@@ -92,8 +92,8 @@ func (d *Disk) hit(r request) (errno syscall.Errno) {
 func (d *Disk) admit(c *Caller, r request) syscall.Errno {
 	errno := d.hit(r)
 	d.delay(r)
-	if c.IsFenced && r.op != diskproto.Read {
-		return errKilled
+	if c.IsFenced && r.op != diskproto.Read { // not errKilled: a peer that uses its file would try again forever
+		return syscall.EIO
 	}
 	if r.op != diskproto.Read {
 		d.fs.queue.Record(d.name, r.verb, strings.Join(r.names, " to "), nil)

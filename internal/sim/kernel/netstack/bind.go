@@ -61,7 +61,7 @@ func EphemeralPorts() (first, last int) { return firstPort, firstPort + ports - 
 func (s *Socket) Bind(a Addr) syscall.Errno {
 	ip := a.IP.Addr()
 	switch {
-	case s.IsInternet() && !s.host.canBind(ip):
+	case s.IsInternet() && (!s.host.canBind(ip) || s.host.retired[s.endpointOf(a.IP)]):
 		return syscall.EADDRNOTAVAIL
 	case s.isBound, s.conn != nil, ip.Is4() && s.isV6Only():
 		return syscall.EINVAL
@@ -127,7 +127,7 @@ func (s *Socket) freePort(ip netip.Addr) (Addr, bool) {
 }
 
 func (s *Socket) isUnused(a Addr) bool {
-	return s.host.net.bound[s.bindingOf(a)] == nil && s.fixedOn(a.IP.Port()) == nil && !s.overlapsRoute(a.IP)
+	return s.host.net.bound[s.bindingOf(a)] == nil && s.fixedOn(a.IP.Port()) == nil && !s.overlapsRoute(a.IP) && !s.host.retired[s.endpointOf(a.IP)]
 }
 
 // freeName is the "Autobind feature" of unix(7).

@@ -13,6 +13,18 @@ import (
 // Embed lets the host bind the addresses of the test's, and exposes all of its ports to the faults of the test's links.
 func (h *Host) Embed(test *Host) { h.test = test }
 
+// Retire takes all addresses from a host that it has ever bound, except at one port. That is how a node moves whose server chooses its own address.
+func (h *Host) Retire(except uint16) {
+	if h.retired == nil {
+		h.retired = make(map[endpoint]bool)
+	}
+	for e, owner := range h.net.owners {
+		if owner == h && e.port != except {
+			h.retired[e] = true
+		}
+	}
+}
+
 // isOfTest reports whether an address belongs to the host in which h is embedded.
 func (h *Host) isOfTest(ip netip.Addr) bool { return h.test != nil && h.test.isNamed(ip) }
 

@@ -25,6 +25,7 @@ type Host struct {
 	v4, v6    netip.Addr                // what Hostname resolves to
 	private   netip.Addr                // of its second interface; like those, it stands for all addresses of the host
 	public    netip.Addr                // at which others reach its declared ports, unless that is localhost
+	retired   map[endpoint]bool         // see Retire
 	declared  map[uint16]netip.AddrPort // the addresses that it listens on, by the port that others dial
 	port      uint16                    // the last ephemeral one
 	released  releasedPort

@@ -36,9 +36,9 @@ var roles = []struct {
 		"runtime.sim", "runtime.chan", "runtime.closechan", "runtime.select", "runtime.newproc", "runtime.map", "runtime.deferreturn",
 		"internal/runtime/maps.", "sync.", "context.", "io.(*pipe)", "io.(*Pipe",
 		"time.Sleep", "time.After", "time.NewT", "time.Tick", "time.when", "time.(*Timer)", "time.(*Ticker)",
-		hookPackage + ".Site", hookPackage + ".After",
+		HookPackage + ".Site", HookPackage + ".After",
 	}},
-	{opaque, []string{hookPackage}},
+	{opaque, []string{HookPackage}},
 	{user, []string{"testing.removeAll"}}, // of t.TempDir, in which a goroutine of the test may still write
 	{conduit, []string{
 		"syscall.", "internal/poll.", "internal/syscall/", "os.", "net.", "net/", "io.", "io/", "path/filepath.",
@@ -53,8 +53,8 @@ var loggers = []string{"log.", "log/slog.", "testing.(*common).Log", "testing.(*
 // ownLibraries has the prefixes of the functions that Chooser.TrustsOwnLibraries makes conduits.
 var ownLibraries = []string{"github.com/fxamacker/cbor/", "golang.org/x/net/http2/hpack.init"}
 
-// hookPackage is what instrumented code calls.
-const hookPackage = "distkit/preempt/hook"
+// HookPackage is what instrumented code calls.
+const HookPackage = "distkit/preempt/hook"
 
 // Within returns the role of some frames that have the role r, together with the frame that calls them. It allocates nothing, and so
 // takes all that is neither dist nor the standard library for the user's code.

@@ -21,6 +21,11 @@ import (
 //go:embed added
 var added embed.FS
 
+// rules is added to the runtime too.
+//
+//go:embed rules/sim_rules.go
+var rules string
+
 // An edit replaces a piece of source text. It adds no line, so stack traces keep their positions.
 type edit struct {
 	anchor, replacement string
@@ -103,6 +108,9 @@ func addedTo(pkg, dir string) (files []*file) {
 	for _, name := range names {
 		text, _ := added.ReadFile(name)
 		files = append(files, &file{filepath.Join(dir, strings.TrimSuffix(path.Base(name), ".txt")), string(text), true})
+	}
+	if pkg == "runtime" {
+		files = append(files, &file{filepath.Join(dir, "sim_rules.go"), strings.Replace(rules, "\npackage rules\n", "\npackage runtime\n", 1), true})
 	}
 	return files
 }

@@ -2,7 +2,10 @@
 
 package main
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // This file has the edits for embedded nodes: see sim_life.go. A comment gives the reason for the edits up to the next comment.
 
@@ -16,9 +19,13 @@ var embeddedEdits = map[string][]edit{
 		// An object belongs to the node that has allocated it.
 		onEntry("postMallocgcDebug(x unsafe.Pointer, elemsize uintptr, typ *_type)", "if simTracksOwners { simNoteAllocation(x) }"),
 		after("\tzeroedBase uintptr", "; simOwners uintptr"),
-		// Channels may lead from one node to another.
+		// Channels and conditions may lead from one node to another.
 		onEntry("send(c *hchan, sg *sudog, ep unsafe.Pointer, unlockf func(), skip int)", "if simTracksOwners { simNoteSend(c, sg.g) }"),
+		onEntry("notifyListNotifyOne(l *notifyList)", "if simTracksOwners { simNoteSignal(l) }"),
+		onEntry("notifyListNotifyAll(l *notifyList)", "if simTracksOwners { simNoteSignal(l) }"),
 		onEntry("closechan(c *hchan)", "simNoteClose(c)"),
+		// No call waits for a dead node for good.
+		after("\tmcall(park_m)", "; if simTracksOwners { simHooks.afterPark(reason) }"),
 	},
 	"sync": {
 		// Whoever got a node's item would call its methods as that node.
@@ -45,13 +52,25 @@ var embeddedEdits = map[string][]edit{
 		// What a dead node still does must not fail the test.
 		onEntry("(c *common) Fail()", "if simIsGhost() { return }"),
 		// A cleanup may shut down a dead node.
-		onEntry("(c *common) runCleanup(ph panicHandling) (panicVal any)", "defer simRestoreActor(simEnterCleanup())"),
+		onEntry("(c *common) runCleanup(ph panicHandling) (panicVal any)", "simBeginCleanup(); defer simEndCleanup()"),
 	},
-	// Nodes that share a Transport must not share its connections.
+	// Nodes that look up the same name would wait for each other.
+	"net": {after(`lookupKey := network + "\000" + host`, " + string(rune(simLifeOfCaller()))")},
 	"net/http": slices.Concat([]edit{
+		// Tests get these clients and servers from their nodes. All others have a socket, whose owner the kernel knows.
+		onEntry("(c *Client) do(req *Request) (retres *Response, reterr error)", enterAs("c", "&reterr")),
+		replace("func (s *Server) Close() error {", "func (s *Server) Close() (simErr error) { "+enterAs("s", "&simErr")+";"),
+		replace("func (s *Server) Shutdown(ctx context.Context) error {", "func (s *Server) Shutdown(ctx context.Context) (simErr error) { "+enterAs("s", "&simErr")+";"),
+		// Nodes that share a Transport must not share its connections.
 		after("type connectMethodKey struct {", " simLife uint16;"),
 		after("\treturn connectMethodKey{", " simLife: simLifeOfCaller(),"),
 	}, until("go1.27", http2PoolEdits...)),
+	"net/http/httptest": {onEntry("(s *Server) Close()", enterAs("s", "nil"))},
+}
+
+// enterAs returns the statement with which embed.go would begin a method. err is the address of its error, or "nil".
+func enterAs(receiver, err string) string {
+	return fmt.Sprintf("if saved := simEnter(%s, %d); saved != 0 { defer simLeave(saved, %s) }", receiver, isMethod, err)
 }
 
 // http2PoolEdits give each node its own connections in the pool of HTTP/2, of which net/http and x/net each have a copy.

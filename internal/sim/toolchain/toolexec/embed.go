@@ -36,6 +36,15 @@ func _dist_leave(saved uint64, err *error)
 
 //go:linkname _dist_lifeOfCaller runtime.simLifeOfCaller
 func _dist_lifeOfCaller() uint16
+
+//go:linkname _dist_defersCleanup runtime.simDefersCleanup
+func _dist_defersCleanup() bool
+
+//go:linkname _dist_beginCleanup runtime.simBeginCleanup
+func _dist_beginCleanup()
+
+//go:linkname _dist_endCleanup runtime.simEndCleanup
+func _dist_endCleanup()
 `
 
 // A callee describes a function. It has the values of the runtime's simCallee.
@@ -43,12 +52,9 @@ type callee uint8
 
 const (
 	ofTestFile callee = 1 << iota
-	shutsDown
+	hasResults
 	isMethod
 )
-
-// shutdownName matches the functions that have to succeed on a dead node, because a test defers them.
-var shutdownName = regexp.MustCompile(`(?i)close|shut|stop|tear|terminate|clean|destroy|release$`)
 
 // restricted matches the directives of functions that must not call arbitrary code.
 var restricted = regexp.MustCompile(`^//go:(nosplit|norace|nocheckptr|systemstack|nowritebarrier|uintptr)`)
@@ -124,12 +130,16 @@ func (e *embedder) edit(f *file, syntax *ast.File) {
 	isTest := strings.HasSuffix(f.path, "_test.go")
 	for _, d := range syntax.Decls {
 		fn, ok := d.(*ast.FuncDecl)
-		if !ok || fn.Body == nil || fn.Doc != nil && slices.ContainsFunc(fn.Doc.List, func(c *ast.Comment) bool { return restricted.MatchString(c.Text) }) {
+		if ok && (fn.Body == nil || fn.Doc != nil && slices.ContainsFunc(fn.Doc.List, func(c *ast.Comment) bool { return restricted.MatchString(c.Text) })) {
 			continue
 		}
-		if e.editFunction(fn, isTest); !isTest { // a literal of the test's is the test's, wherever it was created
+		if ok {
+			e.editFunction(fn, isTest)
+		}
+		if ok && !isTest { // a literal of the test's is the test's, wherever it was created
 			e.editLiterals(fn.Body)
 		}
+		e.editDefers(d)
 	}
 	slices.SortStableFunc(e.changes, func(a, b change) int { return cmp.Compare(a.from, b.from) })
 	var text strings.Builder
@@ -141,8 +151,8 @@ func (e *embedder) edit(f *file, syntax *ast.File) {
 	f.text, f.changed = text.String()+f.text[copied:], f.changed || e.changes != nil
 }
 
-// editFunction tries the receiver, or else the pointers to the package's own structs among the receiver's fields and the parameters. A plain
-// function of a test file is a client of the servers that it gets.
+// editFunction tries the receiver, or else the pointers to the package's own structs among the receiver's fields and the parameters. A
+// function without a receiver in a test file is a client of the servers that it gets.
 func (e *embedder) editFunction(fn *ast.FuncDecl, isTest bool) {
 	if !mayAct(fn.Body) || isTest && fn.Recv == nil {
 		return
@@ -151,8 +161,8 @@ func (e *embedder) editFunction(fn *ast.FuncDecl, isTest bool) {
 	if isTest {
 		kind |= ofTestFile
 	}
-	if shutdownName.MatchString(fn.Name.Name) {
-		kind |= shutsDown
+	if fn.Type.Results.NumFields() > 0 {
+		kind |= hasResults
 	}
 	var pointers []string
 	if fn.Recv != nil && len(fn.Recv.List) == 1 {
@@ -196,6 +206,30 @@ func (e *embedder) editLiterals(body *ast.BlockStmt) {
 		e.editLiterals(literal.Body)
 		return false
 	})
+}
+
+// editDefers tells the runtime when a function without results runs a deferred call: see sim_cleanups.go.
+func (e *embedder) editDefers(d ast.Decl) {
+	ast.PreorderStack(d, nil, func(n ast.Node, around []ast.Node) bool {
+		if s, ok := n.(*ast.DeferStmt); ok && innermostFunction(around).Results.NumFields() == 0 {
+			e.insert(s.Pos(), "{ _dist_isCleanup := _dist_defersCleanup(); if _dist_isCleanup { defer _dist_endCleanup() }; ")
+			e.insert(s.End(), "; if _dist_isCleanup { defer _dist_beginCleanup() } }")
+		}
+		return true
+	})
+}
+
+// innermostFunction returns the signature of the last function among some nodes. There has to be one.
+func innermostFunction(nodes []ast.Node) *ast.FuncType {
+	for _, n := range slices.Backward(nodes) {
+		switch n := n.(type) {
+		case *ast.FuncLit:
+			return n.Type
+		case *ast.FuncDecl:
+			return n.Type
+		}
+	}
+	return nil
 }
 
 // enter begins a body with the first of some calls whose result is not 0.
