@@ -3,9 +3,13 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
 	"go/build"
 	"go/parser"
 	"go/token"
+	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -14,6 +18,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/sim/support"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 // TestEditsApply is the first check of a new release of Go.
@@ -35,7 +40,50 @@ func TestEditsApply(t *testing.T) {
 	})
 }
 
-func applyEdits(t *testing.T, to target) {
+// No other tool reads the added files, or the edits.
+func TestEditedPackagesPassVet(t *testing.T) {
+	testenv.NeedExtended(t)
+	if err := support.Platform(runtime.GOOS, runtime.GOARCH, runtime.Version()); err != nil {
+		t.Skip(err)
+	}
+	// The go command refuses to overlay the module cache, where a downloaded toolchain is.
+	dir := t.TempDir()
+	goroot := filepath.Join(dir, "go")
+	if err := os.Symlink(build.Default.GOROOT, goroot); err != nil {
+		t.Fatal(err)
+	}
+	write := func(name string, text []byte) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, text, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	replaced, packages := make(map[string]string), make(map[string]bool)
+	for i, f := range applyEdits(t, target{goarch: runtime.GOARCH}) {
+		if name, isStandard := strings.CutPrefix(f.path, build.Default.GOROOT+"/src/"); isStandard && f.changed {
+			replaced[filepath.Join(goroot, "src", name)] = write(fmt.Sprint(i, "_", filepath.Base(name)), []byte(f.text))
+			packages[filepath.Dir(name)] = true
+		}
+	}
+	for pkg := range packages {
+		tests, _ := filepath.Glob(filepath.Join(goroot, "src", pkg, "*_test.go")) // Go's own
+		for _, path := range tests {
+			replaced[path] = ""
+		}
+	}
+	overlay, _ := json.Marshal(map[string]any{"Replace": replaced})
+	// Go vets its own runtime without unsafeptr too. An edit that returns on entry leaves the original unreachable.
+	vet := exec.Command(filepath.Join(goroot, "bin", "go"), "vet", "-trimpath", "-unsafeptr=false", "-unreachable=false", "-overlay="+write("overlay.json", overlay))
+	vet.Args = append(vet.Args, slices.Sorted(maps.Keys(packages))...)
+	vet.Dir, vet.Env = dir, append(vet.Environ(), "CGO_ENABLED=0", "GOROOT="+goroot, "GOTOOLCHAIN=local", "GOWORK=off")
+	if out, err := vet.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// applyEdits returns the files of all edited packages.
+func applyEdits(t *testing.T, to target) (all []*file) {
 	list := exec.Command("go", append([]string{"list", `-f={{.ImportPath}}{{range .GoFiles}}{{"\t"}}{{$.Dir}}/{{.}}{{end}}`}, editedPackages()...)...)
 	list.Env = append(list.Environ(), "CGO_ENABLED=0", "GOARCH="+to.goarch)
 	if to.isRace {
@@ -63,7 +111,9 @@ func applyEdits(t *testing.T, to target) {
 				t.Error(err)
 			}
 		}
+		all = append(all, files...)
 	}
+	return all
 }
 
 func TestEditsKeepLines(t *testing.T) {
