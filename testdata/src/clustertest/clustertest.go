@@ -36,9 +36,9 @@ func With(t testing.TB, opts ...dist.Option) *dist.Cluster { // want With:"requi
 func Run(t *testing.T, suite any) {}
 
 // Crash is a helper that disturbs the cluster it is given.
-func Crash(c *dist.Cluster) error { return crash(c) }
+func Crash(c *dist.Cluster) error { return crash(c) } // want Crash:"other faults"
 
-func crash(c *dist.Cluster) error { return c.Node(0).Kill() }
+func crash(c *dist.Cluster) error { return c.Node(0).Kill() } // want crash:"other faults"
 
 // Break is one whose method does.
 type Breaker struct{ C *dist.Cluster }
@@ -59,7 +59,7 @@ func Lose(c *dist.Cluster) error { return c.Link(c.Node(0), c.Node(1)).Loss(0.5)
 func Ask(c *dist.Cluster) bool { return c.Node(0).Running() }
 
 // Chaos disturbs a cluster if it is told to.
-func Chaos(c *dist.Cluster, on bool) {
+func Chaos(c *dist.Cluster, on bool) { // want Chaos:"other faults"
 	if on {
 		Crash(c)
 		c.Node(1).Pause()
@@ -71,7 +71,7 @@ func Chaos(c *dist.Cluster, on bool) {
 }
 
 // Storm does so for certain.
-func Storm(t *testing.T, c *dist.Cluster) {
+func Storm(t *testing.T, c *dist.Cluster) { // want Storm:"other faults"
 	t.Cleanup(func() {
 		for i := range c.Nodes() {
 			if err := c.Node(i).Kill(); err != nil {
