@@ -72,7 +72,8 @@ func TestReleasedPrograms(t *testing.T) {
 		})
 	}
 	t.Run("bootstraps are current", func(t *testing.T) {
-		inModule(e2e.NewRun(t, e2e.Distgen, "", "-diff", "./...")).Check(t, 0)
+		// The only change is that a test with embedded nodes and without faults is no longer simulated. Its old bootstrap still works.
+		inModule(e2e.NewRun(t, e2e.Distgen, "", "-diff", "./...")).Check(t, 1, `(?m)^\+\s+\{Name: "TestReplication", .*Embedded: true\}\},$`, `!(?ms)^\+\t.*^\+\t`, `!(?ms)^-\t.*^-\t`, `!(?ms)^diff .*^diff `)
 		tool, err := distvet.Path()
 		if err != nil {
 			t.Fatal(err)
