@@ -109,13 +109,12 @@ func isMultiplexed(trace []sched.Effect) bool {
 	return false
 }
 
-// nodeOf returns the name that events have for a host, such as "node-1#2".
+// nodeOf returns the name that events have for a host.
 func nodeOf(host string) string {
 	if host == job.TestHost {
 		return ""
 	}
-	node, _, _ := strings.Cut(host, "#")
-	return node
+	return job.NodeOf(host)
 }
 
 // A labeler has a reader for each connection; nil once some of its bytes are missing.

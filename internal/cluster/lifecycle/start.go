@@ -37,10 +37,10 @@ func (o *operation) start(ctx context.Context, c *supervisor.Control) error {
 	} else {
 		err = c.Launch(ctx, o.Settings.NoWait)
 	}
-	e, ok := errors.AsType[*engine.Error](err)
-	if d, is := errors.AsType[*diagnostics.Diagnosis](err); is && d.Code == diagnostics.NodePanic && o.node.Group.Embedded {
+	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && d.Code == diagnostics.NodePanic && o.node.Group.Embedded {
 		d.Remedies = append([]string{survivingVariables}, d.Remedies...)
 	}
+	e, ok := errors.AsType[*engine.Error](err)
 	if !ok || e.Code != diagnostics.ProgramNotReady {
 		return err
 	}

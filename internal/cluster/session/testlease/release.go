@@ -14,7 +14,6 @@ import (
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/owed"
-	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/simulated"
@@ -111,42 +110,4 @@ func (h *Held) release() {
 	h.mu.Lock()
 	h.over = true
 	h.mu.Unlock()
-}
-
-// endPauses lets embedded nodes run during the cleanups of their test, which may wait for them in any way.
-func (h *Held) endPauses() {
-	for _, n := range h.Nodes {
-		simulated.EndPause(n.PID())
-	}
-}
-
-// healForCleanups ends the network faults once a cleanup seems to wait for that, as a graceful shutdown without a deadline does.
-func (h *Held) healForCleanups() (stop func()) {
-	stopped := make(chan struct{})
-	go func() {
-		for test := simulated.AwaitOverdue(stopped); test != ""; test = simulated.AwaitOverdue(stopped) {
-			if own := h.t.Name() + "/"; strings.HasPrefix(own, test+"/") || strings.HasPrefix(test, own) {
-				h.Faults().Logging(fault.Log{T: h.t, Logf: h.Logf, Fail: func(error) {}}).Apply(context.Background(), fault.Op{Kind: fault.Heal})
-			}
-		}
-	}()
-	return func() { close(stopped) }
-}
-
-// settleBypasses reports whether it has failed the test for what has got past its faults. It does so even after another failure,
-// which is probably only a consequence. No further trial could make up for a bypass, so it also ends a search.
-func (h *Held) settleBypasses(bypasses []string) bool {
-	h.t.Helper()
-	var items owed.List
-	for _, bypass := range bypasses {
-		items = append(items, owed.Bypass.Unmet("", owed.Always, bypass))
-	}
-	v := account.Decide(owed.Evidence{Test: h.Test(), Items: items})
-	if v.Outcome != owed.Fail {
-		account.Settle(h.t, items...)
-		return false
-	}
-	scope.NotCovered(h.t.Name(), v.Lines)
-	capture.Errorf(h.t, "%v", finding.New(finding.Unusable, finding.Bypass).Text(strings.Join(v.Lines, "\n")))
-	return true
 }

@@ -99,8 +99,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	})
 	context.AfterFunc(t.Context(), h.Mark) // the context ends with the test function
 	if simulated.On && needs.Embeds(h.Request.Requirement) {
-		context.AfterFunc(t.Context(), h.endPauses)
-		t.Cleanup(h.healForCleanups())
+		h.letCleanupsFinish()
 	}
 	deadline, ok := scope.Timeout(t)
 	if ok && !h.Debugged() {
