@@ -95,7 +95,8 @@ func (l *Lease) Cleanup(f func()) {
 	}
 }
 
-func (l *Lease) hasCleanups() bool {
+// HasCleanups reports whether the end of the lease is going to run any.
+func (l *Lease) HasCleanups() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.cleanups) > 0

@@ -66,7 +66,7 @@ func (l *Lease) shutDown(e ending, cancel, cleanUp func()) {
 		}
 	}
 	after(cancel, l.watched.Load())
-	after(cleanUp, l.watched.Load() || l.hasCleanups())
+	after(cleanUp, l.watched.Load() || l.HasCleanups())
 	for _, s := range all {
 		name := stack.ShortName(s.function.Name)
 		switch {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/simulation"
@@ -33,10 +34,13 @@ func (s *search) compareWithReal(ctx context.Context) error {
 	}
 	f := s.failures[i]
 	date := "the simulated date is " + f.trial.Simulation.Date + ": to change it, set date in [simulation] of distributed.toml"
-	if simulation.WordOf(planned.Requirement) == simulation.Embedded {
-		date += "; and no server of this machine is in reach: start it on a node"
-	}
-	if !mayBeReal || f.trial.Simulation.Length > maxRealLength {
+	switch {
+	case !mayBeReal && strings.Contains(f.Text, "connection refused"):
+		f.Report.Notes = append(f.Report.Notes, "no server of this machine is in reach of a simulation: if the test needs one, start it on a node")
+		return nil
+	case !mayBeReal && !strings.Contains(f.Text, "expired"):
+		return nil
+	case !mayBeReal, f.trial.Simulation.Length > maxRealLength:
 		f.Report.Notes = append(f.Report.Notes, date) // at which a certificate may have expired
 		return nil
 	}

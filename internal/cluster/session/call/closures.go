@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/distkit/dist/internal/cluster/node"
 	"github.com/distkit/dist/internal/cluster/node/functions"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/sys/simulated"
@@ -21,6 +22,7 @@ type closure struct {
 	fn     func(context.Context) error
 	values context.Context
 	result atomic.Pointer[error]
+	lease  atomic.Pointer[node.Lease] // of the latest start that has called it
 }
 
 var (
@@ -68,6 +70,20 @@ func Run(ctx context.Context, n *manager.Node, fn func(context.Context) error) e
 	return *result
 }
 
+// LacksCleanup reports whether a node has started a server, and has given it no cleanup.
+func LacksCleanup(n *manager.Node) (lacks bool) {
+	for _, found := range closures.Range {
+		c := found.(*closure)
+		if l := c.lease.Load(); c.node == n && l != nil {
+			if l.HasCleanups() {
+				return false
+			}
+			lacks = true
+		}
+	}
+	return lacks
+}
+
 // Forget drops the closures of nodes whose lease has ended.
 func Forget(nodes []*manager.Node) {
 	for number, c := range closures.Range {
@@ -82,6 +98,7 @@ func startClosure(ctx context.Context, number int64) (struct{}, error) {
 	if !ok {
 		return struct{}{}, errAbandoned
 	}
+	c.(*closure).lease.Store(node.Self(ctx))
 	err := c.(*closure).call(ctx, simulated.OfEmbed)
 	if err == nil {
 		simulated.Replace()
