@@ -77,8 +77,8 @@ type Servers[S any] struct{ err error }
 // On returns the server of a node's latest start, even if the node is down by now, or the zero S if it has had none. Ask again after
 // each restart, since the old server is dead.
 //
-// The servers are kept with their nodes. So On also finds those of other calls of Embed, and works on a nil *Servers. A transport
-// that is busy before Embed has returned can use a nil one of its own.
+// The servers are kept with their nodes. So any Servers finds them, even a zero one, as in a harness that calls Embed
+// for each member, or a transport that is busy before Embed has returned.
 func (s *Servers[S]) On(n *Node) (server S) {
 	n.reached()
 	simulated.LookUp()

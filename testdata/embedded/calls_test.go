@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/explore"
 )
 
 // This file has the rules for calls into a node that is dead, replaced or paused, and the habits of harnesses that meet them.
@@ -110,7 +111,16 @@ func TestCleanupWaitsForAPausedNode(t *testing.T) {
 	c.Node(1).Pause()
 }
 
-func TestCleanupWaitsForAPartition(t *testing.T) {
+func TestCleanupWaitsForAPartition(t *testing.T) { endWhileIsolated(t) }
+
+func TestCleanupOfATrialWaitsForAPartition(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		endWhileIsolated(t)
+		t.Faults(dist.Require(t), explore.Only("kill"))
+	})
+}
+
+func endWhileIsolated(t testing.TB) {
 	c, a, b, _ := startAll(t)
 	defer func() {
 		for range 1000 { // as a graceful shutdown would
@@ -184,6 +194,17 @@ func TestHostNamesAreNoBypass(t *testing.T) {
 	if _, ok := heard[0].Load(false); !ok {
 		t.Error("the isolated node reaches node-3")
 	}
+}
+
+func TestServerOfTheTestIsNoBypass(t *testing.T) {
+	c, a, b, _ := startAll(t)
+	service := httptest.NewServer(http.NotFoundHandler())
+	defer service.Close()
+	c.Isolate(a.Node)
+	a.Send(b.addr(), "so that the fault hits")
+	r, err := a.Client().Get(service.URL)
+	must(t, err)
+	r.Body.Close()
 }
 
 func TestClientOfTheStandardLibrary(t *testing.T) {

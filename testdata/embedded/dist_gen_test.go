@@ -27,9 +27,11 @@ func init() {
 			{Name: "TestRestartMayCloseTheOldServer", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestCleanupWaitsForAPausedNode", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestCleanupWaitsForAPartition", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
+			{Name: "TestCleanupOfATrialWaitsForAPartition", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true},
 			{Name: "TestDeadNodeKeepsNoLogger", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestHeldPortSurvivesAKill", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestHostNamesAreNoBypass", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
+			{Name: "TestServerOfTheTestIsNoBypass", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestClientOfTheStandardLibrary", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestNoLeakWithFaults", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestFlawed", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true, Simulated: true},
@@ -51,6 +53,8 @@ func init() {
 			{Name: "TestDisk", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Disks: true, Simulated: true},
 			{Name: "TestExitEndsOnlyItsNode", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestRestartReusesAWrapper", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
+			{Name: "TestDeadNodeLeavesItsMemoryAlone", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
+			{Name: "TestInboxOutlastsItsNode", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestNothingCrossesAPartition", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestSharedTransport", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestListenerOfTheTest", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
@@ -63,6 +67,7 @@ func init() {
 			{Name: "TestUnseenFaultInASubtest", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}},
 			{Name: "TestUnseenFaultInParallel", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}},
 			{Name: "TestUnseenFaultOfNetworkAndDisk", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}},
+			{Name: "TestUnseenFaultBesideASeenOne", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestUnseenFaultInAParallelSubtest", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}},
 			{Name: "TestSendReturnsTheResults", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}},
 			{Name: "TestSendUnderFaults", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
@@ -83,7 +88,7 @@ func init() {
 			{Name: "TestMoveWithoutPorts", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestMove", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"line"}, Embedded: true}, Simulated: true},
 		},
-		Digest: "b08e714c36e95445",
+		Digest: "9201121784c458eb",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/embedded.open", open) // undefined? run: go generate
 	dist.RegisterFunc(serve)                                             // undefined? run: go generate

@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"expvar"
 	"fmt"
@@ -82,6 +83,14 @@ var flaws = map[string]func(t *testing.T, c *dist.Cluster){
 		}
 		c.Isolate(c.Node(1))
 		servers[1].Send(servers[2].Addr, "isolated")
+	},
+	"on-no-node": func(t *testing.T, c *dist.Cluster) {
+		a := start(t, c.Node(0))
+		start(t, c.Node(1))
+		outsider, err := Open(t.TempDir(), "127.0.0.1:0")
+		must(t, err)
+		c.Isolate(a.Node)
+		a.Send(outsider.Addr, "isolated")
 	},
 	"never-embedded": func(t *testing.T, c *dist.Cluster) { c.Node(2).Kill() },
 	"moved-out": func(t *testing.T, c *dist.Cluster) {
@@ -170,6 +179,20 @@ var flaws = map[string]func(t *testing.T, c *dist.Cluster){
 		})
 		n.Kill()
 		n.Restart(t.Context())
+	},
+	"stop-without-cleanup": func(t *testing.T, c *dist.Cluster) {
+		a := start(t, c.Node(0))
+		if a.Stop(t.Context()); !slices.Contains(Lines(a.Dir()), "clean") {
+			t.Error("the server has not been shut down")
+		}
+	},
+	"local-service": func(t *testing.T, c *dist.Cluster) {
+		start(t, c.Node(0)).Kill()
+		must(t, Say("127.0.0.1:6379", "hello"))
+	},
+	"certificate": func(t *testing.T, c *dist.Cluster) {
+		start(t, c.Node(0)).Kill()
+		must(t, x509.CertificateInvalidError{Reason: x509.Expired})
 	},
 	"program": func(t *testing.T, c *dist.Cluster) {
 		start(t, c.Node(0)).Kill()

@@ -204,15 +204,20 @@ func reportFromTheDead(t testing.TB) {
 	n := dist.Require(t).Node(0)
 	servers := dist.Embed(t.Context(), n, open)
 	s := servers.On(n)
+	var isDead, hasReported atomic.Bool
 	s.Every(time.Second, func() {
-		if err := s.Append("x", true); err != nil {
-			t.Error(err)
+		if isDead.Load() {
+			hasReported.Store(true)
+			t.Error("the disk is gone")
 			t.FailNow()
 		}
 	})
 	n.Kill()
-	s.Remember("so that it runs", 3*time.Second)
-	n.Restart(t.Context())
+	isDead.Store(true)
+	func() { defer s.Remember("as in a slow shutdown", 3*time.Second) }()
+	if n.Restart(t.Context()); !hasReported.Load() {
+		t.Error("the dead server has not run")
+	}
 }
 
 func TestLazyWorkerOutlivesItsNode(t *testing.T) {

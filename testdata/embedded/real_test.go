@@ -66,6 +66,14 @@ func TestUnseenFaultOfNetworkAndDisk(t *testing.T) {
 	t.Log("the kill has hit")
 }
 
+func TestUnseenFaultBesideASeenOne(t *testing.T) {
+	c, a, b, third := startAll(t)
+	third.Kill()
+	if isolate(c, a.Node); a.Send(b.addr(), "isolated") == nil {
+		t.Error("a line has crossed the partition")
+	}
+}
+
 func TestUnseenFaultInAParallelSubtest(t *testing.T) {
 	if os.Getenv("ALONE") == "" {
 		t.Skip("it fails on purpose")

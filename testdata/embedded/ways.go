@@ -195,9 +195,11 @@ type Relay struct{ lines chan string }
 // NewRelay returns a relay to an address.
 func NewRelay(addr string) *Relay {
 	r := &Relay{make(chan string)}
-	go r.run(addr)
+	r.start(addr)
 	return r
 }
+
+func (r *Relay) start(addr string) { go r.run(addr) }
 
 func (r *Relay) run(addr string) {
 	for line := range r.lines {

@@ -115,8 +115,8 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 	if n.Debugged, err = readDebug(); err != nil {
 		return n, err
 	}
-	isUnforeseen := simulated.On && needs.Embeds(plan.Requirement) && !plan.Simulated && !plan.Faults && !plan.Disks // its fault may be of any kind
-	n.faults, n.disks = plan.Faults || isUnforeseen, plan.Disks || isUnforeseen
+	takesAnyFault := simulated.On && needs.Embeds(plan.Requirement) // whether or not distgen has seen it
+	n.faults, n.disks = plan.Faults || takesAnyFault, plan.Disks || takesAnyFault
 	if n.merged, err = bootstrap.Effective(plan.Requirement, r.Options); err != nil {
 		return n, r.misuse(diagnostics.UseConflict, diagnostics.Failure{Err: err, Source: diagnostics.SourceDirective, Details: []string{
 			"the plan of this package: " + bootstrap.Describe(plan.Requirement, 0),

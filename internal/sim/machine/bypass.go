@@ -5,9 +5,9 @@ package machine
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel"
 	"github.com/distkit/dist/internal/sim/kernel/memfs"
 	"github.com/distkit/dist/internal/sim/kernel/netstack"
@@ -40,17 +40,31 @@ func TakeBypasses() (texts []string) {
 
 // noteBypass records something that the calling goroutine does. It is called in aside.
 func noteBypass(what, remedy string) {
-	if !slices.ContainsFunc(bypasses, func(b escape) bool { return b.remedy == remedy }) {
-		bypasses = append(bypasses, escape{remedy, what + userPlace() + ": " + remedy})
+	if !hasBypass(remedy) {
+		addBypass(what+userPlace(), remedy)
 	}
+}
+
+// addBypass is noteBypass for something that has no line, or has its own.
+func addBypass(what, remedy string) {
+	if !hasBypass(remedy) {
+		bypasses = append(bypasses, escape{remedy, what + ": " + remedy})
+	}
+}
+
+func hasBypass(remedy string) bool {
+	return slices.ContainsFunc(bypasses, func(b escape) bool { return b.remedy == remedy })
+}
+
+// isOfUser reports whether a frame belongs neither to Go nor to dist.
+func isOfUser(f stack.Frame) bool {
+	return !f.IsStandard() && !f.IsOwn() && f.Package() != yield.HookPackage
 }
 
 // userPlace returns " at" and the innermost line of the user's code on the calling goroutine, or "". If a test has called that code,
 // its line follows.
 func userPlace() string {
-	frames := slices.DeleteFunc(framesOf(ownCallers()), func(f stack.Frame) bool {
-		return f.IsStandard() || f.IsOwn() || f.Package() == yield.HookPackage
-	})
+	frames := slices.DeleteFunc(framesOf(ownCallers()), func(f stack.Frame) bool { return !isOfUser(f) })
 	if len(frames) == 0 {
 		return ""
 	}
@@ -71,6 +85,9 @@ func noteSend(from, to *netstack.Host) {
 		aside(func() {
 			noteBypass("a server of the test has the address of "+nameOf(h)+", and has traffic", "start it again with Restart or Embed")
 		})
+	}
+	if to == Test.Host.Net && from != to {
+		noteSendToTest(from)
 	}
 	acting, origin, isOutside := actorOfCaller()
 	sender := lives[acting]
@@ -95,13 +112,7 @@ func noteSend(from, to *netstack.Host) {
 	})
 }
 
-func nameOf(h *netstack.Host) string {
-	if h == Test.Host.Net {
-		return "the test"
-	}
-	name, _, _ := strings.Cut(h.Name, "#") // which tells the hosts of several clusters apart
-	return name
-}
+func nameOf(h *netstack.Host) string { return job.NodeOf(h.Name) }
 
 // runsTestCode reports whether the calling goroutine is one of the test itself. That may act as a client on what a node has told it.
 func runsTestCode() bool {
@@ -192,8 +203,7 @@ func NoteVictim(pid int, hasClosure bool) {
 	default:
 		return
 	}
-	const remedy = "start the server inside the closure of Embed, and start it again with Restart or Embed"
-	bypasses = append(bypasses, escape{remedy, "a fault hits " + nameOf(victim.host()) + ", " + why + ": " + remedy})
+	addBypass("a fault hits "+nameOf(victim.host())+", "+why, "start the server inside the closure of Embed, and start it again with Restart or Embed")
 }
 
 // A storage is what the lives of one node have done with files.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sim/kernel"
+	"github.com/distkit/dist/internal/sim/kernel/netstack"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
@@ -69,7 +70,10 @@ func EndPause(pid int) {
 // ExpectBypasses precedes each fault.
 func ExpectBypasses() {
 	if len(lives) > 1 {
-		InKernel(watchWaits)
+		InKernel(func() {
+			watchWaits()
+			hasSoughtOutsiders = make(map[*netstack.Host]bool)
+		})
 	}
 }
 

@@ -21,6 +21,8 @@ var embeddedEdits = map[string][]edit{
 		after("\tzeroedBase uintptr", "; simOwners uintptr"),
 		// Channels and conditions may lead from one node to another.
 		onEntry("send(c *hchan, sg *sudog, ep unsafe.Pointer, unlockf func(), skip int)", "if simTracksOwners { simNoteSend(c, sg.g) }"),
+		replace("if sg := c.recvq.dequeue(); sg != nil {", "if sg := simDequeueReceiver(c); sg != nil {"),
+		replace("sg = c.recvq.dequeue()", "sg = simDequeueReceiver(c)"),
 		onEntry("notifyListNotifyOne(l *notifyList)", "if simTracksOwners { simNoteSignal(l) }"),
 		onEntry("notifyListNotifyAll(l *notifyList)", "if simTracksOwners { simNoteSignal(l) }"),
 		onEntry("closechan(c *hchan)", "simNoteClose(c)"),

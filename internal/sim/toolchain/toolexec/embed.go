@@ -54,6 +54,7 @@ const (
 	ofTestFile callee = 1 << iota
 	hasResults
 	isMethod
+	hasError
 )
 
 // restricted matches the directives of functions that must not call arbitrary code.
@@ -164,6 +165,9 @@ func (e *embedder) editFunction(fn *ast.FuncDecl, isTest bool) {
 	if fn.Type.Results.NumFields() > 0 {
 		kind |= hasResults
 	}
+	if e.endsInError(fn.Type.Results) {
+		kind |= hasError
+	}
 	var pointers []string
 	if fn.Recv != nil && len(fn.Recv.List) == 1 {
 		receiver := fn.Recv.List[0]
@@ -263,16 +267,22 @@ func (e *embedder) rename(id *ast.Ident, name string) string {
 	return name
 }
 
+// endsInError reports whether the last result is an error.
+func (e *embedder) endsInError(results *ast.FieldList) bool {
+	if results.NumFields() == 0 {
+		return false
+	}
+	id, ok := results.List[len(results.List)-1].Type.(*ast.Ident)
+	return ok && id.Name == "error" && e.types["error"] == nil
+}
+
 // nameError returns the address of the last result if that is an error, and otherwise "nil". It names the results if necessary.
 func (e *embedder) nameError(results *ast.FieldList) string {
 	const name = "_dist_err"
-	if results.NumFields() == 0 {
+	if !e.endsInError(results) {
 		return "nil"
 	}
 	last := results.List[len(results.List)-1]
-	if id, ok := last.Type.(*ast.Ident); !ok || id.Name != "error" || e.types["error"] != nil {
-		return "nil"
-	}
 	if last.Names != nil {
 		return "&" + e.rename(last.Names[len(last.Names)-1], name)
 	}

@@ -57,8 +57,9 @@ func TestDeadServerAcknowledgesNothing(t *testing.T) {
 
 func TestOnlyCleanupsAndLocksEndAPause(t *testing.T) {
 	for want, halts := range map[bool][]simHalt{
-		false: {{}, {isBorrowed: true}, {isAwaited: true}, {isDead: true}},
-		true:  {{isCleanedUp: true}, {holdsShared: true}, {isDead: true, isBorrowed: true}, {isDead: true, isAwaited: true}},
+		false: {{}, {isBorrowed: true}, {isAwaited: true}, {isDead: true}, {isShutDown: true}, {isDead: true, isAwaited: true, reachesOut: true}},
+		true: {{isCleanedUp: true}, {holdsShared: true}, {isDead: true, isBorrowed: true}, {isDead: true, isAwaited: true},
+			{isDead: true, isShutDown: true, reachesOut: true}, {isDead: true, isCleanedUp: true, reachesOut: true}},
 	} {
 		for _, h := range halts {
 			if simMayRun(h) != want {

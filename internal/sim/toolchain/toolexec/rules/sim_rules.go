@@ -35,6 +35,7 @@ const (
 	simOfTestFile simCallee = 1 << iota
 	simHasResults
 	simIsMethod
+	simHasError // its last result is one
 )
 
 // A simRoute says what a call changes about its goroutine.
@@ -124,12 +125,17 @@ type simHalt struct {
 	isDead      bool
 	holdsShared bool // it has a lock that is not its life's
 	isBorrowed  bool
-	isAwaited   bool // another goroutine is blocked on the life
+	isAwaited   bool // another goroutine is blocked in a method of the life, or on one of its locks
+	isShutDown  bool // the test may be waiting for the end of a dead life
 	isCleanedUp bool // a cleanup or a deferred call of the test needs the life
+	reachesOut  bool // it is about to lock an object of somebody else, or to send on such a channel
 }
 
-// simMayRun reports whether such a goroutine runs nevertheless. A dead life has no effect outside memory, and runs while somebody
-// needs it, so that calls of its methods return.
+// simMayRun reports whether such a goroutine runs nevertheless. A dead life has no effect in the kernel, and runs while somebody needs
+// it, so that calls of its methods return. Unless it is being shut down, it keeps to its own memory: the next life may use the same store.
 func simMayRun(h simHalt) bool {
-	return h.holdsShared || h.isCleanedUp || h.isDead && (h.isBorrowed || h.isAwaited)
+	if h.holdsShared || h.isCleanedUp {
+		return true
+	}
+	return h.isDead && (h.isBorrowed || h.isShutDown || h.isAwaited && !h.reachesOut)
 }
