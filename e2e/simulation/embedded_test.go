@@ -51,6 +51,8 @@ func TestFlawedTestsOfEmbeddedNodes(t *testing.T) {
 		"stop-without-cleanup":  {`node-1 has no cleanup, so a stop only ends its context`, `!note:`},
 		"local-service":         {`connection refused`, `no server of this machine is in reach`},
 		"certificate":           {`the simulated date is 2030-01-01: to change it`},
+		"nil-future":            {`a call into node-1 has returned nil, because that is down .* Node.Run`, `!nil pointer`},
+		"old-inbox":             {`not checked: .* node-1 uses a channel of its dead instance`},
 		"never-embedded":        {`not checked: .* a fault hits node-3, which has no server`},
 		"moved-out":             {`not checked: .* a fault hits node-1, whose server now runs as the test`},
 		"replaced-outside":      {`not checked: .* a fault hits node-1, which has no socket or file open`},

@@ -81,14 +81,14 @@ func init() {
 			{Name: "TestTryHasTheErrorOfAStart", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}},
 			{Name: "TestMembersAreAddedOneByOne", Requirement: requirement.Requirement{Nodes: 10, Embedded: true}, Simulated: true},
 			{Name: "TestOnDuringRestarts", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
-			{Name: "TestWorkloadLeavesSparesAlone", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
+			{Name: "TestWorkloadWithSparesAndADeadNode", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestLateNodeWaitsForStart", Requirement: requirement.Requirement{Nodes: 3, LateNodes: 2, Embedded: true}, Simulated: true},
 			{Name: "TestStartRefusesSettings", Requirement: requirement.Requirement{Nodes: 1, LateNodes: 1, Embedded: true}, Simulated: true},
 			{Name: "TestSignalIsRefused", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestMoveWithoutPorts", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestMove", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"line"}, Embedded: true}, Simulated: true},
 		},
-		Digest: "9201121784c458eb",
+		Digest: "d929746f454d66c1",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/embedded.open", open) // undefined? run: go generate
 	dist.RegisterFunc(serve)                                             // undefined? run: go generate

@@ -194,6 +194,27 @@ var flaws = map[string]func(t *testing.T, c *dist.Cluster){
 		start(t, c.Node(0)).Kill()
 		must(t, x509.CertificateInvalidError{Reason: x509.Expired})
 	},
+	"nil-future": func(t *testing.T, c *dist.Cluster) {
+		a := start(t, c.Node(0))
+		a.Kill()
+		a.Submit("x").Await()
+	},
+	"old-inbox": func(t *testing.T, c *dist.Cluster) {
+		n := c.Node(0)
+		relays := dist.Embed(t.Context(), n, func(context.Context, *dist.Node) (*Relay, error) { return NewRelay("nowhere"), nil })
+		inbox := relays.On(n).lines
+		time.Sleep(time.Second)
+		n.Kill()
+		n.Restart(t.Context())
+		time.Sleep(time.Minute)
+		n.Run(t.Context(), func(context.Context) error {
+			select {
+			case inbox <- "lost":
+			default:
+			}
+			return nil
+		})
+	},
 	"program": func(t *testing.T, c *dist.Cluster) {
 		start(t, c.Node(0)).Kill()
 		must(t, exec.Command("true").Run())

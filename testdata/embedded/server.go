@@ -195,6 +195,15 @@ func (s *Server) MustAppend(value string) error {
 	return nil
 }
 
+// Submit is MustAppend for a caller that waits later. Its result is never nil.
+func (s *Server) Submit(value string) interface{ Await() error } {
+	return finished{s.MustAppend(value)}
+}
+
+type finished struct{ err error }
+
+func (f finished) Await() error { return f.err }
+
 // Remember keeps a value in memory, after some time.
 func (s *Server) Remember(value string, after time.Duration) error {
 	time.Sleep(after)

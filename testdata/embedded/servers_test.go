@@ -124,14 +124,16 @@ type set struct {
 	n       *dist.Node
 }
 
-func (s set) Add(_ context.Context, value string) error { return s.servers.On(s.n).Append(value, true) }
+func (s set) Add(_ context.Context, value string) error {
+	return s.servers.On(s.n).Submit(value).Await()
+}
 
 func (s set) Elements(context.Context) ([]string, error) {
 	err := s.servers.On(s.n).Remember("that it is up", 0)
 	return Lines(s.n.Dir()), err
 }
 
-func TestWorkloadLeavesSparesAlone(t *testing.T) {
+func TestWorkloadWithSparesAndADeadNode(t *testing.T) {
 	c, ctx := dist.Require(t), t.Context()
 	n := c.Spare()
 	servers := dist.Embed(ctx, n, open)
@@ -139,6 +141,7 @@ func TestWorkloadLeavesSparesAlone(t *testing.T) {
 	n.Pause()
 	time.Sleep(3 * time.Second)
 	n.Kill()
+	time.Sleep(time.Second) // in which Submit returns nil
 	n.Restart(ctx)
 	w.Check()
 }

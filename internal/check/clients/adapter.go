@@ -108,6 +108,12 @@ func (d *Driver) evidence(k callKind) string {
 	return ""
 }
 
+// A cutShort is the panic of an adapter that has used the result of a call which a dead embedded node could not finish.
+type cutShort interface {
+	error
+	NodeIsDown()
+}
+
 // guard calls the test's code on a new goroutine, and waits for it until giveUp is done. In that case it returns errAbandoned,
 // and late is called if f ever returns. A panic breaks the workload.
 func guard[T any](d *Driver, k callKind, ctx, giveUp context.Context, f func(context.Context) (T, error), late func(T, error)) (T, error) {
@@ -119,7 +125,9 @@ func guard[T any](d *Driver, k callKind, ctx, giveUp context.Context, f func(con
 	d.callers.Go(func() {
 		r := result{err: errors.New("the adapter has not returned")}
 		catch.Call(func() { r.value, r.err = f(d.callers.Mark(ctx)) }, func(o catch.Outcome) {
-			if o.Panic != nil {
+			if err, ok := o.Panic.(cutShort); ok {
+				r.err = err
+			} else if o.Panic != nil {
 				d.rec.Break(protect.Panicked("the adapter", o.Panic, d.evidence(k)))
 			} else if o.Goexit {
 				d.rec.Break(errors.New("the adapter exited its goroutine, as t.Fatal does: return an error instead"))

@@ -38,7 +38,7 @@ func (o *operation) start(ctx context.Context, c *supervisor.Control) error {
 		err = c.Launch(ctx, o.Settings.NoWait)
 	}
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && d.Code == diagnostics.NodePanic && o.node.Group.Embedded {
-		d.Remedies = append([]string{survivingVariables}, d.Remedies...)
+		d.Remedies = append(d.Remedies, survivingVariables)
 	}
 	e, ok := errors.AsType[*engine.Error](err)
 	if !ok || e.Code != diagnostics.ProgramNotReady {

@@ -5,6 +5,7 @@ package machine
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sim/job"
@@ -130,6 +131,9 @@ func workingLife() *life {
 	return lives[acting]
 }
 
+// lastStraggler is how long after a restart a request may still be on its way to the old server.
+const lastStraggler = time.Second
+
 // noteHandOver follows a value that the calling goroutine has passed in memory to a goroutine of another life.
 func noteHandOver(to *life, through string) {
 	from := workingLife()
@@ -138,7 +142,9 @@ func noteHandOver(to *life, through string) {
 	}
 	aside(func() {
 		if from.host() == to.host() {
-			noteBypass(nameOf(from.host())+" uses "+through+" of its dead instance", "create the server's configuration and channels inside the closure of Embed")
+			if from.servesSince != 0 && now()-from.servesSince > lastStraggler {
+				noteBypass(nameOf(from.host())+" uses "+through+" of its dead instance", "create the server's configuration and channels inside the closure of Embed")
+			}
 			return
 		}
 		noteBypass(fmt.Sprintf("%s reaches a goroutine of %s through %s", nameOf(from.host()), nameOf(to.host()), through), useSend)

@@ -21,7 +21,8 @@ var lives = []*life{nil}
 // A life implements kernel.LifeBody.
 type life struct {
 	*body
-	storage *storage
+	storage     *storage
+	servesSince time.Duration // when the closure of Embed has returned, or 0
 }
 
 // Embed starts a life in the test's process, which is the caller. It has no goroutine until [GoAs].
@@ -29,7 +30,7 @@ func Embed(h *kernel.Host, c kernel.Command) (*kernel.Process, error) {
 	defer enter()()
 	Kernel.Net.Sends = noteSend
 	return Test.Embed(h, c, func(p *kernel.Process) kernel.LifeBody {
-		l := &life{&body{process: p}, storageOf(h)}
+		l := &life{body: &body{process: p}, storage: storageOf(h)}
 		if l.handle = newLife(bodyOf(Test).handle, h.Net.Name, l.body); l.handle == nil {
 			Refuse(fmt.Sprintf("unsupported: embedded nodes have started more than the limit of %d times in one trial", len(lives)-1))
 		}
@@ -81,7 +82,11 @@ func ExpectBypasses() {
 func IsGhost() bool { return isGhost() }
 
 // Replace follows the start of a server by the calling goroutine. Until then, the former one counts as down.
-func Replace() { replace() }
+func Replace() {
+	replace()
+	acting, _, _ := actorOfCaller()
+	InKernel(func() { lives[acting].servesSince = now() })
+}
 
 // LookUp says that the calling goroutine has asked for the newest server of a node.
 func LookUp() { lookUp() }
