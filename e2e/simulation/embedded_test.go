@@ -94,7 +94,7 @@ func TestSearchOfATransportInMemory(t *testing.T) {
 
 func TestEmbeddedNodesWithoutFaults(t *testing.T) {
 	p := newProject(t, embedded)
-	p.run("^TestNoLeakWithoutFaults$", "ALONE=1", 0, `--- PASS: TestNoLeakWithoutFaults`, `!simulated`)
+	p.run("^TestNo(GoroutineAtFirst|LeakWithoutFaults)$", "ALONE=1", 0, `--- PASS: TestNoGoroutineAtFirst`, `--- PASS: TestNoLeakWithoutFaults`, `!simulated`)
 	p.run("^TestProgramAndTodaysDate$", "", 0, `--- PASS: TestProgramAndTodaysDate`, `!simulated`)
 	p.run("^TestMembersAreAddedOneByOne$", "CI=true", 0, `--- PASS: TestMembersAreAddedOneByOne/third`)
 }

@@ -251,4 +251,5 @@ func TestNoLeakWithFaults(t *testing.T) {
 	defer b.Close()
 	defer third.Close()
 	a.Kill()
+	go a.Await() // which is given up only after the check
 }

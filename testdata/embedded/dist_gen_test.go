@@ -55,6 +55,7 @@ func init() {
 			{Name: "TestRestartReusesAWrapper", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestDeadNodeLeavesItsMemoryAlone", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestInboxOutlastsItsNode", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
+			{Name: "TestReplacedNodeLeavesItsMemoryAlone", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestNothingCrossesAPartition", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestSharedTransport", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestListenerOfTheTest", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Simulated: true},
@@ -88,7 +89,7 @@ func init() {
 			{Name: "TestMoveWithoutPorts", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Simulated: true},
 			{Name: "TestMove", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"line"}, Embedded: true}, Simulated: true},
 		},
-		Digest: "d929746f454d66c1",
+		Digest: "c54d742f54b3ec76",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/embedded.open", open) // undefined? run: go generate
 	dist.RegisterFunc(serve)                                             // undefined? run: go generate

@@ -43,3 +43,17 @@ func TestInboxOutlastsItsNode(t *testing.T) {
 		t.Errorf("the new replica has got %q", got)
 	}
 }
+
+func TestReplacedNodeLeavesItsMemoryAlone(t *testing.T) {
+	n := dist.Require(t).Node(0)
+	replicas, memory := startReplica(t, n, nil)
+	n.Kill()
+	wantRefusal(t, "Propose", replicas.On(n).Propose("dead"), "node-1 is down")
+	n.Restart(t.Context())
+	func() { // it looks like a shutdown, for which dead nodes run
+		defer func() { <-time.After(time.Second) }()
+	}()
+	if got := memory.Values(); got != nil {
+		t.Errorf("the memory has %q", got)
+	}
+}

@@ -3,6 +3,7 @@ package embedded
 import (
 	"os"
 	"os/exec"
+	"runtime"
 	"testing"
 	"time"
 
@@ -10,6 +11,12 @@ import (
 )
 
 // This file has tests in which distgen sees no fault. They begin on real Go.
+
+func TestNoGoroutineAtFirst(t *testing.T) {
+	if n := runtime.NumGoroutine(); os.Getenv("ALONE") != "" && n != 2 {
+		t.Errorf("the process has %d goroutines", n)
+	}
+}
 
 func TestNoLeakWithoutFaults(t *testing.T) {
 	if os.Getenv("ALONE") == "" {

@@ -23,6 +23,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/unused"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/config/preset"
+	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/simulated"
@@ -99,7 +100,8 @@ func (s *Session) Begin() {
 		return test.Requirement
 	}
 	s.forecast = forecastRun(s.plans.Tests())
-	if len(s.forecast.Tests()) > 0 {
+	// Embedded nodes gain nothing from an early start, and the other tests of their package may count goroutines.
+	if slices.ContainsFunc(s.forecast.Tests(), func(t requirement.Test) bool { return !needs.Embeds(t.Requirement) }) {
 		short, _ := strconv.ParseBool(testflag.Value("short")) // testing.Short panics before flag.Parse
 		s.prepare(short)
 	}

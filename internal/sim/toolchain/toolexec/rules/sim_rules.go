@@ -126,7 +126,7 @@ type simHalt struct {
 	holdsShared bool // it has a lock that is not its life's
 	isBorrowed  bool
 	isAwaited   bool // another goroutine is blocked in a method of the life, or on one of its locks
-	isShutDown  bool // the test may be waiting for the end of a dead life
+	isShutDown  bool // the test may be waiting for the end of a dead life: of one with a successor, only after minutes
 	isCleanedUp bool // a cleanup or a deferred call of the test needs the life
 	reachesOut  bool // it is about to lock an object of somebody else, or to send on such a channel
 }
