@@ -11,6 +11,3 @@ import (
 func RunChild(*exec.Cmd) error { return errors.ErrUnsupported }
 
 func runTrial(cmd *exec.Cmd) (stderr string, err error) { return "", RunChild(cmd) }
-
-// RunTree is RunChild: only distkit simulate calls it, and that needs Linux.
-func RunTree(cmd *exec.Cmd) error { return RunChild(cmd) }

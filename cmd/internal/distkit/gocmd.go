@@ -7,8 +7,9 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
-	"slices"
 	"syscall"
+
+	"github.com/distkit/dist/internal/sys/proctree"
 )
 
 // runGo runs the go command with the streams of dist itself, so that not a byte
@@ -28,7 +29,7 @@ func runGo(s streams, env, args []string, group processGroup) (int, error) {
 	defer runtime.UnlockOSThread()
 
 	signals := make(chan os.Signal, 8)
-	signal.Notify(signals, append(endSignals(), syscall.SIGQUIT)...)
+	signal.Notify(signals, append(proctree.EndSignals(), syscall.SIGQUIT)...)
 	defer signal.Stop(signals)
 	forward := group(cmd, signals)
 	if err := cmd.Start(); err != nil {
@@ -72,10 +73,4 @@ func inOurGroup(cmd *exec.Cmd, _ chan<- os.Signal) (forward func(os.Signal)) {
 			cmd.Process.Signal(sig)
 		}
 	}
-}
-
-// endSignals are the signals that ask a command to end. One that is ignored, as
-// SIGHUP is under nohup, stays so.
-func endSignals() []os.Signal {
-	return slices.DeleteFunc([]os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}, signal.Ignored)
 }

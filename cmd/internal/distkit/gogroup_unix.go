@@ -9,10 +9,9 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
-)
 
-// echoTime is how soon a second SIGINT counts as a copy of the first: go tool passes on the Ctrl-C that distkit has got too.
-const echoTime = 250 * time.Millisecond
+	"github.com/distkit/dist/internal/sys/proctree"
+)
 
 // inOwnGroup gives the go command a process group, and passes each signal on to that group, which includes the test binary.
 // So a SIGINT to distkit alone, which is how CI services cancel a job, acts as Ctrl-C does. The tests cannot read the terminal.
@@ -24,7 +23,7 @@ func inOwnGroup(cmd *exec.Cmd, signals chan<- os.Signal) (forward func(os.Signal
 	var interrupted time.Time
 	return func(sig os.Signal) {
 		if sig == os.Interrupt {
-			if time.Since(interrupted) < echoTime {
+			if time.Since(interrupted) < proctree.EchoTime {
 				return
 			}
 			interrupted = time.Now()

@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -26,6 +25,7 @@ import (
 	"github.com/distkit/dist/internal/config/preset"
 	"github.com/distkit/dist/internal/directive"
 	"github.com/distkit/dist/internal/generator"
+	"github.com/distkit/dist/internal/sys/proctree"
 )
 
 // Exit statuses, the same for every command.
@@ -50,7 +50,7 @@ func Main() {
 	if calledByGoVet(os.Args[1:]) {
 		unitchecker.Main(analyzer.Analyzer)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), endSignals()...)
+	ctx, stop := proctree.NotifyContext(context.Background())
 	status := run(ctx, os.Args[1:], streams{os.Stdin, os.Stdout, os.Stderr})
 	stop()
 	os.Exit(status)

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/capture"
-	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sys/proctree"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -45,9 +45,9 @@ func (r *run) buildReal(ctx context.Context, p *Package) (*realBinary, error) {
 // goOutput runs a go command that has to succeed, with some input.
 func (r *run) goOutput(ctx context.Context, input string, args ...string) (string, error) {
 	var stdout, stderr strings.Builder
-	cmd := r.goCommand(ctx, args...)
+	cmd := r.goCommand(args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &stdout, &stderr
-	if err := sim.RunChild(cmd); ctx.Err() != nil {
+	if err := proctree.Run(ctx, cmd); ctx.Err() != nil {
 		return "", context.Canceled
 	} else if err != nil {
 		return "", fmt.Errorf("run go %s: %w\n%s", strings.Join(args, " "), err, &stderr)
@@ -70,10 +70,10 @@ func (b *realBinary) run(ctx context.Context, tests []string) (*transcript.Packa
 		defer cancel()
 	}
 	var output strings.Builder
-	cmd := exec.CommandContext(limited, b.path, launch.Args...)
+	cmd := exec.Command(b.path, launch.Args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = launch.Dir, &output, &output, time.Second
 	cmd.Env = append(launch.Env, savesNoPlan, "PATH="+filepath.Join(b.goRoot, "bin")+string(filepath.ListSeparator)+os.Getenv("PATH"))
-	switch err := sim.RunChild(cmd); {
+	switch err := proctree.Run(limited, cmd); {
 	case ctx.Err() != nil:
 		return nil, context.Canceled
 	case cmd.ProcessState == nil:

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/proctree"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/transcript"
@@ -67,8 +67,9 @@ func (r *run) goTestArgs(c goTestCommand) []string {
 	return slices.Concat(args, r.BuildFlags, r.TestFlags, c.flags, c.packages, []string{"-args"}, r.Args)
 }
 
-func (r *run) goCommand(ctx context.Context, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "go", args...)
+// goCommand returns a command for proctree.Run.
+func (r *run) goCommand(args ...string) *exec.Cmd {
+	cmd := exec.Command("go", args...)
 	cmd.Dir, cmd.WaitDelay = r.Dir, time.Second
 	cmd.Env = append(r.envIn(r.Dir), "GOENV="+r.goEnvCopy())
 	return cmd
@@ -98,7 +99,7 @@ type goTestRun struct {
 // startGoTest starts a command, which ends with ctx.
 func (r *run) startGoTest(ctx context.Context, c goTestCommand) *goTestRun {
 	g := &goTestRun{ended: make(chan struct{}), results: make(map[string]chan *transcript.Package)}
-	cmd := r.goCommand(ctx, r.goTestArgs(c)...)
+	cmd := r.goCommand(r.goTestArgs(c)...)
 	cmd.Env = slices.Concat(cmd.Env, []string{savesNoPlan}, c.env)
 	go func() {
 		defer close(g.ended)
@@ -115,7 +116,7 @@ func (g *goTestRun) read(ctx context.Context, cmd *exec.Cmd) (rest string, err e
 	output, writer := io.Pipe()
 	cmd.Stdout, cmd.Stderr = writer, writer
 	go func() {
-		err = sim.RunTree(cmd)
+		err = proctree.Run(ctx, cmd)
 		writer.Close()
 	}()
 	rest = transcript.ReadJSON(output, func(path string, p *transcript.Package) {

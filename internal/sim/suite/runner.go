@@ -79,7 +79,7 @@ func (x *Runner) simulate(ctx context.Context, planned requirement.Test, c *conf
 		}
 		r.tests.Store(1)
 		r.judged.Store(1)
-		defer r.showProgress()()
+		defer r.showProgress(ctx)()
 	}
 	err := s.advance(ctx, s.firstSeeds(), until)
 	s.conclude()

@@ -24,6 +24,7 @@ import (
 	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/suite/known"
+	"github.com/distkit/dist/internal/sys/proctree"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/text/progress"
 )
@@ -163,7 +164,7 @@ func Run(ctx context.Context, o Options, report func(*Package)) error {
 	if err != nil {
 		return err
 	}
-	defer r.showProgress()()
+	defer r.showProgress(ctx)()
 	for _, p := range packages {
 		<-p.ended
 		if _, isStopped := errors.AsType[refusal](context.Cause(ctx)); !isStopped {
@@ -272,8 +273,8 @@ func (r *run) build(ctx context.Context, patterns []string, onBuilt func(*sim.Pa
 }
 
 // showProgress prints a line now and then, ever more rarely, until done is called.
-func (r *run) showProgress() (done func()) {
-	pacer, ended := progress.NewPacer(10*time.Second), make(chan struct{})
+func (r *run) showProgress(ctx context.Context) (done func()) {
+	pacer, ended, isStopping := progress.NewPacer(10*time.Second), make(chan struct{}), false
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for {
@@ -282,7 +283,11 @@ func (r *run) showProgress() (done func()) {
 				return
 			case <-time.After(time.Second):
 			}
-			if !pacer.Due() {
+			if ctx.Err() != nil && !isStopping && r.rules.RunsReal {
+				isStopping = true
+				r.Progress(fmt.Sprintf("the tests on real Go have %v to clean up; Ctrl-C cuts that short", proctree.Grace))
+			}
+			if isStopping || !pacer.Due() {
 				continue
 			}
 			line := fmt.Sprintf("elapsed: %v, %d of %d tests simulated, %d trials", time.Since(r.began).Round(time.Second), r.judged.Load(), r.tests.Load(), r.trials.Load())
