@@ -272,7 +272,7 @@ func TestFilesAgainstLinux(t *testing.T) {
 func TestInotifyAgainstLinux(t *testing.T) {
 	verbs := strings.Fields("open mkdir unlink rmdir rename link symlink")
 	eachSeed(t, 10, func(t *testing.T, seed uint64) {
-		run := func(s system, dir string, settle func()) (log string) {
+		run := func(s system, dir string) (log string) {
 			p := newFileProgram(s, dir, seed)
 			defer p.close()
 			fd := s.call(unix.SYS_INOTIFY_INIT1, unix.IN_NONBLOCK)
@@ -283,7 +283,6 @@ func TestInotifyAgainstLinux(t *testing.T) {
 			s.must(unix.SYS_INOTIFY_ADD_WATCH, fd, dir, unix.IN_CREATE|unix.IN_DELETE|unix.IN_MOVE)
 			for range 50 {
 				log += p.step(oneOf(p.random, verbs...))
-				settle()
 				b := make([]byte, 256)
 				log += fmt.Sprintln("short read", s.call(unix.SYS_READ, fd, b[:8]))
 				for event := range slices.Chunk(b[:max(0, s.call(unix.SYS_READ, fd, b))], 2*unix.SizeofInotifyEvent) {
@@ -293,8 +292,7 @@ func TestInotifyAgainstLinux(t *testing.T) {
 			}
 			return log
 		}
-		k := newKernel(seed)
-		sameLines(t, run(start(k.NewHost("a", false)).system, dataDir, func() { k.Queue.Sleep(time.Second) }), run(linux, t.TempDir(), func() {}))
+		sameLines(t, run(start(newKernel(seed).NewHost("a", false)).system, dataDir), run(linux, t.TempDir()))
 	})
 }
 
@@ -317,7 +315,7 @@ func TestInotifyOnAttributesAgainstLinux(t *testing.T) {
 		"replacing":           func(s system, dir string) { s.must(unix.SYS_RENAMEAT2, cwd, dir+"/other", cwd, dir+"/f", 0) },
 		"removing while open": removeWhileOpen,
 	} {
-		run := func(s system, dir string, settle func()) (log string) {
+		run := func(s system, dir string) (log string) {
 			s.must(unix.SYS_CLOSE, s.open(dir+"/f", unix.O_CREAT))
 			s.must(unix.SYS_CLOSE, s.open(dir+"/other", unix.O_CREAT))
 			s.must(unix.SYS_MKDIRAT, cwd, dir+"/d", 0o700)
@@ -330,15 +328,13 @@ func TestInotifyOnAttributesAgainstLinux(t *testing.T) {
 				s.must(unix.SYS_INOTIFY_ADD_WATCH, fd, watched, unix.IN_ALL_EVENTS&^(unix.IN_ACCESS|unix.IN_OPEN|unix.IN_CLOSE))
 			}
 			change(s, dir)
-			settle()
 			b := make([]byte, 4096)
 			for b = b[:max(0, s.call(unix.SYS_READ, fd, b))]; len(b) > 0; b = b[unix.SizeofInotifyEvent+int(b[12]):] {
 				log += fmt.Sprintf("%s: watch %d, mask %x\n", name, b[0], b[4:8])
 			}
 			return log + fmt.Sprintln("removing the watch:", s.call(unix.SYS_INOTIFY_RM_WATCH, fd, 1))
 		}
-		k := newKernel(1)
-		sameLines(t, run(start(k.NewHost("a", false)).system, dataDir, func() { k.Queue.Sleep(time.Second) }), run(linux, t.TempDir(), func() {}))
+		sameLines(t, run(start(newKernel(1).NewHost("the test", true)).system, dataDir), run(linux, t.TempDir()))
 	}
 }
 

@@ -34,6 +34,7 @@ type Kernel struct {
 	clusters   int
 	starts     map[int64]bool         // the microseconds in which processes have started
 	logs       map[string]*log        // by path
+	logDirs    map[*memfs.Inode]bool  // those with the log of a node
 	pipes      map[*memfs.Inode]*pipe // those that are open
 	lastLogged time.Duration
 	listened   []uint16 // the ports of TCP, sorted; only with DeniesServers
@@ -44,7 +45,8 @@ func New(q *sched.Queue, bypass func(func())) *Kernel {
 	k := &Kernel{
 		Queue: q, FS: memfs.New(q, bypass), Net: netstack.New(q), Denied: func(string, string) {},
 		uid: syscall.Getuid(), gid: syscall.Getgid(), pids: 100, starts: make(map[int64]bool), logs: make(map[string]*log),
-		pipes: make(map[*memfs.Inode]*pipe),
+		logDirs: make(map[*memfs.Inode]bool),
+		pipes:   make(map[*memfs.Inode]*pipe),
 	}
 	for _, dir := range append(hiddenDirs, sharedMemoryDir) {
 		k.FS.Install(dir, syscall.S_IFDIR|0o755, nil)

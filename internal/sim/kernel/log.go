@@ -3,6 +3,7 @@
 package kernel
 
 import (
+	"path"
 	"sort"
 	"syscall"
 	"time"
@@ -29,9 +30,16 @@ func (k *Kernel) timeLog(path string, n *memfs.Inode) {
 	}
 }
 
+// noteNodeLog records the directory of the file that a node's process has as its standard output.
+func (p *Process) noteNodeLog(name string) {
+	if dir, errno := p.view.Lookup(p.dir, path.Dir(name), true); errno == 0 {
+		p.kernel.logDirs[dir] = true
+	}
+}
+
 // Notify implements memfs.Watcher. It is called before the file grows.
 func (l *log) Notify(mask, _ uint32, _ string) {
-	if k := l.kernel; mask == syscall.IN_MODIFY {
+	if k := l.kernel; mask&^syscall.IN_EXCL_UNLINK == syscall.IN_MODIFY {
 		size, _ := l.inode.Usage()
 		k.lastLogged = max(k.Queue.Now(), k.lastLogged+1)
 		l.writes = append(l.before(size), logWrite{size, k.lastLogged}) // it may have been truncated

@@ -45,16 +45,21 @@ func (p *Process) entry(dirfd, path Arg) (memfs.Entry, syscall.Errno) {
 }
 
 // lookup resolves a path that has to exist. flags are those of fstatat(2).
-func (p *Process) lookup(dirfd, path Arg, flags int) (*memfs.Inode, syscall.Errno) {
+func (p *Process) lookup(dirfd, path Arg, flags int) (memfs.Dentry, syscall.Errno) {
 	name := path.string()
 	dir, errno := p.base(dirfd, name)
 	refersToDirfd := path.isNil() || (name == "" && flags&unix.AT_EMPTY_PATH != 0)
-	if errno != 0 || refersToDirfd {
-		return dir, errno
+	switch {
+	case errno != 0:
+		return memfs.Dentry{}, errno
+	case refersToDirfd && dirfd.int() == unix.AT_FDCWD:
+		return dir.Dentry(), 0
+	case refersToDirfd:
+		return p.descriptor(dirfd.int()).file.Dentry, 0
 	}
-	n, errno := p.view.Lookup(dir, name, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
+	d, errno := p.view.LookupDentry(dir, name, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
 	p.noteMissing(dir, name, errno)
-	return n, errno
+	return d, errno
 }
 
 func openat(p *Process, a Args) (int, syscall.Errno) {
@@ -144,12 +149,12 @@ func linkat(p *Process, a Args) (int, syscall.Errno) {
 	if flags&unix.AT_SYMLINK_FOLLOW == 0 {
 		flags |= unix.AT_SYMLINK_NOFOLLOW
 	}
-	n, oldErrno := p.lookup(a[0], a[1], flags)
+	old, oldErrno := p.lookup(a[0], a[1], flags)
 	e, newErrno := p.entry(a[2], a[3])
 	if errno := cmp.Or(oldErrno, newErrno); errno != 0 {
 		return 0, errno
 	}
-	return 0, p.files.Link(n, e)
+	return 0, p.files.Link(old.Inode, e)
 }
 
 func unlinkat(p *Process, a Args) (int, syscall.Errno) {
@@ -178,13 +183,13 @@ func readlinkat(p *Process, a Args) (int, syscall.Errno) {
 	if len(b) == 0 {
 		return 0, unix.EINVAL
 	}
-	switch n, errno := p.lookup(a[0], a[1], unix.AT_SYMLINK_NOFOLLOW); {
+	switch d, errno := p.lookup(a[0], a[1], unix.AT_SYMLINK_NOFOLLOW); {
 	case errno != 0:
 		return 0, errno
-	case !n.Is(unix.S_IFLNK):
+	case !d.Inode.Is(unix.S_IFLNK):
 		return 0, unix.EINVAL
 	default:
-		return copy(b, n.Target), 0
+		return copy(b, d.Inode.Target), 0
 	}
 }
 
@@ -201,7 +206,7 @@ func getcwd(p *Process, a Args) (int, syscall.Errno) {
 
 // An inodeCall is a call that several system calls share, which name its inode in different ways. It gets the argument
 // that follows the name.
-type inodeCall func(*Process, *memfs.Inode, Arg) syscall.Errno
+type inodeCall func(*Process, memfs.Dentry, Arg) syscall.Errno
 
 const noFlags = -1
 
@@ -212,11 +217,11 @@ func byName(f inodeCall, flagsAt int) call {
 		if flagsAt != noFlags {
 			flags = a[flagsAt].int()
 		}
-		n, errno := p.lookup(a[0], a[1], flags)
+		d, errno := p.lookup(a[0], a[1], flags)
 		if errno != 0 {
 			return 0, errno
 		}
-		return 0, f(p, n, a[2])
+		return 0, f(p, d, a[2])
 	}
 }
 
@@ -227,11 +232,15 @@ func byPath(f inodeCall) call {
 
 func byDescriptor(f inodeCall) call {
 	return onDescriptor(func(t target, a Args) (int, syscall.Errno) {
-		return 0, f(t.process, t.process.inodeOf(t.description), a[1])
+		if t.file != nil {
+			return 0, f(t.process, t.file.Dentry, a[1])
+		}
+		return 0, f(t.process, t.process.inodeOf(t.description).Dentry(), a[1])
 	})
 }
 
-func stat(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
+func stat(p *Process, d memfs.Dentry, result Arg) syscall.Errno {
+	n := d.Inode
 	size, allocated := n.Usage()
 	if n.Is(unix.S_IFLNK) {
 		size = int64(len(n.Target))
@@ -246,26 +255,26 @@ func stat(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
 	return 0
 }
 
-func statfs(p *Process, n *memfs.Inode, result Arg) syscall.Errno {
+func statfs(p *Process, d memfs.Dentry, result Arg) syscall.Errno {
 	const blocks = 100 << 30 / durable.BlockSize
 	st := unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC, Bsize: durable.BlockSize, Frsize: durable.BlockSize, Blocks: blocks, Files: blocks, Ffree: blocks, Namelen: unix.NAME_MAX}
-	if m := mountOf(n); m.point != "/" {
+	if m := mountOf(d.Inode); m.point != "/" {
 		st = unix.Statfs_t{Type: m.magic, Bsize: st.Bsize, Frsize: st.Frsize, Namelen: st.Namelen}
-	} else if !p.files.IsFull(n) {
+	} else if !p.files.IsFull(d.Inode) {
 		st.Bfree, st.Bavail = blocks, blocks
 	}
 	*at[unix.Statfs_t](result) = st
 	return 0
 }
 
-func chmod(p *Process, n *memfs.Inode, mode Arg) syscall.Errno {
-	return p.files.Chmod(n, uint32(mode.Word)&0o7777)
+func chmod(p *Process, d memfs.Dentry, mode Arg) syscall.Errno {
+	return p.files.Chmod(d, uint32(mode.Word)&0o7777)
 }
 
-func chown(p *Process, n *memfs.Inode, _ Arg) syscall.Errno { return p.files.Chown(n) }
+func chown(p *Process, d memfs.Dentry, _ Arg) syscall.Errno { return p.files.Chown(d) }
 
-func utimens(p *Process, n *memfs.Inode, times Arg) syscall.Errno {
-	if errno := p.files.ChangeAttributes(n); errno != 0 {
+func utimens(p *Process, d memfs.Dentry, times Arg) syscall.Errno {
+	if errno := p.files.ChangeAttributes(d.Inode); errno != 0 {
 		return errno
 	}
 	access, modified := unix.Timespec{Nsec: unix.UTIME_NOW}, unix.Timespec{Nsec: unix.UTIME_NOW}
@@ -279,18 +288,19 @@ func utimens(p *Process, n *memfs.Inode, times Arg) syscall.Errno {
 	switch modified.Nsec {
 	case unix.UTIME_OMIT:
 	case unix.UTIME_NOW:
-		n.SetModified(p.kernel.FS.Now(), setsAccess)
+		d.SetModified(p.kernel.FS.Now(), setsAccess)
 	default:
-		n.SetModified(time.Duration(modified.Nano()-p.kernel.Queue.Epoch.UnixNano()), setsAccess)
+		d.SetModified(time.Duration(modified.Nano()-p.kernel.Queue.Epoch.UnixNano()), setsAccess)
 	}
 	return 0
 }
 
-func truncate(p *Process, n *memfs.Inode, size Arg) syscall.Errno {
-	return p.files.Truncate(n, size.int64())
+func truncate(p *Process, d memfs.Dentry, size Arg) syscall.Errno {
+	return p.files.Truncate(d, size.int64())
 }
 
-func chdir(p *Process, n *memfs.Inode, _ Arg) syscall.Errno {
+func chdir(p *Process, d memfs.Dentry, _ Arg) syscall.Errno {
+	n := d.Inode
 	if !n.IsDir() {
 		return unix.ENOTDIR
 	}

@@ -27,8 +27,9 @@ func (p *Process) permit(n *memfs.Inode, access uint32) syscall.Errno {
 	return 0
 }
 
-func access(p *Process, n *memfs.Inode, mode Arg) syscall.Errno {
+func access(p *Process, d memfs.Dentry, mode Arg) syscall.Errno {
 	const all = unix.R_OK | unix.W_OK | unix.X_OK
+	n := d.Inode
 	switch {
 	case mode.int()&^all != 0:
 		return unix.EINVAL

@@ -102,6 +102,9 @@ func (h *Host) newProcess(c Command) (*Process, error) {
 		d.isStandard = true
 	}
 	k.timeLog(c.Stdout, p.descriptor(syscall.Stdout).file.Inode)
+	if !h.Net.IsClient() {
+		p.noteNodeLog(c.Stdout)
+	}
 	k.processes = append(slices.Clip(k.processes), p)
 	k.Queue.Record(h.Net.Name, "starts", "a process", nil)
 	return p, nil

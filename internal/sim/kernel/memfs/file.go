@@ -4,6 +4,7 @@ package memfs
 
 import (
 	"io"
+	"slices"
 	"syscall"
 
 	"github.com/distkit/dist/internal/cluster/disk/diskproto"
@@ -13,7 +14,7 @@ import (
 
 // A File is an open file or directory.
 type File struct {
-	Inode *Inode
+	Dentry
 	Flags int // of open(2)
 
 	caller  *Caller
@@ -31,8 +32,9 @@ func (c *Caller) Open(e Entry, flags int, permissions uint32) (*File, syscall.Er
 	if errno != 0 {
 		return nil, errno
 	}
-	f.Inode.opens++
-	f.Inode.notify(syscall.IN_OPEN)
+	f.Dentry = f.Inode.dentryAt(e.link)
+	f.Inode.files = append(f.Inode.files, f)
+	f.notify(syscall.IN_OPEN | f.exclusion())
 	return f, 0
 }
 
@@ -69,7 +71,7 @@ func (c *Caller) open(e Entry, flags int, permissions uint32) (*File, syscall.Er
 	case f.Inode.IsGenerated() && f.writable():
 		return nil, syscall.EROFS
 	case flags&syscall.O_TRUNC != 0:
-		return f, c.Truncate(f.Inode, 0)
+		return f, c.Truncate(f.Inode.dentryAt(e.link), 0)
 	}
 	return f, f.Inode.load()
 }
@@ -92,7 +94,7 @@ func (f *File) access() (access uint32) {
 func (f *File) Close() {
 	f.closed = true
 	f.Inode.locks.release(f)
-	f.Inode.opens--
+	f.Inode.files = slices.DeleteFunc(f.Inode.files, func(other *File) bool { return other == f })
 	f.Inode.notifyIfGone()
 }
 
@@ -197,10 +199,12 @@ func (f *File) needsSpace(s durable.Span) bool {
 	return f.caller.owns(f.Inode) && f.Inode.disk.faults != nil && durable.NeedsSpace(medium{f.Inode}, s)
 }
 
-// modify precedes a change of an inode's data, and reports whether that change can be lost.
-func (c *Caller) modify(n *Inode) (tracked bool) {
+// modify precedes a change of an inode's data, and reports whether that change can be lost. exclusion is for the watchers:
+// see File.exclusion.
+func (c *Caller) modify(d Dentry, exclusion uint32) (tracked bool) {
+	n := d.Inode
 	n.Modified = n.fs.Now()
-	n.notify(syscall.IN_MODIFY)
+	d.notify(syscall.IN_MODIFY | exclusion)
 	if n.disk != nil && !c.owns(n) {
 		n.disk.changedOutside(n)
 	}
@@ -208,7 +212,7 @@ func (c *Caller) modify(n *Inode) (tracked bool) {
 }
 
 func (f *File) store(b []byte, off int64) {
-	if n := f.Inode; f.caller.modify(n) {
+	if n := f.Inode; f.caller.modify(f.Dentry, f.exclusion()) {
 		n.fs.queue.Record(n.disk.name, "writes to", n.pathFrom(n.disk.root), b)
 		n.data.Write(medium{n}, b, off)
 	} else {
@@ -217,11 +221,11 @@ func (f *File) store(b []byte, off int64) {
 }
 
 // Truncate is truncate(2).
-func (c *Caller) Truncate(n *Inode, size int64) syscall.Errno {
-	if errno := c.Guard.check(n, unix.W_OK); errno != 0 && n.Is(syscall.S_IFREG) {
+func (c *Caller) Truncate(d Dentry, size int64) syscall.Errno {
+	if errno := c.Guard.check(d.Inode, unix.W_OK); errno != 0 && d.Inode.Is(syscall.S_IFREG) {
 		return errno
 	}
-	return c.truncate(n, size, false)
+	return c.truncate(d, size, false)
 }
 
 // Truncate is ftruncate(2).
@@ -229,10 +233,11 @@ func (f *File) Truncate(size int64) syscall.Errno {
 	if !f.writable() {
 		return syscall.EINVAL
 	}
-	return f.caller.truncate(f.Inode, size, true)
+	return f.caller.truncate(f.Dentry, size, true)
 }
 
-func (c *Caller) truncate(n *Inode, size int64, isOpen bool) syscall.Errno {
+func (c *Caller) truncate(d Dentry, size int64, isOpen bool) syscall.Errno {
+	n := d.Inode
 	switch {
 	case n.IsDir():
 		return syscall.EISDIR
@@ -243,7 +248,7 @@ func (c *Caller) truncate(n *Inode, size int64, isOpen bool) syscall.Errno {
 	case size > maxSize:
 		return syscall.EFBIG
 	}
-	return c.resize(n, isOpen, request{op: diskproto.Write, verb: "truncate"}, func(tracked bool) {
+	return c.resize(d, 0, isOpen, request{op: diskproto.Write, verb: "truncate"}, func(tracked bool) {
 		if tracked {
 			n.data.Truncate(medium{n}, size)
 		} else {
@@ -267,7 +272,7 @@ func (f *File) Allocate(mode uint32, off, length int64) syscall.Errno {
 	case length > maxSize-off:
 		return syscall.EFBIG
 	}
-	return f.caller.resize(n, true, request{op: diskproto.Write, verb: "allocate", needsSpace: !punches && f.needsSpace(s)}, func(tracked bool) {
+	return f.caller.resize(f.Dentry, f.exclusion(), true, request{op: diskproto.Write, verb: "allocate", needsSpace: !punches && f.needsSpace(s)}, func(tracked bool) {
 		if tracked {
 			n.data.Allocate(medium{n}, mode, s)
 		} else {
@@ -277,7 +282,8 @@ func (f *File) Allocate(mode uint32, off, length int64) syscall.Errno {
 }
 
 // resize makes a change of size. The first size of a blank file is journaled like a name.
-func (c *Caller) resize(n *Inode, isOpen bool, r request, apply func(tracked bool)) syscall.Errno {
+func (c *Caller) resize(d Dentry, exclusion uint32, isOpen bool, r request, apply func(tracked bool)) syscall.Errno {
+	n := d.Inode
 	if errno := n.load(); errno != 0 {
 		return errno
 	}
@@ -286,7 +292,7 @@ func (c *Caller) resize(n *Inode, isOpen bool, r request, apply func(tracked boo
 	}
 	n.writeBack(durable.WholeFile)
 	wasBlank := n.data.Blank && n.size == 0 && !n.data.Gone
-	apply(c.modify(n))
+	apply(c.modify(d, exclusion))
 	if !isOpen || !wasBlank || n.data.Blank {
 		return 0
 	}

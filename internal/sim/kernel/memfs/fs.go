@@ -34,6 +34,7 @@ type FS struct {
 	bypass      func(func())
 	inodes      uint64          // how many the simulation has created
 	anonymous   uint64          // how many of NewAnonymous
+	cookie      uint32          // that of the last rename: see Watcher
 	realNumbers map[uint64]bool // see realNumber
 	mirrors     []*mirror       // those that are open
 	mapped      uintptr         // how many bytes have ever been mapped; see firstAddress
@@ -58,7 +59,7 @@ type Inode struct {
 	Withheld uint32        // what Linux would not let the user do with a real file of another user: bits such as R_OK
 
 	fs       *FS
-	opens    int               // how many Files it has that are not closed
+	files    []*File           // those that are not closed
 	origin   string            // the real file whose contents or entries have not been read yet; "" if there is none
 	entries  map[string]*Inode // a nil entry hides that of origin
 	links    []link
@@ -297,9 +298,19 @@ func (v View) Resolve(dir *Inode, name string, follow bool) (Entry, syscall.Errn
 
 // Lookup is like Resolve, for a path that has to exist.
 func (v View) Lookup(dir *Inode, name string, follow bool) (*Inode, syscall.Errno) {
+	d, errno := v.LookupDentry(dir, name, follow)
+	return d.Inode, errno
+}
+
+// LookupDentry is like Lookup, and also returns the name that has led to the inode.
+func (v View) LookupDentry(dir *Inode, name string, follow bool) (Dentry, syscall.Errno) {
 	e, errno := v.Resolve(dir, name, follow || strings.HasSuffix(name, "/"))
 	if errno != 0 {
-		return nil, errno
+		return Dentry{}, errno
 	}
-	return e.existing()
+	n, errno := e.existing()
+	if errno != 0 {
+		return Dentry{}, errno
+	}
+	return n.dentryAt(e.link), 0
 }

@@ -86,6 +86,7 @@ func (c *Caller) rebind(verb string, bindings ...binding) {
 		}
 	}
 	apply(bindings)
+	updateOpenFiles(before, bindings)
 	notifyRebind(before, bindings)
 	replaces := len(before) > 1 && before[1].inode != nil && bindings[0].inode == nil
 	if replaces { // for the report; the next entry undoes both
@@ -256,7 +257,8 @@ func (c *Caller) checkMove(n, to *Inode) syscall.Errno {
 }
 
 // Chmod sets the permissions of an inode.
-func (c *Caller) Chmod(n *Inode, permissions uint32) syscall.Errno {
+func (c *Caller) Chmod(d Dentry, permissions uint32) syscall.Errno {
+	n := d.Inode
 	errno := c.ChangeAttributes(n)
 	if before := n.Mode; errno == 0 && before&^syscall.S_IFMT != permissions {
 		n.Mode = before&syscall.S_IFMT | permissions
@@ -265,27 +267,28 @@ func (c *Caller) Chmod(n *Inode, permissions uint32) syscall.Errno {
 		})
 	}
 	if errno == 0 {
-		n.notify(syscall.IN_ATTRIB)
+		d.notify(syscall.IN_ATTRIB)
 	}
 	return errno
 }
 
 // Chown journals a change of owner, but keeps the owner: a simulation has one user.
-func (c *Caller) Chown(n *Inode) syscall.Errno {
+func (c *Caller) Chown(d Dentry) syscall.Errno {
+	n := d.Inode
 	errno := c.ChangeAttributes(n)
 	if errno == 0 {
-		n.notify(syscall.IN_ATTRIB)
+		d.notify(syscall.IN_ATTRIB)
 		c.journal(change{undo: func() {}, what: func() string { return "owner of " + n.pathFrom(n.disk.root) }, involved: []*Inode{n}})
 	}
 	return errno
 }
 
 // SetModified sets the modification time of an inode. withAccess says that the call sets the time of access too, which is not kept.
-func (n *Inode) SetModified(to time.Duration, withAccess bool) {
-	if n.Modified = to; withAccess {
-		n.notify(syscall.IN_ATTRIB)
+func (d Dentry) SetModified(to time.Duration, withAccess bool) {
+	if d.Inode.Modified = to; withAccess {
+		d.notify(syscall.IN_ATTRIB)
 	} else {
-		n.notify(syscall.IN_MODIFY)
+		d.notify(syscall.IN_MODIFY)
 	}
 }
 

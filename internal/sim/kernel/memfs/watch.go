@@ -9,7 +9,8 @@ import (
 
 // A Watcher is told of the events of inotify(7) on an inode: opens, and changes of contents and of entries.
 type Watcher interface {
-	// Notify gets the name of the entry if the inode is a directory. The two halves of a rename have the same cookie.
+	// Notify gets the name of the entry if the inode is a directory. The two halves of a rename have the same cookie, and no
+	// other event has it. The mask also has IN_EXCL_UNLINK if a watch with that flag does not get the event.
 	Notify(mask, cookie uint32, name string)
 }
 
@@ -27,12 +28,21 @@ func (n *Inode) tell(mask, cookie uint32, name string) {
 	}
 }
 
-// notify reports an event to the watchers of the directories of the inode, and then to its own.
-func (n *Inode) notify(mask uint32) {
-	for _, l := range n.links {
-		l.notify(mask, 0, n)
+// notify reports an event to the watchers of the directory with the name, and then to those of the inode.
+func (d Dentry) notify(mask uint32) {
+	if d.name.dir != nil {
+		d.name.notify(mask, 0, d.Inode)
 	}
-	n.tell(n.withKind(mask), 0, "")
+	d.Inode.tell(d.Inode.withKind(mask), 0, "")
+}
+
+// exclusion returns IN_EXCL_UNLINK if the file's name has been removed. Linux applies that to I/O, but not to a change of attributes,
+// such as the size.
+func (f *File) exclusion() uint32 {
+	if f.isRemoved {
+		return syscall.IN_EXCL_UNLINK
+	}
+	return 0
 }
 
 func (l link) notify(mask, cookie uint32, n *Inode) { l.dir.tell(n.withKind(mask), cookie, l.name) }
@@ -47,7 +57,7 @@ func (n *Inode) withKind(mask uint32) uint32 {
 
 // notifyIfGone ends the watches of an inode that has no name left, and is not open.
 func (n *Inode) notifyIfGone() {
-	if n.watchers != nil && n.Links() == 0 && n.opens == 0 {
+	if n.watchers != nil && n.Links() == 0 && len(n.files) == 0 {
 		n.tell(syscall.IN_DELETE_SELF, 0, "")
 		n.tell(syscall.IN_IGNORED, 0, "")
 		n.watchers = nil
@@ -56,7 +66,8 @@ func (n *Inode) notifyIfGone() {
 
 // notifyMove reports that a name has moved to another, which may have had an inode.
 func (b binding) notifyMove(to link, replaced *Inode) {
-	cookie := uint32(b.inode.Number)
+	b.inode.fs.cookie++
+	cookie := b.inode.fs.cookie
 	b.notify(syscall.IN_MOVED_FROM, cookie, b.inode)
 	to.notify(syscall.IN_MOVED_TO, cookie, b.inode)
 	if replaced != nil {

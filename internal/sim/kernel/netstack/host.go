@@ -75,6 +75,9 @@ func privateAddress(number int) netip.Addr {
 	return netip.AddrFrom4([4]byte{10, 213, byte(number), 2 + byte(number>>8)})
 }
 
+// IsClient reports whether the host is the test's: see NewHost.
+func (h *Host) IsClient() bool { return h.isClient }
+
 // Private returns the address of the host's interface eth0.
 func (h *Host) Private() netip.Addr { return h.private }
 
