@@ -74,6 +74,13 @@ func (t target) noteListener() {
 	}
 }
 
+// noteDestination precedes a dial or a datagram to an address that the program has named.
+func (t target) noteDestination(to netstack.Addr) {
+	if t.socket.IsInternet() && t.socket.IsOutside(to.IP) {
+		t.process.deny("the address " + to.IP.String())
+	}
+}
+
 // noteDial precedes each call of connect.
 func (t target) noteDial(to netstack.Addr) {
 	k := t.process.kernel

@@ -39,6 +39,9 @@ func (t target) send(b []byte, h *netstack.Header, flags int) (sent int, errno s
 		case sent > 0:
 			return sent, 0
 		default:
+			if peer := t.socket.Remote(); errno == syscall.ENETUNREACH && peer.IP.IsValid() && (h == nil || h.To == peer) { // connect has not denied it
+				t.noteDestination(peer)
+			}
 			if errno == unix.EPIPE && t.socket.Type == unix.SOCK_STREAM && flags&unix.MSG_NOSIGNAL == 0 {
 				t.process.breakPipe()
 			}
@@ -59,6 +62,7 @@ func (t target) sendWith(b, sockaddr, control []byte, flags int) (_ int, errno s
 		if to, errno = t.decodeAddr(sockaddr, false); errno != 0 {
 			return 0, errno
 		}
+		t.noteDestination(to)
 		if s.IsInternet() && to.IP.Port() == 0 {
 			return 0, unix.EINVAL
 		}

@@ -152,7 +152,7 @@ func TestDenials(t *testing.T) {
 	p.a.keepAlive(p.client)
 	p.b.setOption(p.server, unix.IPPROTO_TCP, unix.TCP_CORK, 1)
 	p.b.call(unix.SYS_SETSOCKOPT, p.b.socket(unix.AF_INET, unix.SOCK_DGRAM), unix.IPPROTO_IP, unix.IP_ADD_MEMBERSHIP, make([]byte, 8), 8)
-	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/kallsyms; a: netlink; b: the socket option 3 of level 6; b: multicast")
+	expect(t, "denials", strings.Join(denied, "; "), "a: the file /proc/kallsyms; a: netlink; b: the socket option 3 of level 6; b: joining a multicast group")
 }
 
 func TestSocketsOfTheMachineAreDenied(t *testing.T) {

@@ -111,9 +111,6 @@ func (t target) decodeAddr(b []byte, binds bool) (a netstack.Addr, errno syscall
 		return a, unix.EINVAL
 	case t.socket.IsInternet():
 		a.IP, errno = t.decodeIP(b, binds)
-		if errno == 0 && !binds && t.socket.IsOutside(a.IP) {
-			t.process.deny("the address " + a.IP.String())
-		}
 		return a, errno
 	case binary.LittleEndian.Uint16(b) != unix.AF_UNIX:
 		return a, unix.EINVAL
@@ -247,6 +244,9 @@ func accept4(t target, a Args) (int, syscall.Errno) {
 
 func connect(t target, a Args) (int, syscall.Errno) {
 	addr, errno := t.decodeAddr(array[byte](a[1], a[2]), false)
+	if errno == 0 && !t.socket.ConnectsByRoute(addr.IP) {
+		t.noteDestination(addr)
+	}
 	if errno = cmp.Or(errno, t.useSocket()); errno == 0 {
 		t.noteDial(addr)
 		errno = t.socket.Connect(addr)

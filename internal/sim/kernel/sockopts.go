@@ -62,8 +62,10 @@ func setsockopt(t target, a Args) (int, syscall.Errno) {
 		name, _, _ := bytes.Cut(array[byte](a[3], a[4]), []byte{0})
 		return 0, t.bindToDevice(string(name))
 	case joinsGroup(o): // no interface has multicast, and libraries that discover their peers do without
-		t.process.deny("multicast")
+		t.process.deny("joining a multicast group")
 		return 0, unix.ENODEV
+	case o == option(unix.IPPROTO_IP, syscall.IP_MULTICAST_IF): // it is a struct, which package net sets before it joins a group
+		return 0, 0
 	case o == option(unix.IPPROTO_TCP, unix.TCP_CONGESTION): // the name of an algorithm
 		return 0, 0
 	case o == linger && at[unix.Linger](a[3]).Onoff == 0:

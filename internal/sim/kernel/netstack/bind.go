@@ -61,7 +61,7 @@ func EphemeralPorts() (first, last int) { return firstPort, firstPort + ports - 
 func (s *Socket) Bind(a Addr) syscall.Errno {
 	ip := a.IP.Addr()
 	switch {
-	case s.IsInternet() && (!s.host.canBind(ip) || s.host.retired[s.endpointOf(a.IP)]):
+	case s.IsInternet() && (!s.host.canBind(ip) && !s.isBroadcast(ip) || s.host.retired[s.endpointOf(a.IP)]):
 		return syscall.EADDRNOTAVAIL
 	case s.isBound, s.conn != nil, ip.Is4() && s.isV6Only():
 		return syscall.EINVAL

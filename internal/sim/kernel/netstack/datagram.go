@@ -74,7 +74,14 @@ func (s *Socket) sendDatagram(b []byte, h *Header) syscall.Errno {
 	if h.To.IP.Addr().Is6() {
 		limit = maxDatagram6
 	}
-	p, errno := s.pathTo(h.To)
+	var p path
+	var errno syscall.Errno
+	isBroadcast := s.isBroadcast(h.To.IP.Addr())
+	if isBroadcast {
+		_, errno = s.destination(h.To.IP)
+	} else {
+		p, errno = s.pathTo(h.To)
+	}
 	switch {
 	case errno != 0:
 		return errno
@@ -93,21 +100,35 @@ func (s *Socket) sendDatagram(b []byte, h *Header) syscall.Errno {
 		return 0
 	}
 	d := &datagram{Header: *h, data: append([]byte{}, b...)}
+	if isBroadcast {
+		s.broadcast(d)
+	} else {
+		s.unicast(d, &p)
+	}
+	s.Writable.Broadcast() // it has left the send buffer
+	return 0
+}
+
+// unicast sends a datagram to one host.
+func (s *Socket) unicast(d *datagram, p *path) {
 	f, isReply := s.datagrams.flows[p.dialed]
-	switch {
-	case isReply:
+	if isReply {
 		d.From.IP = f.dialed
-	case h.From.IP.IsValid():
-		d.From.IP = netip.AddrPortFrom(h.From.IP.Addr(), s.Local.IP.Port())
-	default:
-		d.From = s.source(&p)
+	} else {
+		d.From = s.sender(&d.Header, p)
 	}
 	if p.host.isClient && (f.meetsFaults || s.host.net.fronts[d.From.IP].IsValid()) {
 		p.exposeToFaults(s.host)
 	}
-	s.transmitDatagram(d, &p)
-	s.Writable.Broadcast() // it has left the send buffer
-	return 0
+	s.transmitDatagram(d, p)
+}
+
+// sender returns the source of a datagram that is not a reply.
+func (s *Socket) sender(h *Header, p *path) Addr {
+	if h.From.IP.IsValid() {
+		return Addr{IP: netip.AddrPortFrom(h.From.IP.Addr(), s.Local.IP.Port())}
+	}
+	return s.source(p)
 }
 
 // recordDatagram adds a datagram to the trace. The result may be nil.
@@ -179,20 +200,29 @@ func (s *Socket) deliverDatagram(d *datagram, p path) {
 	switch {
 	case p.there.Cut:
 		p.there.hit(Held, nil)
+	case p.broadcast.IsValid():
+		s.deliverBroadcast(d, &p)
 	case r == nil && p.there.lacksPower(): // nobody sends an ICMP error
 	case r == nil, !r.accepts(d.From):
 		if s.state == connected && s.remote == p.to { // by ICMP, which no route passes on
 			s.err = syscall.ECONNREFUSED
 			s.wake()
 		}
-	case r.datagrams.used <= r.option(syscall.SO_RCVBUF):
-		d.To, r.hasHeardLocally = r.localFor(p.to), p.there == s.host.loopback
-		r.trackFlow(d.From.IP, &p, s.host)
-		r.queueDatagram(d)
-		s.host.net.queue.Arrive(d.effect)
 	default:
-		r.datagrams.drops++
+		r.admitDatagram(d, r.localFor(p.to), &p, s.host)
 	}
+}
+
+// admitDatagram queues a datagram that has arrived at an address of the socket, or drops it if the buffer is full.
+func (s *Socket) admitDatagram(d *datagram, at Addr, p *path, from *Host) {
+	if s.datagrams.used > s.option(syscall.SO_RCVBUF) {
+		s.datagrams.drops++
+		return
+	}
+	d.To, s.hasHeardLocally = at, p.there == from.loopback
+	s.trackFlow(d.From.IP, p, from)
+	s.queueDatagram(d)
+	s.host.net.queue.Arrive(d.effect)
 }
 
 // trackFlow follows the arrival of a datagram.

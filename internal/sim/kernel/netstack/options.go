@@ -72,6 +72,8 @@ func (s *Socket) SetOption(o Option, value int) syscall.Errno {
 		value = 2 * max(value, minReceive)
 	case class4, class6, hops4, hops6:
 		s.datagrams.hasHeaderOptions = true
+		fallthrough
+	case Option{unix.IPPROTO_IP, syscall.IP_MULTICAST_TTL}, Option{unix.IPPROTO_IPV6, syscall.IPV6_MULTICAST_HOPS}:
 		if value == -1 {
 			value = s.defaultOf(o)
 		}
@@ -169,6 +171,7 @@ const unknown = math.MinInt
 
 var rules = map[Option]rule{
 	// The model acts on these.
+	{unix.SOL_SOCKET, unix.SO_BROADCAST}:        flag,
 	{unix.SOL_SOCKET, unix.SO_KEEPALIVE}:        flag,
 	{unix.SOL_SOCKET, unix.SO_LINGER}:           {initial: -1},
 	{unix.SOL_SOCKET, unix.SO_RCVBUF}:           anyNumber,
@@ -195,7 +198,6 @@ var rules = map[Option]rule{
 	{unix.IPPROTO_IPV6, unix.IPV6_V6ONLY}:       flag,
 
 	// These affect only performance, or only addresses that the model does not have.
-	{unix.SOL_SOCKET, unix.SO_BROADCAST}:        flag,
 	{unix.SOL_SOCKET, unix.SO_BUSY_POLL}:        anyNumber,
 	{unix.SOL_SOCKET, unix.SO_INCOMING_CPU}:     {initial: unknown},
 	{unix.SOL_SOCKET, unix.SO_PRIORITY}:         anyNumber,
@@ -206,4 +208,11 @@ var rules = map[Option]rule{
 	{unix.IPPROTO_IP, unix.IP_MTU_DISCOVER}:     {initial: unix.IP_PMTUDISC_WANT},
 	{unix.IPPROTO_IPV6, unix.IPV6_DONTFRAG}:     flag,
 	{unix.IPPROTO_IPV6, unix.IPV6_MTU_DISCOVER}: {initial: unix.IPV6_PMTUDISC_WANT},
+
+	// These affect only multicast, which is denied when a program joins a group or sends to one.
+	{unix.IPPROTO_IP, syscall.IP_MULTICAST_LOOP}:     {initial: 1, isFlag: true},
+	{unix.IPPROTO_IP, syscall.IP_MULTICAST_TTL}:      {initial: 1, least: -1, most: 255},
+	{unix.IPPROTO_IPV6, syscall.IPV6_MULTICAST_HOPS}: {initial: 1, least: -1, most: 255},
+	{unix.IPPROTO_IPV6, syscall.IPV6_MULTICAST_IF}:   anyNumber,
+	{unix.IPPROTO_IPV6, syscall.IPV6_MULTICAST_LOOP}: {initial: 1, least: 0, most: 1},
 }

@@ -17,6 +17,7 @@ import (
 type path struct {
 	dialed      netip.AddrPort // never a wildcard
 	to          Addr           // behind any route
+	broadcast   netip.AddrPort // zero unless the path is that of one copy of a broadcast
 	host        *Host
 	there, back *Link
 }
@@ -39,6 +40,9 @@ func (s *Socket) pathTo(a Addr) (path, syscall.Errno) {
 	dialed, errno := s.destination(a.IP)
 	if errno != 0 {
 		return path{}, errno
+	}
+	if !s.host.net.exists(dialed.Addr()) {
+		return path{}, syscall.ENETUNREACH
 	}
 	p := path{dialed: dialed}
 	p.host, p.to.IP = s.resolve(dialed)
@@ -70,7 +74,7 @@ func (s *Socket) isToFixedPort(p *path) bool {
 	return slices.Contains(s.fixedOn(p.dialed.Port()), p.host)
 }
 
-// destination checks that the socket can send to an address, and replaces a wildcard with localhost.
+// destination checks that the socket's version of IP and its options allow an address, and replaces a wildcard with localhost.
 func (s *Socket) destination(a netip.AddrPort) (netip.AddrPort, syscall.Errno) {
 	local, ip := s.Local.IP.Addr(), a.Addr()
 	switch ip {
@@ -82,8 +86,10 @@ func (s *Socket) destination(a netip.AddrPort) (netip.AddrPort, syscall.Errno) {
 	switch {
 	case ip.Is6() && local.Is4():
 		return a, syscall.EAFNOSUPPORT
-	case ip.Is4() && local.Is6() && !s.covers(local, ip), !s.host.net.exists(ip):
+	case ip.Is4() && local.Is6() && !s.covers(local, ip):
 		return a, syscall.ENETUNREACH
+	case s.isBroadcast(ip) && s.option(syscall.SO_BROADCAST) == 0:
+		return a, syscall.EACCES
 	}
 	return netip.AddrPortFrom(ip, a.Port()), 0
 }
@@ -247,7 +253,7 @@ func (s *Socket) match(ip netip.Addr) match {
 // source returns the address that a bound socket sends from on a path. A reply to it has to lead back to the socket.
 func (s *Socket) source(p *path) Addr {
 	ip := s.Local.IP.Addr()
-	if s.isLeased || !(ip.IsUnspecified() || isLocalhost(ip)) {
+	if s.isLeased || !(ip.IsUnspecified() || isLocalhost(ip) || s.isBroadcast(ip)) {
 		return s.Local
 	}
 	return Addr{IP: netip.AddrPortFrom(s.sourceIP(p), s.Local.IP.Port())}
@@ -290,12 +296,22 @@ func (s *Socket) localFor(to Addr) Addr {
 	return s.Local
 }
 
+// ConnectsByRoute reports whether connect(2) succeeds for an address that no host has. For UDP it sends nothing, and only picks the
+// source address of the route, so programs call it to learn their own address. The routes are those of eth0, which has no IPv6.
+func (s *Socket) ConnectsByRoute(to netip.AddrPort) bool {
+	ip, local := to.Addr(), s.Local.IP.Addr()
+	if s.Type != syscall.SOCK_DGRAM || !ip.Is4() || ip.IsUnspecified() || s.host.net.exists(ip) {
+		return false
+	}
+	return s.isBroadcast(ip) || !local.IsLoopback() || s.host.isNamed(local)
+}
+
 // IsOutside reports whether a real socket might have reached something at an address that the simulation does not have: another
 // machine, or a server of this one. Nodes have other loopback addresses, which they may not have bound yet.
 func (s *Socket) IsOutside(to netip.AddrPort) bool {
 	n := s.host.net
 	if ip := to.Addr(); !isLocalhost(ip) && !ip.IsUnspecified() {
-		return !n.exists(ip)
+		return !n.exists(ip) && !s.isBroadcast(ip)
 	}
 	to = netip.AddrPortFrom(loopback4, to.Port())
 	return n.owners[s.endpointOf(to)] == nil && n.routes[to].host == nil && n.leasedPorts[to] == nil

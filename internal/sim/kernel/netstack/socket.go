@@ -91,6 +91,8 @@ func (s *Socket) Connect(a Addr) syscall.Errno {
 			s.setTarget(r)
 		}
 		return errno
+	case s.ConnectsByRoute(a.IP):
+		return s.connectByRoute(a.IP)
 	case s.Type == syscall.SOCK_DGRAM:
 	case s.state == connecting:
 		return syscall.EALREADY
@@ -119,6 +121,22 @@ func (s *Socket) Connect(a Addr) syscall.Errno {
 		return 0
 	}
 	return s.dial(p)
+}
+
+// connectByRoute is Connect for an address that ConnectsByRoute accepts.
+func (s *Socket) connectByRoute(a netip.AddrPort) syscall.Errno {
+	_, errno := s.destination(a)
+	if errno == 0 {
+		errno = s.autobind()
+	}
+	if errno != 0 {
+		return errno
+	}
+	if s.Local.IP.Addr().IsUnspecified() {
+		s.Local.IP = netip.AddrPortFrom(s.host.private, s.Local.IP.Port())
+	}
+	s.remote, s.state = Addr{IP: a}, connected
+	return 0
 }
 
 // isConnected reports whether the socket has a peer. TCP has none after a FIN in each direction.
