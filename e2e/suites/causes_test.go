@@ -46,7 +46,7 @@ var bothSides = map[string][]string{
 func TestFailuresShowBothSides(t *testing.T) {
 	s := newModule(t, "causes")
 	// The rarest needs some 600 seeds, and a test stops at its first failure.
-	out := s.run(`"$DISTKIT" simulate -real=false -count=3000 -skip='Holder|Busy'`, 1, `… panic`, `!waitgroup.go:\d+ \+\S+\n +panic`)
+	out := s.run(`"$DISTKIT" simulate -real=false -count=3000 -skip='Holder|Busy|Reused'`, 1, `… panic`, `!waitgroup.go:\d+ \+\S+\n +panic`)
 	var replays []string
 	for test, want := range bothSides {
 		text := resultOf(t, out, test)
@@ -72,6 +72,12 @@ func TestFailuresShowBothSides(t *testing.T) {
 		}
 	}
 	s.run(`"$DISTKIT" simulate -shrunk=0`, 2, `-shrunk needs the -seed`)
+}
+
+func TestColumnIsNamedAfterItsOwnGoStatement(t *testing.T) {
+	s := newModule(t, "causes")
+	at := func(name string) string { return s.placeOf("reused_test.go", name) }
+	s.run(`"$DISTKIT" simulate -real=false -count=200 -run=Reused`, 1, `signals wake`, `func at `+at("culprit"), `!func at `+at("bystander"))
 }
 
 func TestWhoHoldsTheLock(t *testing.T) {

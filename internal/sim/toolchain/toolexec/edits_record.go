@@ -19,6 +19,8 @@ var recordEdits = map[string][]edit{
 		replace("return chanrecv(c, elem, false)", `simNoteChannel("receive?", c); selected, received = chanrecv(c, elem, false); simNoteTry("receive", c, selected); return`),
 		after("scases := cas1[:ncases:ncases]", "; simNoteSelect(scases)"),
 		before("return casi, recvOK", "simNoteCase(scases, casi, nsends)"),
+		// Until this line, a reused g has the ID of a goroutine that has exited.
+		after("newg.goid = pp.goidcache", "; simEvents.started = newg.goid"),
 	},
 	"sync": {
 		replace("\tm.mu.Lock()", `simNote("lock?", simAddress(m)); m.mu.Lock(); simNote("lock", simAddress(m))`),
