@@ -27,10 +27,17 @@ func TestReferences(t *testing.T) {
 		{"FROM\n", nil, false},
 		{"", nil, false},
 	} {
-		if got, downloads := references([]byte(test.recipe), map[string]string{"BASE": "debian"}, nil); !slices.Equal(got, test.want) || downloads != test.downloads {
-			t.Errorf("%q refers to %q, and downloads: %t; want %q, %t", test.recipe, got, downloads, test.want, test.downloads)
+		if got, downloads := references([]byte(test.recipe), map[string]string{"BASE": "debian"}, nil); !slices.Equal(namesOf(got), test.want) || downloads != test.downloads {
+			t.Errorf("%q refers to %q, and downloads: %t; want %q, %t", test.recipe, namesOf(got), downloads, test.want, test.downloads)
 		}
 	}
+}
+
+func namesOf(uses []use) (names []string) {
+	for _, u := range uses {
+		names = append(names, u.name)
+	}
+	return names
 }
 
 // Go's test cache is told about every file that a build depends on, and about no ignored file.

@@ -3,6 +3,7 @@ package main
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -97,16 +98,22 @@ func readContext(dir, dockerfile string) (entries []entry, inputs []string, err 
 	return entries, inputs, err
 }
 
+// A use is an image or a stage that a stage needs.
+type use struct {
+	name     string            // of an image, or the index of a stage
+	platform *ocispec.Platform // nil for the daemon's own
+}
+
 // A stage is what one FROM of a Dockerfile begins.
 type stage struct {
-	name      string   // in lower case; "" if it has none
-	uses      []string // images, and the indexes of other stages
+	name      string // in lower case; "" if it has none
+	uses      []use
 	downloads bool
 }
 
 // references returns the images that the last stage of a Dockerfile depends on, and whether the build also downloads something.
 // It leaves reporting errors to the build. target is nil for the platform of this machine.
-func references(recipe []byte, args map[string]string, target *ocispec.Platform) (images []string, downloads bool) {
+func references(recipe []byte, args map[string]string, target *ocispec.Platform) (images []use, downloads bool) {
 	stages := parseStages(recipe, args, target)
 	needed := map[string]bool{strconv.Itoa(len(stages) - 1): true}
 	for i, s := range slices.Backward(stages) {
@@ -114,16 +121,18 @@ func references(recipe []byte, args map[string]string, target *ocispec.Platform)
 			continue
 		}
 		downloads = downloads || s.downloads
-		for _, name := range s.uses {
-			if needed[name] = true; name != "scratch" && strings.Trim(name, "0123456789") != "" {
-				images = append(images, name)
+		for _, u := range s.uses {
+			if needed[u.name] = true; u.name != "scratch" && strings.Trim(u.name, "0123456789") != "" {
+				images = append(images, u)
 			}
 		}
 	}
 	if frontend, _, _, ok := parser.DetectSyntax(recipe); ok && !strings.Contains(frontend, "@") {
 		downloads = true // its tag may move
 	}
-	return slices.Compact(slices.Sorted(slices.Values(images))), downloads
+	// A name is listed once, with the platform of the last stage that uses it: Docker's classic store has one image for each name.
+	slices.SortStableFunc(images, func(a, b use) int { return strings.Compare(a.name, b.name) })
+	return slices.CompactFunc(images, func(a, b use) bool { return a.name == b.name }), downloads
 }
 
 func parseStages(recipe []byte, args map[string]string, target *ocispec.Platform) (stages []stage) {
@@ -149,6 +158,18 @@ func parseStages(recipe []byte, args map[string]string, target *ocispec.Platform
 		}
 		return name
 	}
+	platformOfBase := func(flags []string) *ocispec.Platform {
+		for _, flag := range flags {
+			switch value, ok := strings.CutPrefix(flag, "--platform="); {
+			case !ok, value == "$TARGETPLATFORM", value == "${TARGETPLATFORM}":
+			case value == "$BUILDPLATFORM", value == "${BUILDPLATFORM}": // the daemon may be on another kind of machine
+				return nil
+			default:
+				return cmp.Or(parsePlatform(expand(value)), target)
+			}
+		}
+		return target
+	}
 	for _, instruction := range parsed.AST.Children {
 		var words []string
 		for word := instruction.Next; word != nil; word = word.Next {
@@ -157,7 +178,7 @@ func parseStages(recipe []byte, args map[string]string, target *ocispec.Platform
 		switch keyword := strings.ToUpper(instruction.Value); {
 		case keyword == "FROM" && len(words) > 0:
 			name := strings.Join(words[min(2, len(words)):], "") // after AS
-			stages = append(stages, stage{name: strings.ToLower(name), uses: []string{resolve(words[0])}})
+			stages = append(stages, stage{name: strings.ToLower(name), uses: []use{{resolve(words[0]), platformOfBase(instruction.Flags)}}})
 		case keyword == "ARG" && stages == nil:
 			for _, word := range words {
 				name, value, hasDefault := strings.Cut(word, "=")
@@ -174,7 +195,7 @@ func parseStages(recipe []byte, args map[string]string, target *ocispec.Platform
 				pinned = pinned || strings.HasPrefix(flag, "--checksum=")
 				for field := range strings.SplitSeq(strings.TrimPrefix(strings.TrimPrefix(flag, "--"), "mount="), ",") {
 					if name, ok := strings.CutPrefix(field, "from="); ok {
-						s.uses = append(s.uses, resolve(name))
+						s.uses = append(s.uses, use{resolve(name), target})
 					}
 				}
 			}
