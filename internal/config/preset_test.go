@@ -85,6 +85,19 @@ func TestPresetsHavePasswords(t *testing.T) {
 	}
 }
 
+// The nats command needs NATS_USER as well as NATS_PASSWORD.
+func TestNATSNamesItsUser(t *testing.T) {
+	addr := map[string]string{"client": "127.0.0.1:1"}
+	view := config.View{Nodes: []config.NodeView{{Name: "node-1", Dir: t.TempDir(), Listen: addr, Addr: addr}}}
+	x, err := loadWithPresets(t, "", "nats").Programs["nats"].Expand(view)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := "nats://" + x.Env["NATS_USER"] + ":" + x.Env["NATS_PASSWORD"] + "@127.0.0.1:1"; x.URL != want {
+		t.Errorf("the URL is %s, but the variables amount to %s", x.URL, want)
+	}
+}
+
 func TestPostgresTakesAnInstalledLocale(t *testing.T) {
 	command := loadWithPresets(t, "", "postgres").Programs["postgres"].Init[0]
 	if _, err := exec.LookPath(command[0]); err != nil {
