@@ -2,6 +2,7 @@ name: tests
 
 on:
   push:
+    branches: [main] # your default branch; other branches run as pull requests
   pull_request:
   schedule:
     - cron: "17 3 * * *"
@@ -46,17 +47,27 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false
-      - uses: actions/cache@v5
+      - uses: actions/cache/restore@v5
+        id: cache
         with:
           path: |
             ~/.cache/go-build
             ~/.cache/dist
             ~/go/pkg/mod
-          key: simulate-${{ runner.os }}-${{ github.run_id }} # an entry is never updated, so each run saves a new one
+          key: simulate-${{ runner.os }}-${{ github.run_id }}-${{ github.run_attempt }} # an entry is never updated, so each run saves a new one
           restore-keys: simulate-${{ runner.os }}-
       - run: go tool distkit simulate -real=false ./... # another job runs go test
       - run: go tool distkit simulate -for=30m ./...
-        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        if: ${{ !cancelled() && (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') }}
+      # Failed runs save too. A pull request reads the default branch's entry, and no other branch could read its own.
+      - uses: actions/cache/save@v5
+        if: always() && steps.cache.outcome == 'success' && github.event_name != 'pull_request'
+        with:
+          path: |
+            ~/.cache/go-build
+            ~/.cache/dist
+            ~/go/pkg/mod
+          key: ${{ steps.cache.outputs.cache-primary-key }}
 
   search:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
