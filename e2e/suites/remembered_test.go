@@ -130,7 +130,7 @@ func TestBadFileOfKnownFailures(t *testing.T) {
 type cachedModule struct {
 	shop
 	unique string
-	day    int
+	month  time.Month
 }
 
 func newCachedModule(t *testing.T) cachedModule {
@@ -138,15 +138,15 @@ func newCachedModule(t *testing.T) cachedModule {
 	filepath.Walk(s.dir, func(name string, _ fs.FileInfo, _ error) error { // go test caches nothing that has read a new file
 		return os.Chtimes(name, time.Time{}, time.Now().Add(-time.Hour))
 	})
-	return cachedModule{s, rand.Text(), time.Now().UTC().Day()}
+	return cachedModule{s, rand.Text(), time.Now().UTC().Month()}
 }
 
 // check runs distkit simulate with some variables and arguments, and checks whether it has used a cached result.
 func (m cachedModule) check(when string, wantsHit bool, env, args string, status int, want ...string) {
 	m.t.Helper()
 	out := m.run(fmt.Sprintf(`NOW= UNIQUE=%s %s "$DISTKIT" simulate %s`, m.unique, env, args), status, want...)
-	if time.Now().UTC().Day() != m.day {
-		m.t.Skip("the day has turned, and with it the simulated date")
+	if time.Now().UTC().Month() != m.month {
+		m.t.Skip("the month has turned, and with it the simulated date")
 	}
 	if isHit := strings.Contains(out, " cached)"); isHit != wantsHit {
 		m.t.Errorf("%s: cached is %v, want %v\n%s", when, isHit, wantsHit, out)
@@ -217,4 +217,56 @@ func TestCostlyTestIsNamed(t *testing.T) {
 	}
 	s.run(fmt.Sprintf(`BLOCKS=%d "$DISTKIT" simulate -real=false -count=1 -p=1 -run=Costly`, time.Second/least), 0,
 		`costly tests have had fewer seeds.*\n  TestCostly in example.com/cached: only [234] seeds`)
+}
+
+func TestCacheFollowsATestMainThatExits(t *testing.T) {
+	s, env := newModule(t, "ci"), "UNIQUE="+rand.Text()
+	s.run(env+` "$DISTKIT" simulate ./exits`, 0, `0 tests simulated`)
+	s.run(env+` INTEGRATION=1 "$DISTKIT" simulate ./exits`, 1, `found a failure`, `\nreplay: `)
+}
+
+func TestEntryForAWholeTest(t *testing.T) {
+	s := newModule(t, "ci")
+	var entries []byte
+	for _, test := range []string{"TestTwoFlakes", "TestSubtests", "TestAlwaysInOtherWords"} {
+		entries = fmt.Appendf(entries, "[[failure]]\npackage = 'example.com/ci/flakes'\ntest = '%s'\n", test)
+	}
+	writeFile(t, filepath.Join(s.dir, "known.toml"), entries)
+	r := s.runJSON("", "-count=4 -known=known.toml -run='TwoFlakes|Subtests|OtherWords|Seat' ./flakes", 1)
+	r.expect("TestTwoFlakes", fateKnown, `the first`, `the second`)
+	r.expect("TestSubtests/paid", fateKnown)
+	r.expect("TestAlwaysInOtherWords", fateRed)
+	r.expect("TestLastSeat", fateRed)
+}
+
+func TestFloorForWhatIsSimulated(t *testing.T) {
+	s := newModule(t, "ci")
+	const strict, args = "DIST_STRICT=all", "-known=known.toml ./floor"
+	s.runJSON("", "./floor", 0)
+	r := s.runJSON(strict, "./floor", 1)
+	r.expect("TestProgram", fateRealRed, `DIST_STRICT=all does not allow: .*program`)
+	r.expect("TestParts/program", fateRealRed)
+	r.expect("TestParts/pure", fatePass)
+	r.expect("TestSkips", fateSkip)
+	r.expect("Example", fateReal)
+	s.runJSON(strict, "-accept "+args, 0)
+	s.runJSON(strict, args, 0).expect("TestProgram", fateReal)
+	r = s.runJSON(strict+" SWAP=1", args, 1)
+	r.expect("TestParts/pure", fateRealRed)
+	r.expect("TestProgram", "pass, absent")
+}
+
+func TestSecretsThatTestsLoad(t *testing.T) {
+	s, key := newModule(t, "ci"), "made-up-"+strings.Map(func(r rune) rune { return 'a' + r%26 }, rand.Text())
+	writeFile(t, filepath.Join(s.dir, "payment-service/key"), []byte(key))
+	const command = `SONAR_PROJECT_KEY=payment-service "$DISTKIT" simulate -v `
+	s.run(command+"-run=Compares ./payment-service", 1, `got token=\*\*\*, want token=\*\*\*2`, `FAIL\texample.com/ci/payment-service`, ` \./payment-service\n`)
+	for range 2 { // the second run must not take a result from the cache, which would not know the key
+		s.run(command+"-run=Logs ./payment-service", 0, `it sends \*\*\*`, `!`+key)
+	}
+	s.run(command+"-known=known.toml -accept -run=Charges ./payment-service", 0, `refuses \*\*\*`, `!`+key)
+
+	writeFile(t, filepath.Join(s.dir, ".env"), []byte("export PAYMENTS_SECRET_KEY='"+key+"'\n"))
+	s.run(s.otherGo()+command+"-known=other.toml -accept -run='Logs|Charges' ./payment-service", 0, `it sends \*\*\*`, `!`+key)
+	s.run(`grep `+key+` known.toml other.toml`, 1)
 }

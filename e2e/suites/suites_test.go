@@ -116,7 +116,7 @@ func TestNoTestIsDropped(t *testing.T) {
 	}
 
 	var report struct{ Summary suite.Summary }
-	lines := strings.Split(strings.TrimSpace(stderr.String()), "\n")
+	lines := strings.Split(strings.TrimSpace(string(stdout)), "\n")
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &report); err != nil {
 		t.Fatalf("%v\n%s", err, &stderr)
 	}
@@ -307,22 +307,25 @@ func TestDelve(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	s := newShop(t)
 	for line, want := range map[string]string{
-		simulate + "-msan":                    `-msan cannot be simulated`,
-		"GOFLAGS=-msan " + simulate:           `-msan cannot be simulated`,
-		"GOOS=darwin " + simulate:             `simulation needs linux`,
-		"GOFLAGS=-bench=. " + simulate:        `-bench=.: .*use go test`,
-		simulate + "-run=\\(":                 `missing closing`,
-		simulate + "-count=0":                 `from 1 to`,
-		simulate + "-shuffle=maybe":           `on, off or a whole number`,
-		simulate + "-without=pauses":          `no variation "pauses": use some of yield,`,
-		simulate + "-accept":                  `name one with -known`,
-		simulate + "-omit=TestOpens":          `-omit needs the -seed`,
-		simulate + "-accept -known=no/such":   `cannot write to no/such`,
-		simulate + "-seed=0":                  `from 1`,
-		simulate + "-date=tomorrow":           `such as 2027`,
-		simulate + "shop.go shop_test.go":     `name their package`,
-		simulate + "./none":                   `(?s)no test files.*no test matches`,
-		simulate + "-debug -run=TestX ./none": `exactly one test`,
+		simulate + "-msan -real=false":          `-msan cannot be simulated`,
+		"GOFLAGS=-msan " + simulate + "-seed=1": `-msan cannot be simulated`,
+		"GOOS=darwin " + simulate + "-debug":    `simulation needs linux`,
+		"DIST_STRICT=ALL " + simulate:           `DIST_STRICT=ALL is not valid`,
+		simulate + "-cpu=1,many":                `from 1 to`,
+		simulate + "-debug=2345":                `such as 127.0.0.1:2345`,
+		"GOFLAGS=-bench=. " + simulate:          `-bench=.: .*use go test`,
+		simulate + "-run=\\(":                   `missing closing`,
+		simulate + "-count=0":                   `from 1 to`,
+		simulate + "-shuffle=maybe":             `on, off or a whole number`,
+		simulate + "-without=pauses":            `no variation "pauses": use some of yield,`,
+		simulate + "-accept":                    `name one with -known`,
+		simulate + "-omit=TestOpens":            `-omit needs the -seed`,
+		simulate + "-accept -known=no/such":     `cannot write to no/such`,
+		simulate + "-seed=0":                    `from 1`,
+		simulate + "-date=tomorrow":             `such as 2027`,
+		simulate + "shop.go shop_test.go":       `name their package`,
+		simulate + "./none":                     `(?s)no test files.*no test matches`,
+		simulate + "-debug -run=TestX ./none":   `exactly one test`,
 	} {
 		s.run(line, 2, want)
 	}

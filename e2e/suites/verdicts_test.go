@@ -43,6 +43,7 @@ type jsonRun struct {
 	summary suite.Summary
 	actions map[string]string // by test
 	logs    map[string]string // by top-level test
+	outputs map[string]string // by test or subtest
 	stderr  string
 }
 
@@ -53,11 +54,11 @@ func (s shop) runJSON(env, args string, status int) jsonRun {
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	stdout, err := cmd.Output()
-	r := jsonRun{shop: s, actions: make(map[string]string), logs: make(map[string]string), stderr: stderr.String()}
+	r := jsonRun{shop: s, actions: make(map[string]string), logs: make(map[string]string), outputs: make(map[string]string), stderr: stderr.String()}
 	if cmd.ProcessState.ExitCode() != status {
 		defer func() { s.t.Errorf("%s: %v, want status %d\n%s", args, err, status, r.summary.Text("")) }()
 	}
-	lines := strings.Split(strings.TrimSpace(r.stderr), "\n")
+	lines := strings.Split(strings.TrimSpace(string(stdout)), "\n")
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &struct{ Summary *suite.Summary }{&r.summary}); err != nil {
 		s.t.Fatalf("%s: %v\n%s%s", args, err, stdout, r.stderr)
 	}
@@ -66,7 +67,10 @@ func (s shop) runJSON(env, args string, status int) jsonRun {
 		if err := json.Unmarshal(line, &e); err != nil {
 			s.t.Fatalf("%q: %v", line, err)
 		}
-		r.actions[e.Test] = e.Action
+		if e.Action != "output" {
+			r.actions[e.Test] = e.Action
+		}
+		r.outputs[e.Test] += e.Output
 		r.logs[transcript.Top(e.Test)] += e.Output
 	}
 	return r
@@ -228,7 +232,12 @@ func TestFailureOnRealGoGetsAReplay(t *testing.T) {
 
 // The trials may see the directory while go test has it.
 func TestGoTestDisturbsNoTrial(t *testing.T) {
-	newModule(t, "greener").runJSON("", "-count=20 ./scratch", 0).expect("TestScratch", fatePass)
+	s := newModule(t, "greener")
+	r := s.runJSON("", "-for=4s ./scratch", 1)
+	for _, test := range []string{"TestScratch", "TestLeavesFile", "TestEditsFile", "TestReplacesFile", "TestRemovesFile"} {
+		r.expect(test, fatePass)
+	}
+	r.expect("TestFlakeBesideFiles", fateRed, `an update is lost`)
 }
 
 func TestTheMachineIsTheUsers(t *testing.T) {

@@ -1,5 +1,7 @@
 package config
 
+import "errors"
+
 // strictAll is the value of the key strict that sets [Config.StrictAll].
 const strictAll = "all"
 
@@ -32,3 +34,14 @@ func (v strictValue) literal() string {
 }
 
 func (v strictValue) allowed() string { return `true, false or "all"` }
+
+// IsStrictAll reports whether a value of DIST_STRICT is "all". It is for a command that has no configuration.
+func IsStrictAll(text string) (isAll bool, err error) {
+	if text != "" {
+		v := strictValue{new(bool), &isAll}
+		v.parse(text, func(pos, string, string) {
+			err = errors.New("DIST_STRICT=" + text + " is not valid: it must be " + v.allowed())
+		})
+	}
+	return isAll, err
+}

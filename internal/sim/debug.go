@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,11 +16,14 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 )
 
-const debugInstructions = `the trial with the fingerprint %s is stopped under Delve, with all its nodes. Connect, set breakpoints, and continue:
+const (
+	debugInstructions = `the trial with the fingerprint %s is stopped under Delve. Attach an editor, or connect, set breakpoints, and continue:
 
-    dlv connect %s
+    dlv connect %s`
+	nodeInstructions = `
 
-to stop on one node only: break FILE:LINE if runtime.simNode == "node-2"`
+a breakpoint stops all nodes; to stop on one only: break FILE:LINE if runtime.simNode == "node-2"`
+)
 
 // Debug repeats a trial under Delve, and returns when the user has quit that. tell shows how to connect, and whether the run was the
 // same. It fails if Delve is missing or cannot start, or when ctx ends.
@@ -53,9 +57,13 @@ func (s *Simulator) Debug(ctx context.Context, r trial.Result, tell func(string)
 	if err := os.WriteFile(input, b.input(j), 0o600); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, dlv, "exec", b.path, "--headless", "--api-version=2", "--listen=127.0.0.1:0", "-r", "stdin:"+input, "-r", "stdout:"+output)
+	cmd := exec.CommandContext(ctx, dlv, "exec", b.path, "--headless", "--api-version=2", "--listen="+cmp.Or(s.test.DebugAddr, "127.0.0.1:0"), "-r", "stdin:"+input, "-r", "stdout:"+output)
 	cmd.Env = append(b.env(j), "XDG_CONFIG_HOME="+dir, "DIST_DEBUG=all") // see simIsDebugged in the runtime
-	err = serveDelve(cmd, func(addr string) { tell(fmt.Sprintf(debugInstructions, r.Simulation.Fingerprint, addr)) })
+	instructions := debugInstructions
+	if s.pkg.UsesDist {
+		instructions += nodeInstructions
+	}
+	err = serveDelve(cmd, func(addr string) { tell(fmt.Sprintf(instructions, r.Simulation.Fingerprint, addr)) })
 	if ctx.Err() != nil {
 		return fmt.Errorf("stay in Delve: %w: pass -timeout=0", context.Cause(ctx))
 	}
@@ -84,7 +92,11 @@ func serveDelve(cmd *exec.Cmd, listening func(addr string)) error {
 		}
 	}
 	if err := lines.Err(); err != nil {
-		return fmt.Errorf("dlv exec: %w: allow ptrace, or update Delve%s", err, &said)
+		remedy := "allow ptrace, or update Delve"
+		if strings.Contains(said.String(), "listen tcp") {
+			remedy = "give -debug a free address of this machine"
+		}
+		return fmt.Errorf("dlv exec: %w: %s%s", err, remedy, &said)
 	}
 	return nil
 }

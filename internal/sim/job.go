@@ -35,7 +35,7 @@ func (s *Simulator) baseJob(spec trial.Spec, seed uint64) job.Job {
 	return job.Job{
 		Seed: seed + spec.Plan.Schedule*0x9e3779b97f4a7c15, Epoch: s.test.Date,
 		Args: append([]string{path.Join(job.BinDir, path.Base(s.pkg.Path)+".test")}, l.Args...), Dir: l.Dir,
-		Discard: spec.Discard, Verbose: s.test.Twice,
+		Discard: spec.Discard, Verbose: s.test.Twice, Before: s.test.Before, KeepsOutput: s.test.KeepsOutput,
 		FindStuck: s.test.Leaks || !spec.Replay || !spec.Discard || s.counts().hadCycle.Load(), // the tries that shrink another failure need not look
 	}
 }

@@ -27,7 +27,7 @@ import (
 
 // OwnPackage returns the package of this test binary, given its import path. Go's test cache learns what its trials depend on.
 func OwnPackage(path string) *Package {
-	p := newPackage(&simbuild.SuitePackage{Path: path, Dir: workdir.Start(), HasTests: true, UsesDist: true, GoVersion: runtime.Version()})
+	p := newPackage(&simbuild.SuitePackage{Path: path, Dir: workdir.Start(), HasTests: true, UsesDist: true, GoVersion: runtime.Version(), GOARCH: runtime.GOARCH})
 	p.tempRoot, p.coverHash, p.prepare = scope.TempRoot, ownCoverHash, likeOwnBinary
 	p.OnSources = func(list []string) { inputs.Touch(list...) }
 	p.OnInputs = new(cacheInputs).add

@@ -79,7 +79,8 @@ type Suite struct {
 	OnBuilt  func(*Package)
 }
 
-// BuildSuite builds the tests of some packages. The error is a refusal with a remedy, or the machine's trouble.
+// BuildSuite builds the tests of some packages. The error is a refusal with a remedy, or the machine's trouble. It is an
+// [Unavailable] if nothing can be simulated.
 func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) error {
 	s, packages := suite.Suite, make(map[*simbuild.SuitePackage]*Package)
 	s.Tool, s.Supports, s.Import = toolchain.Module(), support.Platform, simulation.Package
@@ -94,7 +95,9 @@ func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) error {
 	s.OnBuilt = func(built *simbuild.SuitePackage) { suite.OnBuilt(packages[built]) }
 	o.Flags.Args = slices.Clone(o.Flags.Args) // which the build changes
 	built, err := simbuild.BuildSuite(ctx, s, o)
-	if err != nil {
+	if len(packages) == 0 && isCompileError(err) { // go test could not begin either
+		return fmt.Errorf("list the packages: %w", errors.Unwrap(classify(err).(Unavailable).Err))
+	} else if err != nil {
 		return classify(err)
 	}
 	for _, p := range built {

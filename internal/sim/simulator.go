@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/server"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sys/prebuilt"
@@ -21,6 +22,7 @@ type Test struct {
 	Launch   Launch
 	Date     time.Time    // at which the clock starts
 	Servers  *server.Pool // for the specs that may be restored
+	Before   job.Before
 
 	Config     *config.Config // that of its nodes; never nil
 	Programs   []string       // those that its directives name; others are linked in when a trial asks for them
@@ -30,6 +32,9 @@ type Test struct {
 	Twice bool // run every trial twice, and give up if the runs differ
 	Leaks bool // a goroutine that is stuck for good fails its trial
 	Debug bool // keep the debug information, for Simulator.Debug
+
+	DebugAddr   string // on which Delve listens; "" for any port of the loopback
+	KeepsOutput bool   // see job.Job
 
 	CoverDir, ProgramCoverDir string // see simulation.Session
 }

@@ -47,10 +47,11 @@ All distkit commands below except ` + "`search`, `merge`, `preset`, `completion`
 
 // formats describes the output of commands for other programs.
 var formats = map[string]string{
-	"simulate": "[The reference](simulation.md#simulated-tests) has the outcomes, the known failures and the cache. With `-json`, standard output has the events of `go test -json`, and the last line of standard error is an object with the field `summary`. " +
-		"That has the counts `simulated`, `trials`, `together` (shared trials), `cached`, `real` (only on real Go), `real_subtests`, `left_out` (run nowhere), `skipped`, `failed` and `unfinished`; `interrupted`; `not_built`, a list of packages; " +
+	"simulate": "[The reference](simulation.md#simulated-tests) has the outcomes, the known failures and the cache. With `-json`, standard output has the events of `go test -json`, and the last of them also has the field `summary`. " +
+		"Standard error has the progress, and ends with an object that has only that field, unless it is a pipe: gotestsum would count those lines as errors. " +
+		"The summary has the counts `simulated`, `trials`, `together` (shared trials), `cached`, `real` (only on real Go), `real_subtests`, `left_out` (run nowhere), `skipped`, `failed` and `unfinished`; `interrupted`; `unsupported` (why nothing is simulated); `diverged`; `not_built`, a list of packages; " +
 		"and `failures`, `known`, `absent` (known failures that have not occurred), `stuck`, `not_simulated`, `notes` and `costly`, " +
-		"lists of `text`, `details`, `command`, `file`, `line`, `delay` (in seconds) and `tests` (`package`, `test`, `seed`). On GitHub Actions, failures are also annotations, and the summary is on the page of the job.",
+		"lists of `text`, `details`, `message` (of a failure on real Go), `command`, `file`, `line`, `delay` (in seconds) and `tests` (`package`, `test`, `seed`). On GitHub Actions, failures are also annotations, and the summary is on the page of the job.",
 	"test": `One line on standard error summarizes the run:
 
     dist: 4 tests on clusters: 12 nodes started, 3 reused, 0 replaced, ready in 0.4ms (p50), 9.8ms (p95); cached: example.com/shop/cart

@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -21,7 +20,6 @@ import (
 	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sim/suite"
 	"github.com/distkit/dist/internal/sim/suite/known"
-	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/rerun"
@@ -29,6 +27,7 @@ import (
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/shellword"
+	"github.com/distkit/dist/internal/text/transcript"
 )
 
 const simulateHelp = `usage: go tool distkit simulate [flags] [packages] [-- go test flags]
@@ -41,12 +40,14 @@ find this command. Run "go install ./cmd/distkit" in dist's checkout, and use th
 
 Each test is simulated alone, with five to 30 seeds, and then with the other tests of its
 package. One that -run names gets a short search. The command fails whenever go test
-does, and for each flake. Passes are cached.
+does, and for each flake. Passes are cached. Where nothing can be simulated, as on macOS,
+it runs only go test.
 
   -for DURATION   for that long in all, try new seeds and rare variations, and repeat
                   on real Go what cannot be simulated
   -real=false     leave go test and vet out, except for the tests that fail every trial
   -seed N         run only this seed, and nothing on real Go
+  -from GO/ARCH   with -seed: where it has failed; if it passes, the replay has diverged
   -shrunk TEXT    with -seed: run only the yields that a replay command lists
   -omit TEST      with -seed: leave out exactly this test or subtest; may be repeated
   -race           also find data races, with Go's detector
@@ -55,12 +56,12 @@ does, and for each flake. Passes are cached.
   -accept         add this run's failures to that file
   -with LIST      add rare variations, such as long-stall, to -seed or to every other seed
   -without LIST   switch variations off, such as pause,short-read
-  -date DATE      when the simulated clock starts; by default, at noon tomorrow in UTC
+  -date DATE      when the simulated clock starts; by default, on the first of next month
   -leaks          fail a test that leaves a goroutine stuck for good
-  -debug          run one test under Delve
+  -debug[=ADDR]   run one test under Delve, to which an editor can attach
   -C dir          change to dir first
 
-Build flags, -run, -skip, -short, -shuffle, -vet, -v, -json, -cover and the flags of the
+Build flags, -run, -skip, -short, -shuffle, -cpu, -vet, -v, -json, -cover and the flags of the
 test binaries work as with go test. -count=N gives each test 5N seeds, and uses no
 cached result. -p is the number of trials at once, and -timeout limits the real time of
 each trial, and of each package on real Go. Benchmarks, fuzzing and profiles need go test.
@@ -86,11 +87,18 @@ type simulateRun struct {
 
 	given     []string // the flags of package setting that the user has given
 	goTempDir string   // what go env prints for GOTMPDIR
+
+	// These are of the packages so far.
+	summary     suite.Summary
+	coverage    suite.Profile
+	held        []*suite.Package // that have yet to be printed
+	lastPackage string           // that has been
+	unwritten   error
 }
 
 func setupSimulate(own *flag.FlagSet) action {
 	r := new(simulateRun)
-	r.Date = time.Now().UTC().Truncate(24 * time.Hour).Add(36 * time.Hour) // a certificate of today is valid, and no day turns
+	r.Date, r.OtherDates = simulatedDates(time.Now())
 	for _, s := range setting.All {
 		if s.Flag != "" {
 			own.Func(s.Flag, "", func(text string) error {
@@ -104,14 +112,14 @@ func setupSimulate(own *flag.FlagSet) action {
 		if !ok {
 			return errors.New("it must be " + epoch.Allowed())
 		}
-		r.Date, r.HasDate = date, true
+		r.Date, r.OtherDates, r.HasDate = date, nil, true
 		return nil
 	})
 	own.BoolVar(&r.Real, "real", true, "")
 	own.BoolVar(&r.Accept, "accept", false, "")
 	own.BoolVar(&r.Strict, "strict", false, "")
 	own.BoolVar(&r.Leaks, "leaks", false, "")
-	own.BoolVar(&r.Debug, "debug", false, "")
+	own.BoolFunc("debug", "", r.setDebug)
 	dir := own.String("C", "", "")
 	return func(ctx context.Context, args []string, s streams) (err error) {
 		r.streams = s
@@ -122,9 +130,6 @@ func setupSimulate(own *flag.FlagSet) action {
 		}
 		if *dir != "" {
 			r.Command.Flags = append(r.Command.Flags, "-C="+*dir)
-		}
-		if err := support.Platform(runtime.GOOS, runtime.GOARCH, support.Releases[0]); err != nil { // the build checks the project's Go
-			return err
 		}
 		if err := chdir(*dir); err != nil {
 			return err
@@ -174,20 +179,45 @@ func (r *simulateRun) start(ctx context.Context) (err error) {
 	defer lock.Remove()
 	defer nodefiles.RemoveAll(tmp)
 	defer gobuild.Unpin()
-	r.Env, r.TempDir, r.Executable = os.Environ(), tmp, self
+	r.Env, r.TempDir, r.Executable, r.Spool = os.Environ(), tmp, self, &transcript.Spool{Dir: tmp}
+	defer r.Spool.Close()
 	r.Simulator, r.Machine = internal.Simulator, internal.Machine
 	r.CacheDir, r.Version = resultCache(self)
-	r.Progress = func(line string) { fmt.Fprintf(r.err, "distkit simulate: %s\n", inert.Text(line)) }
+	r.Progress = func(line string) { fmt.Fprintf(r.notes(), "distkit simulate: %s\n", inert.Text(line)) }
+	if r.RealFlags != nil && !r.Real {
+		r.Progress(strings.Join(r.RealFlags, " ") + " applies only to real Go, so the trials ignore it")
+	}
 
-	summary := suite.Summary{IsReplay: r.Seed != 0 && !r.Real}
-	var coverage suite.Profile
-	var unwritten error
-	err = suite.Run(ctx, r.Options, func(p *suite.Package) {
-		unwritten = cmp.Or(unwritten, r.printer.Print(p))
-		summary.Add(p)
-		coverage.Add(p.Coverage)
-		p.Tests = nil
-	})
+	r.summary.IsReplay = r.Seed != 0 && !r.Real
+	err = suite.Run(ctx, r.Options, r.take)
+	r.printHeld()
+	return r.conclude(ctx, err)
+}
+
+// take takes the result of a package.
+func (r *simulateRun) take(p *suite.Package) {
+	r.summary.Add(p)
+	r.coverage.Add(p.Coverage)
+	// Under -coverpkg, go test gives each package's coverage as a share of the statements of all.
+	if r.held = append(r.held, p); r.printer.CoverPkg == "" {
+		r.printHeld()
+	}
+}
+
+func (r *simulateRun) printHeld() {
+	for _, p := range r.held {
+		if r.printer.CoverPkg != "" && p.HasTests {
+			p.Coverage.Widen(r.coverage)
+		}
+		r.unwritten, r.lastPackage = cmp.Or(r.unwritten, r.printer.Print(p)), p.Path
+		p.Tests, p.Coverage = nil, suite.Profile{} // a large suite would fill the memory
+	}
+	r.held = nil
+}
+
+// conclude ends the command, given the error of its run.
+func (r *simulateRun) conclude(ctx context.Context, err error) error {
+	summary := &r.summary
 	if acceptErr := r.accept(summary.Accepted); err != nil && ctx.Err() != nil {
 		return cmp.Or(acceptErr, errors.New("interrupted before any test has run"))
 	} else if err = errors.Join(err, acceptErr); err != nil {
@@ -195,10 +225,10 @@ func (r *simulateRun) start(ctx context.Context) (err error) {
 	}
 	summary.IsInterrupted = ctx.Err() != nil
 	// A reader such as head may have had enough.
-	if err := cmp.Or(unwritten, r.tell(&summary)); err != nil && !errors.Is(err, syscall.EPIPE) {
+	if err := cmp.Or(r.unwritten, r.tell(summary)); err != nil && !errors.Is(err, syscall.EPIPE) {
 		return trouble.Mark(fmt.Errorf("write the output: %w", err))
 	}
-	if err := r.writeProfile(coverage); err != nil {
+	if err := r.writeProfile(r.coverage); err != nil {
 		return err
 	}
 	switch {

@@ -1,10 +1,12 @@
 package distkit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"regexp"
 	"slices"
@@ -13,6 +15,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/goflags"
@@ -31,6 +34,9 @@ func (r *simulateRun) readFlags(ctx context.Context) error {
 		return err
 	}
 	r.Mode = mode
+	if r.IsStrict, err = config.IsStrictAll(os.Getenv("DIST_STRICT")); err != nil {
+		return err
+	}
 	r.printer.To = r.out
 	r.Patterns = r.line.Packages
 	r.Args = slices.Clone(r.line.Rest)
@@ -50,7 +56,7 @@ func (r *simulateRun) readFlags(ctx context.Context) error {
 		return err
 	}
 	variable := env.GOFLAGS
-	r.GoFlags, r.GoEnvFile, r.goTempDir = variable, env.GOENV, env.GOTMPDIR
+	r.GoFlags, r.GoEnvFile, r.GoModCache, r.goTempDir = variable, env.GOENV, env.GOMODCACHE, env.GOTMPDIR
 	var defaults goflags.Line
 	_, ofTests := goflags.Partition(goflags.Split(variable)) // the go command reads the others itself
 	for _, flag := range ofTests {
@@ -67,6 +73,7 @@ func (r *simulateRun) readFlags(ctx context.Context) error {
 		r.BuildFlags = append(r.BuildFlags, "-cover")
 	}
 	r.printer.Cover, r.KeepLogs = r.Cover, r.printer.Verbose || r.printer.JSON
+	r.printer.CoverPkg = goflags.Value(append(goflags.Split(variable), r.BuildFlags...), "coverpkg")
 	r.Verbose = r.printer.Verbose
 	return nil
 }
@@ -88,6 +95,13 @@ func (r *simulateRun) readFlag(f goflags.Flag) (err error) {
 	case "short", "parallel", "fullpath":
 		r.TestFlags = append(r.TestFlags, word)
 		r.Command.Flags = append(r.Command.Flags, strings.Join(f.Raw, "="))
+	case "cpu":
+		r.RealFlags = []string{word}
+		for n := range strings.SplitSeq(f.Value, ",") {
+			if n = strings.TrimSpace(n); n != "" && err == nil {
+				_, err = positive(n)
+			}
+		}
 	case "v":
 		r.printer.Verbose, err = strconv.ParseBool(f.Value)
 	case "json":
@@ -114,6 +128,30 @@ func (r *simulateRun) readFlag(f goflags.Flag) (err error) {
 		return errors.New("a simulation cannot do that: leave the flag out, or use go test")
 	}
 	return err
+}
+
+// simulatedDates returns the date of trials, which lasts for a month so that the cache and the verdict of a commit do. The others are
+// the days before it. All are in the future, when a certificate of today is valid, and at noon, so that no day ends.
+func simulatedDates(now time.Time) (usual time.Time, others []time.Time) {
+	year, month, today := now.UTC().Date()
+	usual = time.Date(year, month+1, 1, 12, 0, 0, 0, time.UTC)
+	for day := time.Date(year, month, today+1, 12, 0, 0, 0, time.UTC); day.Before(usual); day = day.AddDate(0, 0, 1) {
+		others = append(others, day)
+	}
+	return usual, others
+}
+
+// setDebug takes the value of -debug. Whoever connects to Delve can run any code, so an address without a host is on the loopback.
+func (r *simulateRun) setDebug(text string) (err error) {
+	if r.Debug, err = strconv.ParseBool(text); err == nil {
+		return nil
+	}
+	host, port, err := net.SplitHostPort(text)
+	if _, portErr := strconv.ParseUint(port, 10, 16); err != nil || portErr != nil {
+		return errors.New("it must be an address such as 127.0.0.1:2345, or be left out")
+	}
+	r.Debug, r.DebugAddr = true, net.JoinHostPort(cmp.Or(host, "127.0.0.1"), port)
+	return nil
 }
 
 func readShuffle(text string) (string, error) {

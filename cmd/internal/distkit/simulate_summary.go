@@ -1,12 +1,14 @@
 package distkit
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/distkit/dist/internal/search/campaign/output"
 	"github.com/distkit/dist/internal/search/vary"
@@ -14,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/shellword"
+	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // This file shows the summary of distkit simulate: to people, to programs, and on the pages of GitHub.
@@ -21,8 +24,8 @@ import (
 // tell returns the error of writing to the standard streams.
 func (r *simulateRun) tell(s *suite.Summary) (err error) {
 	if r.printer.JSON {
-		text, _ := json.Marshal(map[string]any{"summary": s}) // plain data
-		_, err = fmt.Fprintf(r.err, "%s\n", inert.JSON(suite.MaskJSON(text)))
+		last := transcript.Event{Time: time.Now(), Action: "output", Package: r.lastPackage, Output: s.Conclusion() + "\n"}
+		err = cmp.Or(printSummary(r.out, &last, s), printSummary(r.notes(), nil, s))
 	} else {
 		_, err = fmt.Fprintf(r.out, "\n%s\n", s.Text(r.moreCommand()))
 	}
@@ -35,10 +38,30 @@ func (r *simulateRun) tell(s *suite.Summary) (err error) {
 	return err
 }
 
+// printSummary prints a line of JSON that has the field summary, and those of an event, which may be nil.
+func printSummary(w io.Writer, e *transcript.Event, s *suite.Summary) error {
+	text, _ := json.Marshal(struct { // plain data
+		*transcript.Event
+		Summary *suite.Summary `json:"summary"`
+	}{e, s})
+	_, err := fmt.Fprintf(w, "%s\n", inert.JSON(suite.MaskJSON(text)))
+	return err
+}
+
+// notes returns where the command says what is no error. A tool that reads both streams of -json, such as gotestsum, takes each line of
+// the standard error for one.
+func (r *simulateRun) notes() io.Writer {
+	info, err := r.err.Stat()
+	if r.printer.JSON && !r.Debug && err == nil && info.Mode()&(os.ModeNamedPipe|os.ModeSocket) != 0 {
+		return io.Discard
+	}
+	return r.err
+}
+
 // moreCommand returns the command that hunts clearly longer, in the same tests.
 func (r *simulateRun) moreCommand() string {
 	words := []string{r.Command.Simulate, "-for=" + output.Longer(r.For).String()}
-	args := slices.Clone(r.Command.Flags)
+	args := slices.Concat(r.Command.Flags, r.RealFlags)
 	if r.HasDate {
 		args = append(args, "-date="+epoch.Format(r.Date))
 	}
@@ -73,7 +96,7 @@ func annotateGroups(w io.Writer, groups []*suite.Group) {
 		if g.File != "" {
 			at = fmt.Sprintf("file=%s,line=%d,", property(inWorkspace(g.File)), g.Line)
 		}
-		text := g.Text
+		text := cmp.Or(g.Message, g.Text)
 		if g.Command != "" {
 			text += "; replay: " + g.Command
 		}
@@ -83,15 +106,11 @@ func annotateGroups(w io.Writer, groups []*suite.Group) {
 
 func simulationMarkdown(s *suite.Summary) string {
 	var b strings.Builder
-	headline := "no failure found"
-	if !s.IsPass() {
-		headline = s.Headline()
-	}
-	fmt.Fprintf(&b, "### Simulated tests\n\n%s: %s\n", headline, s.Work())
+	fmt.Fprintf(&b, "### Simulated tests\n\n%s\n", inert.Line(s.Conclusion()))
 	add := func(groups []*suite.Group, head string) {
 		var rows [][]string
 		for _, g := range groups {
-			rows = append(rows, []string{g.Text, g.Names(), g.Command})
+			rows = append(rows, []string{cmp.Or(g.Message, g.Text), g.Names(), g.Command})
 		}
 		table(&b, rows, head, "tests", "command")
 	}

@@ -271,10 +271,10 @@ func (r *testRun) loadingEnv(ctx context.Context) ([]string, error) {
 }
 
 // goSettings are some of the go command's, which may come from the environment or from go env -w.
-type goSettings struct{ GOFLAGS, GOENV, GOTMPDIR string }
+type goSettings struct{ GOFLAGS, GOENV, GOTMPDIR, GOMODCACHE string }
 
 func goEnv(ctx context.Context) (env goSettings, _ error) {
-	out, err := exec.CommandContext(ctx, "go", "env", "-json", "GOFLAGS", "GOENV", "GOTMPDIR").Output()
+	out, err := exec.CommandContext(ctx, "go", "env", "-json", "GOFLAGS", "GOENV", "GOTMPDIR", "GOMODCACHE").Output()
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && len(exit.Stderr) > 0 {
 		return env, errors.New(strings.TrimSpace(string(exit.Stderr)))
 	}

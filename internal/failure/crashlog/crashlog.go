@@ -67,7 +67,7 @@ func (c Cause) Signature() string {
 	if c.Message == "" {
 		return ""
 	}
-	words := cmp.Or(Gist(secret.Mask(c.Message)), "?")
+	words := cmp.Or(Gist(secret.MaskAlike(c.Message)), "?")
 	if c.Site == "" || outOfMemory().MatchString(c.Message) { // running out of memory hits whichever code allocates next
 		return words
 	}

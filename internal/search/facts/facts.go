@@ -23,6 +23,9 @@ type Simulation struct {
 	Denied      []string       // what the model has denied, ignored or faked, which may explain a failure; each is a [Request]
 	Faked       []string       // like Denied, for what the test has asked for itself, so that even a pass is no evidence
 	Unvaried    bool           // it is a run of test functions that no other seed could have changed
+	Sequential  bool           // it is a run of test functions that have started no goroutine and no timer
+	SawChange   bool           // it has used files of the machine that may have changed since the moment of job.Job.Before
+	Hidden      []string       // those of them that it has not seen, since they are newer
 	Stuck       []Stuck        // only if the trial has had no other failure
 
 	// Diverged says why a failure is not known to repeat exactly; "" if it is. The simulator sets it after a second run.

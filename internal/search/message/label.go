@@ -69,7 +69,7 @@ func withoutValues(object string) string {
 
 // WithoutSecrets hides the secrets in a label or a point as it would hide a number, so the result is the same for any value.
 func WithoutSecrets(label string) string {
-	if masked := secret.Mask(label); masked != label {
+	if masked := secret.MaskAlike(label); masked != label {
 		return strings.ReplaceAll(masked, secret.Placeholder, hidden)
 	}
 	return label

@@ -50,6 +50,10 @@ type Inputs struct {
 	Files       []File
 	Variables   []string // the names that were looked up
 	Environment bool     // all variables were read
+	SawChange   bool     // see facts.Simulation
+
+	// Settings has the variables that it has set itself, as NAME=VALUE. They may be secrets from a file.
+	Settings []string
 }
 
 // A File is a use of one of the machine's files. It has the fields of memfs.RealFile.

@@ -31,11 +31,12 @@ const (
 	eventDeadSocket               // a life uses a socket of the dead life n
 	eventPeerCall                 // a life synchronizes in a method of the life n
 	eventReplaced                 // the life n has answered a call, although a restart has replaced it
+	eventSetting                  // a variable is set; the text is NAME=VALUE
 )
 
 // watchEvents is called before the test's process starts, and again after a shared set-up.
 func watchEvents() {
-	wanted := uint(1<<eventVariable | 1<<eventEnvironment)
+	wanted := uint(1<<eventVariable | 1<<eventEnvironment | 1<<eventSetting)
 	if Job.IsEmbedded {
 		wanted |= 1<<eventHandOver | 1<<eventDeadSocket | 1<<eventPeerCall | 1<<eventReplaced
 	}
@@ -69,6 +70,8 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 		withRecorder(func(r *recorder) { r.note(b, record.Event{Op: record.Fail, Note: text}, callers) })
 	case eventVariable:
 		noteVariable(text)
+	case eventSetting:
+		noteSetting(text)
 	case eventEnvironment:
 		readsEnvironment = true
 	case eventTestsBegin:

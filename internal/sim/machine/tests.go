@@ -18,16 +18,25 @@ import (
 // It uses no map, which would draw its seed from the numbers of that process.
 
 var (
-	tests            job.Tests
-	hasEnder         bool     // tests.EndedBy is set
-	variables        []string // sorted
-	readsEnvironment bool
-	finding          string // of the next failure; see NoteFinding
+	tests               job.Tests
+	hasEnder            bool     // tests.EndedBy is set
+	variables, settings []string // sorted
+	readsEnvironment    bool
+	finding             string // of the next failure; see NoteFinding
 )
 
 func noteVariable(name string) {
 	if i, has := slices.BinarySearch(variables, name); !has {
 		variables = slices.Insert(variables, i, name)
+	}
+}
+
+// maxSettings bounds the report of a test that sets variables in a loop.
+const maxSettings = 4096
+
+func noteSetting(setting string) {
+	if i, has := slices.BinarySearch(settings, setting); !has && len(settings) < maxSettings {
+		settings = slices.Insert(settings, i, setting)
 	}
 }
 
@@ -42,8 +51,7 @@ func noteFailure(test string, callers []uintptr) {
 	if repeats == job.MaxRepeats {
 		return
 	}
-	printed, _ := testLog.Usage()
-	tests.Failures = append(tests.Failures, job.Failure{Test: test, Printed: int(printed), At: now(), Callers: frames, Finding: stated})
+	tests.Failures = append(tests.Failures, job.Failure{Test: test, Printed: len(keepOutput()), At: now(), Callers: frames, Finding: stated})
 }
 
 // noteEnd is called by a goroutine that is about to end the trial.
@@ -82,7 +90,7 @@ func addTests(r *job.Report) {
 	}
 	r.Tests = new(tests)
 	t := r.Tests
-	t.Output, t.Efforts = testLog.Tail(job.MaxOutput), effortsSoFar()
+	t.Output, t.Efforts = keepOutput(), effortsSoFar()
 	if Test != nil && Test.Killer != 0 {
 		t.Exit = "signal: " + Test.Killer.String()
 	} else if Test != nil && cmp.Or(heldStatus, Test.Status) != 0 {
@@ -115,7 +123,7 @@ func visitFiles(dir *memfs.Inode, prefix string, visit func(name string, file *m
 }
 
 func inputs() *job.Inputs {
-	in := &job.Inputs{Variables: variables, Environment: readsEnvironment}
+	in := &job.Inputs{Variables: variables, Environment: readsEnvironment, SawChange: Kernel.FS.HasSeenChange, Settings: settings}
 	for _, f := range Kernel.FS.Real {
 		in.Files = append(in.Files, job.File(f))
 	}

@@ -101,6 +101,8 @@ type Evidence struct {
 
 	Failures []Failure
 	Real     Real
+
+	NeedsSimulation bool // the user wants it to fail unless it is simulated
 }
 
 // Rules are what the command line and the test's directive change.
@@ -121,6 +123,8 @@ type Decision struct {
 	Cause string
 	// DependsOnOthers says that the test passes, but not alone.
 	DependsOnOthers bool
+	// LacksSimulation says that the test fails for its Cause.
+	LacksSimulation bool
 }
 
 // Decide applies the policy.
@@ -140,6 +144,8 @@ func (r Rules) Decide(e Evidence) Decision {
 		d.Cause = ""
 	case e.Real == NotRun && r.RunsReal:
 		d.Outcome = max(d.Outcome, Open)
+	case e.NeedsSimulation:
+		d.Outcome, d.LacksSimulation = Fails, true
 	default:
 		d.Outcome = max(d.Outcome, NotSimulated)
 	}
@@ -169,10 +175,12 @@ func causeOf(f Failure) string {
 // judge returns the outcome of one failure.
 func (r Rules) judge(e Evidence, f Failure) Outcome {
 	switch {
-	case f.Known == KnownAlways, f.Known == KnownAsFlake && (f.Source == RealGo || f.HasPassed || r.IsReplay):
+	case f.Known == KnownAlways, f.Known == KnownAsFlake && (f.HasPassed || r.IsReplay):
 		return Passes
-	case f.FailsAnyway():
+	case f.FailsAnyway(), f.Source == RealGo && f.IsSteady():
 		return Fails
+	case f.Source == RealGo: // it is known as a flake, and its further runs have not shown more
+		return Passes
 	case f.PassesWithOthers && !r.WantsAnyOrder && f.Source == Trial:
 		return Passes
 	case f.PassesWithOthers, r.IsReplay, r.SteadyFails && e.Limit == "":

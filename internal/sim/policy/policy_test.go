@@ -74,6 +74,9 @@ func TestDecide(t *testing.T) {
 		"a race has become steady":      {usual, of(Passed, known(KnownAsFlake, Failure{Source: Proof, FailedTrials: SteadyTrials})), Fails, ""},
 		"a known steady failure":        {usual, of(Failed, known(KnownAlways, steady)), Passes, ""},
 		"a flake beside a known one":    {usual, of(Passed, known(KnownAsFlake, flake), flake), Fails, ""},
+		"it is steady only on real Go":  {usual, of(Failed, known(KnownAsFlake, Failure{Source: RealGo, FailedTrials: SteadyTrials})), Fails, ""},
+		"a limit, under the floor":      {usual, Evidence{Limit: "exec", Real: Passed, NeedsSimulation: true}, Fails, "exec"},
+		"a skip, under the floor":       {usual, Evidence{Limit: "exec", Real: Skipped, NeedsSimulation: true}, Passes, ""},
 		"a real one beside a known one": {usual, of(Failed, known(KnownAlways, steady), onReal), Fails, ""},
 
 		"a skip anywhere":       {usual, Evidence{Skips: true, Real: Skipped}, Passes, ""},

@@ -21,6 +21,7 @@ type Values struct {
 
 	Seed   uint64       // the only seed, or with For the first
 	Shrunk *vary.Shrunk // how the trial of Seed is shrunk
+	From   string       // the version of Go and the architecture with which that has failed: "go1.26.8/amd64"
 	Omit   []string     // the tests and subtests that no trial runs
 
 	With    []vary.Kind // the rare variations of Seed, and of every other seed; if nil, For draws some
@@ -62,6 +63,12 @@ var (
 		v.Shrunk = &shrunk
 		return err
 	}}
+	From = Setting{"from", "DIST_SEED_FROM", func(v *Values, text string) error {
+		if v.From = text; !strings.Contains(text, "/") {
+			return errors.New("it must be as a replay command has it, such as go1.26.8/amd64")
+		}
+		return nil
+	}}
 	Omit = Setting{"omit", "DIST_SEED_OMIT", func(v *Values, text string) error {
 		v.Omit = append(v.Omit, strings.Fields(text)...) // package testing leaves no space in a name
 		return nil
@@ -96,7 +103,7 @@ var (
 	}}
 
 	// All has each of them.
-	All = []Setting{For, Seed, Shrunk, Omit, With, Without, Known, Parallel, ShrinkTime}
+	All = []Setting{For, Seed, Shrunk, From, Omit, With, Without, Known, Parallel, ShrinkTime}
 )
 
 func parseKinds(list, noun string, allowed []vary.Kind) (kinds []vary.Kind, _ error) {
@@ -131,6 +138,7 @@ func (v *Values) ReadVariables(getenv func(string) string, flags ...string) erro
 		}
 	}
 	needSeed(Shrunk, v.Shrunk != nil)
+	needSeed(From, v.From != "")
 	needSeed(Omit, v.Omit != nil)
 	return errors.Join(errs...)
 }

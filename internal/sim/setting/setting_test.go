@@ -23,7 +23,7 @@ func environment(words ...string) func(string) string {
 }
 
 func TestBothFormsOfACommandMeanTheSame(t *testing.T) {
-	values := map[string]string{"seed": "7", "shrunk": "0", "omit": "TestA/b TestC", "with": "stall,split-write", "without": "pause", "known": "a b.toml"}
+	values := map[string]string{"seed": "7", "shrunk": "0", "from": "go1.26.8/amd64", "omit": "TestA/b TestC", "with": "stall,split-write", "without": "pause", "known": "a b.toml"}
 	goTest, command := rerun.Command{}, rerun.Command{Simulate: "distkit simulate"}
 	var byFlags, byVariables Values
 	flags := flag.NewFlagSet("", flag.ContinueOnError)

@@ -36,8 +36,8 @@ type Suite struct {
 	// Supports returns an error for a system or a version of Go that cannot be simulated.
 	Supports func(goos, goarch, goVersion string) error
 
-	// IsCached is called once for each package, in their order, when they have been listed. A package for which it returns true is
-	// not built.
+	// IsCached is called once for each package, in their order, when they have been listed, even if none can be simulated. A package
+	// for which it returns true is not built.
 	IsCached func(*SuitePackage) bool
 	// OnBuilt is called as soon as a package has its Executable, while others are still being built. Only its Key may change after
 	// that. The calls do not overlap.
@@ -52,6 +52,7 @@ type SuitePackage struct {
 	HasMain   bool     // that is the package's own
 	UsesDist  bool     // its tests import dist, so they are built with the simulator of that module
 	GoVersion string   // that builds it
+	GOARCH    string
 
 	// Key is a hash of all that decides Executable. It is "" if that cannot be known without building, or if a source
 	// has changed during the build.
@@ -89,9 +90,6 @@ func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) ([]*SuitePa
 	if err := b.ResolveFlags(ctx); err != nil {
 		return nil, err
 	}
-	if err := checkSimulable(o.Flags); err != nil {
-		return nil, err
-	}
 	o.Env = append(o.Environ(), "GOTMPDIR="+suite.Dir) // so a go command that is killed leaves nothing elsewhere
 	if o.Flags.Args, err = b.WithOverlay(filepath.Join(suite.Dir, "overlay.json")); err != nil {
 		return nil, err
@@ -101,13 +99,35 @@ func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) ([]*SuitePa
 	if err != nil {
 		return nil, err
 	}
-	s.setKeys(packages)
+	limit := s.prepare(ctx, packages)
 	stale := filter(packages, func(p *SuitePackage) bool { return !s.IsCached(p) })
+	if limit != nil {
+		return nil, limit
+	}
 	if err := s.compile(ctx, filter(stale, func(p *SuitePackage) bool { return p.HasTests && p.Err == nil })); err != nil {
 		return nil, err
 	}
 	s.clearOutdatedKeys(stale)
 	return packages, nil
+}
+
+// prepare finds out what the simulated builds of some packages consist of, and sets their keys.
+func (s *suiteBuild) prepare(ctx context.Context, packages []*SuitePackage) error {
+	if err := s.Supports(s.env.GOOS, s.env.GOARCH, s.env.Version); err != nil {
+		return NotSimulable(err.Error())
+	}
+	if err := checkSimulable(s.user.Options.Flags); err != nil {
+		return err
+	}
+	s.sources = newSourceReader(s.user.Overlay)
+	if err := s.addImports(packages); err != nil {
+		return err
+	}
+	if err := s.listSimulated(ctx, filter(packages, s.mayHaveMoreSources)); err != nil {
+		return err
+	}
+	s.setKeys(packages)
+	return nil
 }
 
 func filter(packages []*SuitePackage, keep func(*SuitePackage) bool) []*SuitePackage {

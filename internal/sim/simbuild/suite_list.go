@@ -18,7 +18,7 @@ import (
 // A packageGraph is the output of go list -deps -test, by import path.
 type packageGraph map[string]*gobuild.Package
 
-// list sets env and sources, and returns the packages that the patterns match, in the order of go test.
+// list sets env, and returns the packages that the patterns match, in the order of go test.
 func (s *suiteBuild) list(ctx context.Context) ([]*SuitePackage, error) {
 	var envErr error
 	var wg sync.WaitGroup
@@ -28,26 +28,19 @@ func (s *suiteBuild) list(ctx context.Context) ([]*SuitePackage, error) {
 	if envErr != nil {
 		return nil, s.user.BuildError(gobuild.Stderr(envErr), envErr)
 	}
-	if err := s.Supports(s.env.GOOS, s.env.GOARCH, s.env.Version); err != nil {
-		return nil, NotSimulable(err.Error())
-	}
 	if err != nil {
 		return nil, err
 	}
-	s.sources = newSourceReader(s.user.Overlay)
 	var packages []*SuitePackage
 	for _, path := range slices.Sorted(maps.Keys(graph)) {
 		if root := graph[path]; root.Match != nil && root.ForTest == "" {
 			if path == "command-line-arguments" {
 				return nil, NotSimulable("files cannot be simulated by themselves: name their package, and select tests with -run")
 			}
-			packages = append(packages, graph.suitePackage(root, s.env.Version, s.user.Options.Flags))
+			packages = append(packages, graph.suitePackage(root, s.env, s.user.Options.Flags))
 		}
 	}
-	if err := s.addImports(packages); err != nil {
-		return nil, err
-	}
-	return packages, s.listSimulated(ctx, filter(packages, s.mayHaveMoreSources))
+	return packages, nil
 }
 
 func listGraph(ctx context.Context, b *gobuild.Builder, patterns []string) (packageGraph, error) {
@@ -68,8 +61,8 @@ func listGraph(ctx context.Context, b *gobuild.Builder, patterns []string) (pack
 }
 
 // suitePackage describes a package by all that its tests import.
-func (g packageGraph) suitePackage(root *gobuild.Package, goVersion string, f gobuild.Flags) *SuitePackage {
-	p := &SuitePackage{Path: root.ImportPath, Dir: root.Dir, GoVersion: goVersion, root: root, real: g.closure(root.ImportPath)}
+func (g packageGraph) suitePackage(root *gobuild.Package, env *gobuild.GoEnv, f gobuild.Flags) *SuitePackage {
+	p := &SuitePackage{Path: root.ImportPath, Dir: root.Dir, GoVersion: env.Version, GOARCH: env.GOARCH, root: root, real: g.closure(root.ImportPath)}
 	if root.Error != nil {
 		p.HasTests, p.Err = true, NotSimulable(root.Error.Err) // go test explains that better
 	}

@@ -32,7 +32,7 @@ func (s *search) trySeeds(ctx context.Context, wanted func(running int) int) err
 	defer func() { drop(ahead) }()
 	ticker := time.NewTicker(slowTrial)
 	defer ticker.Stop()
-	for isSlow := false; !s.isOver && s.goesOn(ctx); {
+	for isSlow := false; !s.isOver && s.parked == nil && s.goesOn(ctx); {
 		n := wanted(len(ahead))
 		if n == 0 {
 			return nil

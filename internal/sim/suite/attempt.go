@@ -13,7 +13,8 @@ import (
 type attempt struct {
 	recipe
 	trial.Result
-	logs map[string]*transcript.Test // see logOf
+	isAdHoc bool                        // its spec does not follow from the recipe, since shrinking has changed it
+	logs    map[string]*transcript.Test // see logOf
 }
 
 func (t *attempt) isCalm() bool { return t.spec().Plan.Vary == nil }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,9 @@ func (r *run) buildReal(ctx context.Context, p *Package) (*realBinary, error) {
 		return nil, err
 	}
 	b := &realBinary{of: r, pkg: p, path: filepath.Join(dir, filepath.Base(p.Path)+".test")}
+	if runtime.GOOS == "windows" {
+		b.path += ".exe"
+	}
 	if _, err := r.goOutput(ctx, "", slices.Concat([]string{"test", "-c", "-vet=off", "-o", b.path}, r.BuildFlags, []string{p.Path})...); err != nil {
 		return nil, err
 	}
@@ -59,10 +63,10 @@ func (r *run) goOutput(ctx context.Context, input string, args ...string) (strin
 func (b *realBinary) run(ctx context.Context, tests []string) (*transcript.Package, error) {
 	r := b.of
 	run, skip := r.selection(goTestCommand{run: tests, skip: b.pkg.crashers})
-	launch := r.launch(b.pkg, []string{
+	launch := r.launch(b.pkg, append([]string{
 		transcript.Flag, "-test.run=" + run, "-test.skip=" + skip,
 		"-test.shuffle=" + cmp.Or(r.realShuffle, "off"), fmt.Sprint("-test.timeout=", r.Timeout),
-	})
+	}, forBinary(r.RealFlags)...))
 	limited := ctx
 	if r.Timeout > 0 { // the binary's own timeout does not cover TestMain
 		var cancel context.CancelFunc
@@ -79,13 +83,7 @@ func (b *realBinary) run(ctx context.Context, tests []string) (*transcript.Packa
 	case cmd.ProcessState == nil:
 		return nil, fmt.Errorf("run the tests of %s: %w", b.pkg.Path, err)
 	case cmd.ProcessState.Success():
-		ran := &transcript.Package{Verdict: transcript.Pass}
-		for _, a := range transcript.Parse("", output.String(), capture.FramingOf(b.pkg.built.GoVersion)).Acts {
-			if a.Subtest != nil {
-				ran.Tests = append(ran.Tests, a.Subtest)
-			}
-		}
-		return ran, nil
+		return transcript.ParsePackage(output.String(), true, capture.FramingOf(b.pkg.built.GoVersion)), nil
 	}
 	// A failure takes the way of go test -json, so that it has the same identity. The last line is go test's own.
 	events, err := r.goOutput(ctx, fmt.Sprintf("%s\n\x16FAIL\t%s\t0s\n", strings.TrimSuffix(output.String(), "\n"), b.pkg.Path), "tool", "test2json")

@@ -17,6 +17,7 @@ import (
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/text/secret"
 )
 
 // This file remembers the Simulation of a package without a failure. A trial is a function of its binary, its flags and what it has
@@ -27,11 +28,13 @@ const maxIdle = 5 * 24 * time.Hour
 
 // inputs are what the trials of a package have read. It is safe for concurrent use.
 type inputs struct {
-	mu           sync.Mutex
-	Files        map[string]job.File
-	Variables    map[string]bool
-	Environment  bool
-	hasFlickered bool // one trial has found a file, and another has not
+	mu            sync.Mutex
+	Files         map[string]job.File
+	Variables     map[string]bool
+	Environment   bool
+	hasFlickered  bool            // one trial has found a file, and another has not
+	hasSeenChange bool            // see facts.Simulation
+	settings      map[string]bool // see job.Inputs
 }
 
 // add adds those of a trial.
@@ -40,6 +43,7 @@ func (in *inputs) add(read *job.Inputs) {
 	defer in.mu.Unlock()
 	if in.Files == nil {
 		in.Files, in.Variables = make(map[string]job.File), map[string]bool{"GODEBUG": true, "GOTRACEBACK": true} // for the runtime
+		in.settings = make(map[string]bool)
 	}
 	for _, f := range read.Files {
 		old, ok := in.Files[f.Name]
@@ -49,7 +53,12 @@ func (in *inputs) add(read *job.Inputs) {
 	for _, name := range read.Variables {
 		in.Variables[name] = true
 	}
-	in.Environment = in.Environment || read.Environment
+	for _, setting := range read.Settings {
+		if secret.Among(setting) != nil { // each trial sets its own DIST_SEED
+			in.settings[setting] = true
+		}
+	}
+	in.Environment, in.hasSeenChange = in.Environment || read.Environment, in.hasSeenChange || read.SawChange
 }
 
 // addSources adds what a binary with programs was built from. The key of the package knows only the sources of its tests.
@@ -163,7 +172,7 @@ func (r *run) store(p *Package) {
 			return f.Evidence.FailsAnyway() || (r.HasDate || t.MustSimulate) && f.Evidence.WantsSeeds()
 		})
 	}
-	if name == "" || slices.ContainsFunc(p.withMain(), isRed) || p.unexplained() != nil {
+	if name == "" || slices.ContainsFunc(p.withMain(), isRed) || p.unexplained() != nil || r.hasOwnSecrets(p) {
 		return
 	}
 	// The times of files may be a tick of the kernel behind the clock.

@@ -7,8 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/policy"
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -46,29 +50,43 @@ func (s *search) compareWithReal(ctx context.Context) error {
 	}
 	limited, cancel := context.WithTimeout(ctx, 2*f.trial.Simulation.Length+realSlack)
 	defer cancel()
-	switch passes, err := s.passesOnReal(limited, s.pkg, s.test.Name); {
+	switch ran, err := s.onReal(limited, s.pkg, s.test.Name); {
 	case limited.Err() != nil && !errors.Is(ctx.Err(), context.Canceled):
 		f.Report.Notes = append(f.Report.Notes, "real processes had no verdict in time")
 	case err != nil:
 		return err
-	case passes:
+	case ran.Verdict == transcript.Pass:
 		f.Report.Causes = append(f.Report.Causes,
 			"it passes on real Go, so the two modes differ: this is either a limit of the simulation, or a bug that its latency exposes",
 			date,
 			simulation.Env+"=off go test runs the test on real processes")
 	default:
-		f.Report.Causes = append(f.Report.Causes, failsOnReal)
+		f.Report.Causes = append(f.Report.Causes, f.comparedWith(sim.RealFailures(ran, s.pkg.Dir)))
 	}
 	return nil
 }
 
-const failsOnReal = "it fails on real Go too"
+// comparedWith returns the line that says whether a failure of a trial is among those of its test on real Go.
+func (f *Failure) comparedWith(real []trial.Failure) string {
+	switch {
+	case slices.ContainsFunc(real, f.isSameAs):
+		return "it fails on real Go too"
+	case real == nil:
+		return "on real Go, the test has another failure"
+	}
+	return "on real Go, the test has another failure: " + excerpt.FirstLine(real[0].Text)
+}
 
 // onRealProcesses are the variables of such a run.
 var onRealProcesses = []string{simulation.Env + "=" + string(simulation.Off), "DIST_ARTIFACTS_KEEP=never"}
 
-// passesUnderGoTest is the run.passesOnReal of distkit simulate.
-func (r *run) passesUnderGoTest(ctx context.Context, p *Package, test string) (bool, error) {
-	ran, err := r.goTest(ctx, p, goTestCommand{run: []string{test}, env: onRealProcesses})
-	return err == nil && ran.Verdict == transcript.Pass, err
+// underGoTest is the run.onReal of distkit simulate.
+func (r *run) underGoTest(ctx context.Context, p *Package, test string) (*transcript.Package, error) {
+	return r.goTest(ctx, p, goTestCommand{run: []string{test}, env: onRealProcesses})
+}
+
+// inOwnBinary is the run.onReal of a Runner.
+func (r *run) inOwnBinary(ctx context.Context, p *Package, test string) (*transcript.Package, error) {
+	output, err := sim.RunSelf(ctx, r.launch(p, r.Selection.Args(test)).Args, onRealProcesses...)
+	return transcript.ParsePackage(string(output), err == nil, capture.FramingOf(p.built.GoVersion)), ctx.Err()
 }

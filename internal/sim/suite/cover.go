@@ -87,6 +87,13 @@ func (p Profile) MarshalText() ([]byte, error) {
 	return p.Format(), nil
 }
 
+// Widen adds the statements of another profile, as not covered.
+func (p *Profile) Widen(other Profile) {
+	for b := range other.counts {
+		p.count(b, 0)
+	}
+}
+
 // String returns "coverage: 75.0% of statements", as go test does.
 func (p Profile) String() string {
 	covered, all := 0, 0

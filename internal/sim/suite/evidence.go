@@ -101,7 +101,7 @@ func (e *evidence) addFailures(t *attempt, entries map[string][]known.Entry) map
 			f.Evidence.InCalm = f.Evidence.InCalm || isCalm
 			if len(f.Messages) < policy.SteadyTrials {
 				f.Messages = append(f.Messages, slices.Compact(slices.Sorted(slices.Values(messages[f]))))
-				f.recognize(entries[name])
+				f.recognize(known.Covering(entries, name))
 			}
 		}
 	}
@@ -139,7 +139,9 @@ func (own *tally) addEnd(t *attempt, failures []*Failure, isWhole bool) {
 	// A check that a timeout has expired during a computation fails with every seed, and passes on real Go. A stall can let it pass
 	// here too, which would make it a flake.
 	isRare := len(t.with) > 0
-	if isRare || slices.ContainsFunc(failures, func(f *Failure) bool { return f.Evidence.Known == policy.New }) {
+	// An entry for any flake would otherwise accept a test that always fails, but in different words.
+	isUnlisted := func(f *Failure) bool { return f.Evidence.Known == policy.New || f.Entry.IsForAnyFlake() }
+	if isRare || slices.ContainsFunc(failures, isUnlisted) {
 		return
 	}
 	if t.isCalm() {

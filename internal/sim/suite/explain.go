@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/search/campaign/output"
@@ -27,7 +28,8 @@ const maxExplained = 20
 
 // explainNew explains the failures that have just become certain. That need not wait for real Go, nor for the end of -for.
 func (s *search) explainNew(ctx context.Context) error {
-	for i, f := range s.failures {
+	for i := 0; i < len(s.failures); i++ { // explaining one may add others
+		f := s.failures[i]
 		if f.isCertain || !f.Evidence.FailsAnyway() {
 			continue
 		}
@@ -47,12 +49,16 @@ func (s *search) explainNew(ctx context.Context) error {
 
 // explainRest explains the failures that have turned out to fail the command. Under -debug, it then opens a trial in Delve.
 func (s *search) explainRest(ctx context.Context) error {
+	concluded := len(s.failures)
 	for _, f := range s.failures {
 		if f.isShown() && !f.isExplained && !s.Accept {
 			if err := s.explain(ctx, f); err != nil {
 				return err
 			}
 		}
+	}
+	if err := s.addLate(ctx, concluded); err != nil {
+		return err
 	}
 	if err := s.compareWithReal(ctx); err != nil {
 		return err
@@ -61,6 +67,42 @@ func (s *search) explainRest(ctx context.Context) error {
 		return s.debug(ctx)
 	}
 	return nil
+}
+
+// addLate gives their parts the failures that have come after the first so many, with which the search was concluded.
+func (s *search) addLate(ctx context.Context, concluded int) error {
+	if len(s.failures) == concluded {
+		return nil
+	}
+	err := s.explainNew(ctx)
+	for _, f := range s.failures[concluded:] {
+		if !f.isExplained {
+			s.describe(f)
+		}
+		part := s.pkg.partOf(f.Test)
+		part.Failures = append(slices.Clip(part.Failures), f)
+	}
+	return err
+}
+
+// meet adds the new failures of a trial that has run only to explain another. Only a flake is evidence there, since the trial may lack
+// tests that a part needs. isSound says whether the same tests have passed a part in another trial.
+func (s *search) meet(t *attempt, isSound func(part string) bool) {
+	if s.rules.IsReplay || t.Unsupported != nil {
+		return
+	}
+	others := &attempt{recipe: t.recipe, Result: t.Result, isAdHoc: t.isAdHoc}
+	others.Failures = slices.DeleteFunc(slices.Clone(t.Failures), func(occurred trial.Failure) bool {
+		isMet := func(f Failure) bool { return f.Is(occurred) }
+		return !isSound(occurred.Test) || slices.ContainsFunc(s.failuresAlone(occurred.Test), isMet) ||
+			slices.ContainsFunc(s.failures, func(f *Failure) bool { return isMet(*f) })
+	})
+	met := len(s.failures)
+	s.addFailures(others, s.pkg.known)
+	for _, f := range s.failures[met:] {
+		s.weigh(f)
+		f.trial, f.first, f.seeds = t, t, s.seeds
+	}
 }
 
 // announce shows a failure at once, if it is the first of its part.
@@ -82,7 +124,7 @@ func (s *search) describe(f *Failure) {
 	f.Report = result.Text{
 		Headline: fmt.Sprintf("the test fails with %s, after %s", s.seedWord(f.trial.recipe), plural.Of(f.seeds, "seed")),
 		Problem:  f.Text,
-		Next:     []result.Item{{Label: result.Replay, Text: s.command(s.pkg, f.trial.recipe).String()}},
+		Next:     []result.Item{{Label: result.Replay, Text: s.replay(s.pkg, f.trial.recipe)}},
 	}
 }
 
@@ -107,6 +149,7 @@ func (s *search) explain(ctx context.Context, f *Failure) error {
 	if f.Report.Causes = company; err != nil {
 		return err
 	}
+	f.Report.Causes = append(f.Report.Causes, s.dateCause(limited, f)...)
 	shrunk, why := s.shrink(limited, f)
 	if err = ctx.Err(); !errors.Is(err, context.Canceled) {
 		err = s.show(ctx, f, shrunk)
@@ -117,20 +160,40 @@ func (s *search) explain(ctx context.Context, f *Failure) error {
 	return err
 }
 
+// dateCause returns a line if a failure has occurred on one of the other dates, and its seed does not fail on the usual one.
+func (s *search) dateCause(ctx context.Context, f *Failure) []string {
+	c := f.trial.recipe
+	if c.date.IsZero() {
+		return nil
+	}
+	c.date = time.Time{}
+	if usual, err := s.try(ctx, c); err == nil && usual.Unsupported == nil && !f.occursIn(usual) {
+		return []string{"it may need the date " + f.trial.Simulation.Date + ", since its seed does not fail on " + usual.Simulation.Date}
+	}
+	return nil
+}
+
 // shrink adds to the report of a failure the variations that it needs. It returns how its trial can be shrunk, and its cause. Both may
 // be nil.
 func (s *search) shrink(ctx context.Context, f *Failure) (*vary.Shrunk, *cause.Cause) {
-	t, report := f.trial, &f.Report
+	t, report, isSound, spec := f.trial, &f.Report, s.soundIn(f), s.specOf(f.trial.recipe)
+	if t.isAdHoc {
+		spec = *t.Repeat
+	}
 	least, why := sim.Shrinker{
 		Failure: f.Failure,
 		Rerun: func(ctx context.Context, spec trial.Spec) (trial.Result, error) {
-			return s.execute(ctx, t.recipe, spec)
+			run, err := s.execute(ctx, t.recipe, spec)
+			if err == nil {
+				s.meet(&attempt{recipe: t.recipe, Result: run, isAdHoc: true}, isSound)
+			}
+			return run, err
 		},
 		Explain: func(ctx context.Context, spec trial.Spec) *cause.Cause {
 			defer s.takeSlot()()
 			return s.simulatorOf(s.pkg, t.recipe).Explain(ctx, spec, f.findIn, s.Verbose)
 		},
-	}.Shrink(ctx, s.specOf(t.recipe), t.Result)
+	}.Shrink(ctx, spec, t.Result)
 	needsVariation := len(least.Proven) > 0 // the other seeds may have been skipped, and so have not passed
 	switch {
 	case f.Evidence.IsSteady() && f.Evidence.Source == policy.Trial && !s.rules.IsReplay && !needsVariation:
@@ -146,6 +209,13 @@ func (s *search) shrink(ctx context.Context, f *Failure) (*vary.Shrunk, *cause.C
 		return nil, why
 	}
 	return vary.NewShrunk(least.Plan.Schedule, least.Plan.Vary, why.Yields), why
+}
+
+// soundIn returns the function for meet, for trials of the tests that show a failure. If those are fewer than the search's, only the
+// failure's own part has had to pass with them.
+func (s *search) soundIn(f *Failure) func(part string) bool {
+	isNarrowed := f.trial.Run != s.base.Run
+	return func(part string) bool { return s.hasPassed(part) && (!isNarrowed || part == f.Test) }
 }
 
 // findIn returns the failure as the result of a trial that explains it has it.
@@ -181,13 +251,14 @@ func (s *search) show(ctx context.Context, f *Failure, shrunk *vary.Shrunk) erro
 		}
 		if f.occursIn(t) {
 			f.moveTo(t)
+			s.meet(t, s.soundIn(f))
 			diverged = t.Simulation.Diverged
 			break
 		}
 		os.RemoveAll(t.Artifacts)
 	}
 	f.Report.Problem = f.Text
-	f.Report.Next = []result.Item{{Label: result.Replay, Text: s.command(s.pkg, f.trial.recipe).String()}, output.ReportItem(s.Distkit, result.Report, f.trial.Artifacts)}
+	f.Report.Next = []result.Item{{Label: result.Replay, Text: s.replay(s.pkg, f.trial.recipe)}, output.ReportItem(s.Distkit, result.Report, f.trial.Artifacts)}
 	if diverged != "" {
 		f.Report.Notes = append(f.Report.Notes, "the simulation may not repeat exactly: "+diverged)
 	}

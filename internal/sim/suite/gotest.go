@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -64,7 +65,7 @@ func (r *run) goTestArgs(c goTestCommand) []string {
 	if len(c.packages) == 0 {
 		c.packages = []string{"."} // without a package, go test would not use its cache
 	}
-	return slices.Concat(args, r.BuildFlags, r.TestFlags, c.flags, c.packages, []string{"-args"}, r.Args)
+	return slices.Concat(args, r.BuildFlags, r.TestFlags, r.RealFlags, c.flags, c.packages, []string{"-args"}, r.Args)
 }
 
 // goCommand returns a command for proctree.Run.
@@ -103,7 +104,7 @@ func (r *run) startGoTest(ctx context.Context, c goTestCommand) *goTestRun {
 	cmd.Env = slices.Concat(cmd.Env, []string{savesNoPlan}, c.env)
 	go func() {
 		defer close(g.ended)
-		rest, err := g.read(ctx, cmd)
+		rest, err := g.read(ctx, cmd, r.Spool)
 		if g.err = fmt.Errorf("run go test: %w\n%s", cmp.Or(err, errors.New("it has printed no verdict")), rest); !r.goesOn(ctx) {
 			g.err = context.Canceled
 		}
@@ -112,14 +113,14 @@ func (r *run) startGoTest(ctx context.Context, c goTestCommand) *goTestRun {
 }
 
 // read runs the command, and returns what it has printed apart from events.
-func (g *goTestRun) read(ctx context.Context, cmd *exec.Cmd) (rest string, err error) {
+func (g *goTestRun) read(ctx context.Context, cmd *exec.Cmd, spool *transcript.Spool) (rest string, err error) {
 	output, writer := io.Pipe()
 	cmd.Stdout, cmd.Stderr = writer, writer
 	go func() {
 		err = proctree.Run(ctx, cmd)
 		writer.Close()
 	}()
-	rest = transcript.ReadJSON(output, func(path string, p *transcript.Package) {
+	rest = transcript.ReadJSON(output, spool, func(path string, p *transcript.Package) {
 		if ctx.Err() == nil { // a test that was ended has not failed
 			g.resultOf(path) <- p
 		}
@@ -170,6 +171,7 @@ func (g *goTestRun) isRunning() bool {
 
 // goTest runs a command for one package, and adds its coverage.
 func (r *run) goTest(ctx context.Context, p *Package, c goTestCommand) (*transcript.Package, error) {
+	<-r.realEnded() // which has as many packages at once as -p allows
 	r.realSlots <- struct{}{}
 	defer func() { <-r.realSlots }()
 	if !r.goesOn(ctx) {
@@ -190,6 +192,16 @@ func (r *run) goTest(ctx context.Context, p *Package, c goTestCommand) (*transcr
 		err = p.realCoverage.read(profile)
 	}
 	return ran, err
+}
+
+// realEnded returns a channel that is closed once the first go test runs no tests.
+func (r *run) realEnded() <-chan struct{} {
+	if r.testsAllAtOnce() && r.first != nil {
+		return r.first.ended
+	}
+	ended := make(chan struct{})
+	close(ended)
+	return ended
 }
 
 // testsAllAtOnce reports whether the first go test runs the tests. Otherwise it only builds and vets them: one profile could not tell
@@ -213,7 +225,11 @@ esac
 // startVetting starts a go test that only builds and vets. It is one for all packages, since the go command caches the vetting of a
 // dependency as a pass.
 func (r *run) startVetting(ctx context.Context, packages []*Package) (*goTestRun, error) {
-	c := goTestCommand{flags: []string{"-vet=" + r.Vet, "-exec=true", "-failfast=false"}}
+	doNothing := "true"
+	if runtime.GOOS == "windows" {
+		doNothing = "cmd /c rem"
+	}
+	c := goTestCommand{flags: []string{"-vet=" + r.Vet, "-exec=" + doNothing, "-failfast=false"}}
 	for _, p := range packages {
 		if r.needsVetting(p) {
 			c.packages = append(c.packages, p.Path)
@@ -222,7 +238,7 @@ func (r *run) startVetting(ctx context.Context, packages []*Package) (*goTestRun
 	if c.packages == nil {
 		return nil, nil
 	}
-	if goflags.Value(append(goflags.Split(r.GoFlags), r.BuildFlags...), "toolexec") == "" {
+	if goflags.Value(append(goflags.Split(r.GoFlags), r.BuildFlags...), "toolexec") == "" && runtime.GOOS != "windows" {
 		script := filepath.Join(r.TempDir, "skip-linker.sh")
 		if err := os.WriteFile(script, []byte(skipLinker), 0o600); err != nil {
 			return nil, trouble.Mark(fmt.Errorf("vet the packages: %w", err))

@@ -4,11 +4,13 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
+	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -18,10 +20,11 @@ import (
 func (f *Failure) recognize(entries []known.Entry) {
 	for _, entry := range entries {
 		degree := policy.KnownAlways
-		if entry.Flaky {
+		if entry.Flaky || entry.IsForAnyFlake() {
 			degree = policy.KnownAsFlake
 		}
-		if degree > f.Evidence.Known && entry.Names(f.Failure) && slices.ContainsFunc(f.Messages, entry.Lists) {
+		isBetter := degree > f.Evidence.Known || degree == f.Evidence.Known && f.Entry.IsForAnyFlake()
+		if isBetter && entry.Names(f.Failure) && slices.ContainsFunc(f.Messages, entry.Lists) {
 			f.Evidence.Known, f.Entry = degree, entry
 		}
 	}
@@ -35,14 +38,35 @@ func (r *run) missing(p *Package) (entries []known.Entry) {
 		if r.rules.IsReplay || isTest && !r.Selection.Selects(name) || !isTest && isPartial {
 			continue
 		}
-		failures := p.partOf(name).Failures
 		for _, entry := range p.known[name] {
-			if !slices.ContainsFunc(failures, func(f *Failure) bool { return entry.Names(f.Failure) }) {
+			if p.lacks(entry) {
 				entries = append(entries, entry)
 			}
 		}
 	}
 	return entries
+}
+
+// lacks reports whether the package has not had what an entry accepts.
+func (p *Package) lacks(entry known.Entry) bool {
+	switch {
+	case entry.IsForAnyFlake(), entry.Flaky && entry.Seed == 0: // without a seed, a pass says little
+		return false
+	case entry.Signature == known.NotSimulated:
+		isOnlyReal := func(part *Part) bool { return transcript.Contains(entry.Test, part.Name) && part.Decision.Cause != "" }
+		return p.real.realResult(entry.Test) != policy.Skipped && !slices.ContainsFunc(p.testOf(entry.Test).Parts, isOnlyReal)
+	}
+	return !slices.ContainsFunc(p.partOf(entry.Test).Failures, func(f *Failure) bool { return entry.Names(f.Failure) })
+}
+
+// needsSimulation reports whether DIST_STRICT=all fails a part of a test unless it is simulated. go test itself applies that setting to
+// the tests that it simulates.
+func (r *run) needsSimulation(p *Package, t *Test, part *Part) bool {
+	if !r.IsStrict || r.rules.IsReplay || t.Name == "" || t.MustSimulate || t.IsSearch || strings.HasPrefix(t.Name, "Example") {
+		return false
+	}
+	isListed := func(entry known.Entry) bool { return entry.Signature == known.NotSimulated }
+	return part.Added == nil && !slices.ContainsFunc(known.Covering(p.known, part.Name), isListed)
 }
 
 // replayKnown runs the trial of each known failure that the seeds have not met, since a longer search may have found it. The error is
@@ -53,7 +77,8 @@ func (r *run) replayKnown(ctx context.Context, p *Package) error {
 			continue
 		}
 		c := recipe{Selection: sim.Selection{Run: entry.Run, Skip: entry.Skip}, omit: entry.Omit, seed: entry.Seed, shuffle: entry.Shuffle}
-		c.with, c.without = entry.RareKinds(), entry.Without
+		c.with, c.without, c.before = entry.RareKinds(), entry.Without, p.before
+		c.date, _ = epoch.Parse(entry.Date)           // or else the usual one
 		if p.config == nil && p.plannedIn(c) != nil { // its tests have that error as their limit
 			continue
 		}
@@ -76,20 +101,26 @@ func (r *run) replayKnown(ctx context.Context, p *Package) error {
 }
 
 // accept makes those failures of a part known that would fail the command. One entry does for a failure in trials and on real Go.
-func (p *Package) accept(part *Part) {
+func (r *run) accept(p *Package, part *Part) {
+	if part.Decision.LacksSimulation && p.Unsupported == "" { // which would list each test, and so switch the check off
+		part.Added = &known.Entry{Package: p.Path, Test: part.Name, Signature: known.NotSimulated, Detail: part.Decision.Cause}
+	}
 	var added []*Failure
 	for _, f := range part.Failures {
 		if f.Outcome != policy.Fails || p.lacksVerdict(f) {
 			continue
 		}
 		f.Evidence.Known = policy.KnownAlways
-		if i := slices.IndexFunc(added, func(old *Failure) bool { return f.IsReal != old.IsReal && old.Entry.Names(f.Failure) }); i >= 0 {
+		covers := func(old *Failure) bool {
+			return f.IsReal != old.IsReal && old.Entry.Names(f.Failure) && (f.Evidence.HasPassed || !old.Entry.Flaky)
+		}
+		if i := slices.IndexFunc(added, covers); i >= 0 {
 			added[i].Messages = append(added[i].Messages, f.Messages...)
-			added[i].Entry = p.entryFor(added[i])
+			added[i].Entry = r.entryFor(p, added[i])
 			f.Entry = added[i].Entry
 			continue
 		}
-		f.Entry, f.IsAdded = p.entryFor(f), true
+		f.Entry, f.IsAdded = r.entryFor(p, f), true
 		added = append(added, f)
 	}
 }
@@ -102,7 +133,7 @@ func (p *Package) lacksVerdict(f *Failure) bool {
 }
 
 // entryFor returns the entry that accepts a failure, and nothing worse.
-func (p *Package) entryFor(f *Failure) known.Entry {
+func (r *run) entryFor(p *Package, f *Failure) known.Entry {
 	id, c := f.Identity, f.trial.recipe
 	entry := known.Entry{Package: p.Path, Test: f.Test, Signature: id.Signature, Code: id.Code, Detail: id.Detail, Flaky: f.Evidence.HasPassed}
 	if !entry.Flaky && f.How == trial.Check && f.Message != "" {
@@ -114,6 +145,7 @@ func (p *Package) entryFor(f *Failure) known.Entry {
 	if !f.IsReal {
 		entry.Seed, entry.Omit, entry.Shuffle, entry.With, entry.Without = c.seed, c.omit, c.shuffle, c.with, c.without
 		entry.Run, entry.Skip = c.patterns()
+		entry.Date = epoch.Format(r.dateOf(p, c))
 	}
 	return entry
 }

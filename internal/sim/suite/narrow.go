@@ -49,10 +49,15 @@ func (s *search) narrow(ctx context.Context, f *Failure) (company []string, _ er
 // seek tries the seed of a recipe and those after it, up to some number and cost, until one has a failure. It moves the failure there.
 func (s *search) seek(ctx context.Context, f *Failure, c recipe, tries int, cost time.Duration) (isFound bool, _ error) {
 	next := seedsFrom(c.seed)
+	var tried []*attempt
+	defer func() { s.meetAll(tried) }()
 	for try := 0; try < 2 || try < tries && cost > 0; try++ {
 		t, err := s.try(ctx, c.withSeed(next()))
 		if err != nil {
 			return false, err
+		}
+		if t.Failures != nil || !slices.ContainsFunc(tried, func(old *attempt) bool { return old.Failures == nil }) {
+			tried = append(tried, t)
 		}
 		if f.occursIn(t) {
 			f.moveTo(t)
@@ -63,6 +68,18 @@ func (s *search) seek(ctx context.Context, f *Failure, c recipe, tries int, cost
 		}
 	}
 	return false, nil
+}
+
+// meetAll is meet for trials of the same tests.
+func (s *search) meetAll(trials []*attempt) {
+	isSound := func(part string) bool {
+		return s.hasPassed(part) && slices.ContainsFunc(trials, func(t *attempt) bool {
+			return t.logOf(part) != nil && t.logOf(part).Verdict == transcript.Pass
+		})
+	}
+	for _, t := range trials {
+		s.meet(t, isSound)
+	}
 }
 
 // dropSiblings moves the failure of a subtest to a trial without its siblings, if it fails so, and does not simply lack what they set up.
@@ -76,7 +93,8 @@ func (s *search) dropSiblings(ctx context.Context, f *Failure) error {
 		return err
 	}
 	// Unless it always fails, it has to pass without them too.
-	next, cost := seedsFrom(narrow.seed+1), narrowingCost
+	next, cost, tried := seedsFrom(narrow.seed+1), narrowingCost, []*attempt{moved.trial}
+	defer func() { s.meetAll(tried) }()
 	for try, hasPassed := 0, f.Evidence.IsSteady(); try <= steadySeeds && cost > 0; try++ {
 		if hasPassed {
 			f.moveTo(moved.trial)
@@ -87,6 +105,7 @@ func (s *search) dropSiblings(ctx context.Context, f *Failure) error {
 			return err
 		}
 		hasPassed, cost = t.logOf(f.Test) != nil && t.Failures == nil, cost-t.CPU
+		tried = append(tried, t)
 	}
 	return nil
 }

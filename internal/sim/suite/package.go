@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/directive/needs"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -120,7 +121,7 @@ func (r *run) settle(ctx context.Context, p *Package) error {
 	if p.IsNotBuilt {
 		return realErr
 	}
-	err := cmp.Or(realErr, r.searchAgain(ctx, p), r.seekReplays(ctx, p))
+	err := cmp.Or(realErr, r.searchAgain(ctx, p), r.finishParked(ctx, p), r.seekReplays(ctx, p))
 	for _, s := range p.withTogether() {
 		s.conclude()
 	}
@@ -139,41 +140,26 @@ func (r *run) settle(ctx context.Context, p *Package) error {
 	return err
 }
 
-// searchAgain starts the searches of a package afresh, if they are cached and a failure on real Go needs a replay, or if go test has
-// disturbed them.
+// searchAgain starts the searches of a package afresh, if they are cached and a failure on real Go needs a replay, or if go test may
+// have kept its TestMain from listing any.
 func (r *run) searchAgain(ctx context.Context, p *Package) error {
-	if p.IsCached && p.unexplained() != nil {
+	switch {
+	case p.IsCached && p.unexplained() != nil:
 		p.IsCached = false
 		if err := r.build(ctx, []string{p.Path}, func(*sim.Package) {}, func(b *sim.Package) bool { r.attach(p, b); return false }); err != nil {
 			return err
 		}
-	} else if isDisturbed, err := r.isDisturbed(ctx, p); !isDisturbed {
-		return err
+	case p.listed == nil && p.inputs.hasSeenChange:
+		<-r.realEnded()
+		p.before = job.Before{}
+	default:
+		return nil
 	}
 	if err := r.list(ctx, p); err != nil {
 		return err
 	}
 	r.firstSeeds(ctx, p)
 	return nil
-}
-
-// isDisturbed reports whether a trial has failed only because of a file that the real tests were writing meanwhile.
-func (r *run) isDisturbed(ctx context.Context, p *Package) (bool, error) {
-	hasFailures := slices.ContainsFunc(p.withTogether(), func(s *search) bool { return s.failures != nil })
-	if !hasFailures || !r.rules.RunsReal {
-		return false, nil
-	}
-	if _, isOld := p.inputs.digest(nil, r.began); isOld {
-		return false, nil
-	}
-	for _, s := range p.withTogether() {
-		for _, f := range s.failures[:min(len(s.failures), maxExplained)] {
-			if again, err := s.try(ctx, f.trial.recipe); err != nil || !f.occursIn(again) {
-				return err == nil, err
-			}
-		}
-	}
-	return false, nil
 }
 
 // unexplained returns the simulated tests that have a new failure on real Go.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -26,33 +27,39 @@ const maxLogLines = 20
 type Printer struct {
 	To                   io.Writer
 	Verbose, JSON, Cover bool
+	CoverPkg             string // the value of -coverpkg
 }
 
 // Print prints the tests of a package that have failed, or with -v or -json all, and its verdict. The error is that of the writer.
 func (pr Printer) Print(p *Package) error {
-	events := []transcript.Event{{Action: "start"}}
+	w := bufio.NewWriter(pr.To) // whose Flush reports any error
+	encoder := json.NewEncoder(w)
+	show := func(events iter.Seq[transcript.Event]) {
+		var masker secret.Masker
+		for e := range events {
+			if e.Output = masker.Mask(e.Output); !pr.JSON {
+				w.WriteString(e.Output)
+				continue
+			}
+			if e.ImportPath == "" {
+				e.Time, e.Package = time.Now(), p.Path
+			}
+			encoder.Encode(e)
+		}
+	}
+	show(slices.Values([]transcript.Event{{Action: "start"}}))
 	for _, t := range p.Tests {
 		switch {
 		case t.Verdict == "":
 		case pr.Verbose || pr.JSON:
-			events = append(events, t.fullLog().Events()...)
+			show(t.fullLog(p).Events())
 		case t.Verdict == transcript.Fail:
-			events = append(events, outputOf(failedLog(t.log(), t.hasReplay(), "")...)...)
+			show(func(yield func(transcript.Event) bool) {
+				printFailed(t.log(), t.hasReplay(), "", func(line string) { yield(outputOf(line)[0]) })
+			})
 		}
 	}
-	events = append(events, pr.conclusion(p)...)
-	w := bufio.NewWriter(pr.To)
-	for _, e := range events {
-		e.Output = secret.Mask(e.Output)
-		if !pr.JSON {
-			w.WriteString(e.Output)
-			continue
-		}
-		if e.ImportPath == "" {
-			e.Time, e.Package = time.Now(), p.Path
-		}
-		json.NewEncoder(w).Encode(e) // Flush reports the error
-	}
+	show(slices.Values(pr.conclusion(p)))
 	return w.Flush()
 }
 
@@ -68,29 +75,63 @@ func (t *Test) log() *transcript.Test {
 	return &log
 }
 
-// fullLog adds what dist has to say about the test.
-func (t *Test) fullLog() *transcript.Test {
-	log := t.log()
-	say := func(text string) {
+// fullLog adds what dist has to say about the test. Tools show the output of each failed subtest apart, so a report goes to the part
+// that has failed. In a failed test, no other command looks like the replay of that.
+func (t *Test) fullLog(p *Package) *transcript.Test {
+	log, said := t.log(), make(map[string][]transcript.Act)
+	hasLog := make(map[string]bool)
+	for part := range log.All() {
+		hasLog[part.Name] = true
+	}
+	say := func(part, text string) {
+		if !hasLog[part] {
+			part = t.Name
+		}
 		for line := range strings.Lines(text) {
-			log.Acts = append(slices.Clip(log.Acts), transcript.Act{Line: strings.TrimSuffix(line, "\n")})
+			said[part] = append(said[part], transcript.Act{Line: strings.TrimSuffix(line, "\n")})
 		}
 	}
-	say(strings.Join(append([]string{t.Work}, t.Details...), "\n"))
+	say(t.Name, strings.Join(append([]string{t.Work}, t.Details...), "\n"))
 	for _, s := range t.Stuck {
-		say(s.String())
+		if t.Verdict == transcript.Fail {
+			say(t.Name, s.Text)
+		} else {
+			say(t.Name, s.String())
+		}
 	}
 	for _, part := range t.Parts {
-		if cause := part.Decision.Cause; cause != "" {
-			say(inert.Text(t.prefix(part.Name) + "not simulated: " + cause + "\n" + part.Reason))
+		if cause := part.Decision.Cause; cause != "" && p.Unsupported == "" {
+			say(t.Name, inert.Text(t.prefix(part.Name)+"not simulated: "+cause+"\n"+part.Reason))
 		}
 		if part.Decision.DependsOnOthers {
-			say(inert.Text(t.prefix(part.Name) + item("note", dependsOnOthers)))
+			say(t.Name, inert.Text(t.prefix(part.Name)+item("note", dependsOnOthers)))
 		}
 	}
-	failed, known := t.Reports()
-	say(strings.Join(slices.Concat(known, failed), "\n"))
-	return log
+	failures := slices.DeleteFunc(t.failures(), func(f *Failure) bool { return f.IsReal })
+	for _, f := range failures {
+		if f.isKnown() {
+			say(t.Name, t.report(f))
+		}
+	}
+	for _, f := range failures {
+		if f.isShown() {
+			say(f.Test, t.report(f))
+		}
+	}
+	return withActs(log, said)
+}
+
+// withActs returns a copy of a log in which the first run of each test ends with some more acts. It removes those from more.
+func withActs(log *transcript.Test, more map[string][]transcript.Act) *transcript.Test {
+	t := *log
+	t.Acts = slices.Concat(t.Acts, more[t.Name])
+	delete(more, t.Name)
+	for i, a := range t.Acts {
+		if a.Subtest != nil && len(more) > 0 {
+			t.Acts[i].Subtest = withActs(a.Subtest, more)
+		}
+	}
+	return &t
 }
 
 // prefix returns what begins a text about one of the test's parts.
@@ -104,34 +145,54 @@ func (t *Test) prefix(part string) string {
 // Reports returns the texts of the simulated failures that fail the test, and of those that are known. They are safe to print.
 func (t *Test) Reports() (failed, known []string) {
 	for _, f := range t.failures() {
-		switch text := inert.Text(t.prefix(f.Test) + f.Report.String()); {
+		switch {
 		case f.IsReal:
 		case f.isKnown():
-			known = append(known, "known failure: "+text)
+			known = append(known, t.report(f))
 		case f.isShown():
-			failed = append(failed, text)
+			failed = append(failed, t.report(f))
 		}
 	}
 	return failed, known
 }
 
-// failedLog returns the lines of a test that has failed, and of its subtests that have.
-func failedLog(t *transcript.Test, abridge bool, indent string) []string {
-	var own, ofSubtests []string
+// report returns one of those.
+func (t *Test) report(f *Failure) string {
+	text, label := f.Report, ""
+	if f.isKnown() {
+		label = "known failure: "
+	}
+	if f.isKnown() && t.Verdict == transcript.Fail {
+		text.Next = nil
+	}
+	return label + inert.Text(t.prefix(f.Test)+text.String())
+}
+
+// printFailed prints the lines of a test that has failed, and of its subtests that have.
+func printFailed(t *transcript.Test, abridges bool, indent string, printLine func(string)) {
+	printLine(indent + t.Headline())
+	var held []string
 	for _, a := range t.Acts {
-		if a.Subtest == nil && a.Key == "" {
-			own = append(own, indent+"    "+a.Line)
-		} else if a.Subtest != nil && a.Subtest.HasFailed() {
-			ofSubtests = append(ofSubtests, failedLog(a.Subtest, abridge, indent+"    ")...)
+		for line := range a.Lines() {
+			if line = indent + "    " + line; abridges {
+				held = append(held, line)
+			} else {
+				printLine(line)
+			}
 		}
 	}
-	if abridge {
-		own = stack.Fold(datarace.Omit(own))
+	held = stack.Fold(datarace.Omit(held))
+	if n := len(held) - maxLogLines; n > 1 {
+		held = slices.Replace(held, 0, n, fmt.Sprintf("%s    … %d earlier lines, which the replay shows", indent, n))
 	}
-	if n := len(own) - maxLogLines; abridge && n > 1 {
-		own = slices.Replace(own, 0, n, fmt.Sprintf("%s    … %d earlier lines, which the replay shows", indent, n))
+	for _, line := range held {
+		printLine(line)
 	}
-	return slices.Concat([]string{indent + t.Headline()}, own, ofSubtests)
+	for _, a := range t.Acts {
+		if a.Subtest != nil && a.Subtest.HasFailed() {
+			printFailed(a.Subtest, abridges, indent+"    ", printLine)
+		}
+	}
 }
 
 // conclusion returns the last events of a package.
@@ -159,7 +220,9 @@ func (pr Printer) conclusion(p *Package) (events []transcript.Event) {
 	if p.IsCached && end.Action == "pass" && !p.hasRunReal {
 		words[2] = "(cached)"
 	}
-	if pr.Cover {
+	if pr.CoverPkg != "" && p.HasTests {
+		words = append(words, p.Coverage.String()+" in "+strings.ReplaceAll(pr.CoverPkg, ",", ", "))
+	} else if pr.Cover {
 		words = append(words, p.Coverage.String())
 	}
 	return slices.Concat(events, outputOf(strings.Join(words, "\t")), []transcript.Event{end})

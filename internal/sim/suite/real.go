@@ -1,9 +1,11 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
@@ -48,9 +50,48 @@ func (r *run) runPastCrashes(ctx context.Context, p *Package, e *evidence, c goT
 			}
 		}
 		if len(p.crashers) == len(c.skip) {
-			return r.askMain(ctx, p, e, c, t)
+			return cmp.Or(r.retryFlakes(ctx, p, e, c), r.askMain(ctx, p, e, c, t))
 		}
 	}
+}
+
+// These bound the runs that show a failure on real Go to be steady. One that occurs in every other run survives ten once in a thousand.
+// A package gets those beyond policy.SteadyTrials only within retryTime.
+const (
+	steadyRuns = 10
+	retryTime  = 2 * time.Minute
+)
+
+// retryFlakes runs a command again, until each of its failures that is known as a flake has stayed away once, or has proved to be
+// steady. Under -accept it does that for new failures, so that their entries say which they are.
+func (r *run) retryFlakes(ctx context.Context, p *Package, e *evidence, c goTestCommand) error {
+	isOpen := func(f *Failure) bool {
+		isAdded := r.Accept && f.Evidence.Known == policy.New && e == &p.real && !f.How.IsHang()
+		return !f.Evidence.HasPassed && (f.Evidence.Known == policy.KnownAsFlake || isAdded)
+	}
+	isEnough := func(f *Failure, began time.Time) bool {
+		return f.Evidence.FailedTrials >= steadyRuns || f.Evidence.IsSteady() && time.Since(began) > retryTime
+	}
+	c.flags = append([]string{"-count=1"}, c.flags...)
+	// A crash keeps the tests after it from running, so each may need runs of its own.
+	for began, left := time.Now(), steadyRuns*(1+len(p.crashers)); left > 0; left-- {
+		var open []string
+		for _, f := range e.failures {
+			if isOpen(f) && !isEnough(f, began) {
+				open = append(open, f.Test)
+			}
+		}
+		if open == nil {
+			break
+		}
+		c.skip = slices.DeleteFunc(slices.Clone(p.crashers), func(name string) bool { return slices.Contains(open, name) })
+		ran, err := r.goTest(ctx, p, c)
+		if err != nil {
+			return err
+		}
+		r.addReal(p, e, ran)
+	}
+	return nil
 }
 
 // accepts reports whether a failure on real Go is known, or is about to be.

@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/rerun"
@@ -36,7 +37,10 @@ type recipe struct {
 	shrunk  *vary.Shrunk // nil for all that the seed draws
 	shuffle string       // the number for -shuffle; "" for the order of the source
 
-	isDrawn bool // with follows from the seed
+	date time.Time // zero for the usual one
+
+	isDrawn bool       // with follows from the seed
+	before  job.Before // which a replay does not need, since it runs nothing on real Go
 }
 
 // spec returns what the simulator needs to know of it, apart from the Selection.
@@ -101,8 +105,9 @@ func (r *run) simulator(p *Package, c recipe) *sim.Simulator {
 		args = c.Args(c.top)
 	}
 	t := r.simTest(p, c.top, args)
+	t.Date, t.Before = r.dateOf(p, c), c.before
 	for _, planned := range p.plannedIn(c) {
-		t.Config, t.Date = p.config, r.dateOf(p, c)
+		t.Config = p.config
 		t.Programs = append(t.Programs, needs.Programs(planned.Requirement)...)
 		t.IsEmbedded = t.IsEmbedded || needs.Embeds(planned.Requirement)
 		t.Leaks = t.Leaks || c.top != "" && p.config.Simulation.Leaks
@@ -114,6 +119,7 @@ func (r *run) simulator(p *Package, c recipe) *sim.Simulator {
 func (r *run) simTest(p *Package, name string, args []string) sim.Test {
 	return sim.Test{
 		ID: scope.ID{Name: name, Path: name, Top: name}, Launch: r.launch(p, args), Date: r.Date, Servers: r.servers, Config: new(config.Config),
+		Before: p.before, KeepsOutput: r.Seed != 0, DebugAddr: r.DebugAddr,
 		Debug: r.Debug, Twice: r.Mode.IsTwice(), Leaks: r.Leaks && name != "", CoverDir: p.coverDir, ProgramCoverDir: cmp.Or(p.programCoverDir, p.coverDir),
 	}
 }
@@ -136,15 +142,23 @@ func (r *run) dateOf(p *Package, c recipe) time.Time {
 			return date
 		}
 	}
+	if !c.date.IsZero() {
+		return c.date
+	}
 	return r.Date
 }
 
 // launch returns how go test would start the package's binary, with some first arguments.
 func (r *run) launch(p *Package, args []string) sim.Launch {
-	for _, flag := range r.TestFlags {
+	return sim.Launch{Dir: p.Dir, Args: slices.Concat([]string{"-test.paniconexit0"}, args, forBinary(r.TestFlags), r.Args), Env: r.envIn(p.Dir)}
+}
+
+// forBinary returns some flags of go test as that passes them on.
+func forBinary(flags []string) (args []string) {
+	for _, flag := range flags {
 		args = append(args, "-test."+strings.TrimPrefix(flag, "-"))
 	}
-	return sim.Launch{Dir: p.Dir, Args: slices.Concat([]string{"-test.paniconexit0"}, args, r.Args), Env: r.envIn(p.Dir)}
+	return args
 }
 
 // envIn returns the environment of a process that starts in a directory.

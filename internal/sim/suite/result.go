@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/text/result"
@@ -36,7 +37,12 @@ type Package struct {
 	Output     string        // of such a build, or what a failed run on real Go has printed outside its tests
 	Absent     []known.Entry // the known failures that have not occurred, although they could have
 
+	Unsupported string // why nothing can be simulated on this machine, or with these flags; usually ""
+	Diverged    string // says that the run is the replay of a failure, and has not had it; usually ""
+
 	built           *sim.Package
+	before          job.Before // for its trials
+	secrets         []string   // see learnSecrets
 	began           atomic.Pointer[time.Time]
 	coverDir        string
 	programCoverDir string // "" for coverDir
@@ -94,7 +100,10 @@ type Test struct {
 	HitsNothing    bool     // its faults have hit nothing with any seed
 	SelectsNothing bool     // -run or -skip has left out all its subtests
 
-	parts map[string]*Part // see part
+	Diverged string `json:"-"` // that of its package, for a Runner
+
+	parts    map[string]*Part // see part
+	isParked bool             // its search has a failure that it has yet to confirm
 }
 
 // A Part is the result of a test or a subtest.
@@ -109,6 +118,7 @@ type Part struct {
 	Seed  uint64
 
 	Decision policy.Decision `json:"-"`
+	Added    *known.Entry    `json:"-"` // with which -accept lets it go without a simulation; may be nil
 }
 
 // A Failure is one way in which a part has failed, in trials or on real Go.
@@ -139,6 +149,11 @@ func (f *Failure) isShown() bool { return f.Outcome == policy.Fails && !f.IsRepe
 
 // isKnown reports whether an entry accepts the failure.
 func (f *Failure) isKnown() bool { return f.Evidence.Known != policy.New && f.Outcome == policy.Passes }
+
+// isSameAs reports whether a failure on real Go is this one of a trial, as far as real Go shows that.
+func (f *Failure) isSameAs(real trial.Failure) bool {
+	return known.Entry{Signature: f.Signature, Code: f.Code}.Names(real)
+}
 
 // Replay returns the command that repeats the failure; "" if it has occurred on real Go.
 func (f *Failure) Replay() string {

@@ -32,10 +32,7 @@ func NewRunner(o Options, own *sim.Package, s simulation.Session) *Runner {
 	o.Count, o.KeepLogs = 1, true
 	r := newRun(o)
 	r.began = time.Now()
-	r.passesOnReal = func(ctx context.Context, p *Package, test string) (bool, error) {
-		_, err := sim.RunSelf(ctx, r.launch(p, r.Selection.Args(test)).Args, onRealProcesses...)
-		return err == nil, ctx.Err()
-	}
+	r.onReal = r.inOwnBinary
 	return &Runner{r, own, s, line{slots: r.searchSlots}}
 }
 
@@ -86,6 +83,7 @@ func (x *Runner) simulate(ctx context.Context, planned requirement.Test, c *conf
 	r.decide(p)
 	err = cmp.Or(err, s.explainRest(ctx))
 	r.end(ctx, p)
+	t.Diverged = p.Diverged
 	if errors.Is(err, context.Canceled) {
 		err = nil
 	}

@@ -61,11 +61,17 @@ type search struct {
 	isCostly  bool          // so it is not run together with other tests; set before the call of onCostly
 	onCostly  func()
 
+	// See disturbed.go.
+	parked     *attempt      // nil unless the search waits for real Go
+	waited     time.Duration // for that
+	isUnparked bool
+
 	// See seeds.go.
-	efforts  facts.Efforts                   // the sum for the usual seeds
-	allotted int                             // seeds; 0 for only those that advance is asked for
-	cpuLimit time.Duration                   // at which it forgoes the rest of those
-	services [facts.NumServices]atomic.Int64 // how many trials have had each
+	efforts      facts.Efforts                   // the sum for the usual seeds
+	isConcurrent bool                            // in some trial
+	allotted     int                             // seeds; 0 for only those that advance is asked for
+	cpuLimit     time.Duration                   // at which it forgoes the rest of those
+	services     [facts.NumServices]atomic.Int64 // how many trials have had each
 
 	shown     *attempt // whose log is shown; nil before the first
 	details   []string // a line for each of the first trials
@@ -76,7 +82,7 @@ type search struct {
 func (r *run) newSearch(p *Package, t *Test) *search {
 	s := &search{run: r, pkg: p, test: t, rules: r.rulesFor(t), drawsRare: r.For > 0, onCostly: func() {}}
 	s.cursor.source = r.seedSource(p.repetition)
-	s.base = recipe{Selection: r.Selection, omit: r.Omit, without: r.Without}
+	s.base = recipe{Selection: r.Selection, omit: r.Omit, without: r.Without, before: p.before}
 	if t.Name != "" {
 		s.base = r.only(s.base, t.Name)
 	}
@@ -99,7 +105,7 @@ func (s *search) firstSeeds() int {
 func (s *search) advance(ctx context.Context, least int, until time.Time) error {
 	s.pkg.begin()
 	defer func(began time.Time) { s.test.Elapsed += time.Since(began) }(time.Now())
-	err := s.trySeeds(ctx, func(running int) int {
+	wanted := func(running int) int {
 		if time.Now().Before(until) {
 			return math.MaxInt
 		}
@@ -107,8 +113,15 @@ func (s *search) advance(ctx context.Context, least int, until time.Time) error 
 			return n
 		}
 		return running // the end of a slice wastes none
-	})
+	}
+	err := s.trySeeds(ctx, wanted)
+	for err == nil && s.parked != nil && !s.awaitsReal(ctx, until) {
+		if err = s.unpark(ctx); err == nil {
+			err = s.trySeeds(ctx, wanted)
+		}
+	}
 	s.test.IsSearched = s.test.IsSearched || s.isOver || err == nil && s.goesOn(ctx)
+	s.test.isParked = s.parked != nil
 	return err
 }
 
@@ -175,7 +188,7 @@ func (s *search) isSteadyEnough() bool {
 
 // seekReplay tries more seeds, as -for would, on one of so many tests that have failed only on real Go.
 func (s *search) seekReplay(ctx context.Context, tests int) error {
-	s.drawsRare = true
+	s.drawsRare, s.isUnparked = true, true // the package's real tests have ended
 	limit := s.cpu + replayCost/time.Duration(tests)
 	return s.trySeeds(ctx, func(int) int {
 		if s.cpu >= limit || s.failures != nil {
@@ -187,7 +200,7 @@ func (s *search) seekReplay(ctx context.Context, tests int) error {
 
 // take adds the trial of the next seed to the search.
 func (s *search) take(ctx context.Context, t *attempt) (err error) {
-	if t, err = s.confirm(ctx, t); err != nil {
+	if t, err = s.confirm(ctx, t); err != nil || s.parks(t) {
 		return err
 	}
 	s.seeds++
@@ -197,6 +210,7 @@ func (s *search) take(ctx context.Context, t *attempt) (err error) {
 	}
 	s.cpu += t.CPU
 	s.addEfforts(t.Efforts)
+	s.isConcurrent = s.isConcurrent || !t.Simulation.Sequential
 	if err := s.follow(ctx, t); err != nil {
 		return err
 	}
@@ -213,10 +227,7 @@ func (s *search) take(ctx context.Context, t *attempt) (err error) {
 // confirm runs a trial again in a new process, as its replay would be, if a restored one has shown anything new. So no verdict rests
 // on restoring.
 func (s *search) confirm(ctx context.Context, t *attempt) (*attempt, error) {
-	isNew := func(occurred trial.Failure) bool {
-		return !slices.ContainsFunc(s.failures, func(f *Failure) bool { return f.Is(occurred) && f.Gist() == occurred.Gist() })
-	}
-	if !t.Service.IsRestored() || !slices.ContainsFunc(t.Failures, isNew) && (t.Unsupported == nil || t.Unsupported.IsCutOff) {
+	if !t.Service.IsRestored() || !s.hasNewFailure(t) && (t.Unsupported == nil || t.Unsupported.IsCutOff) {
 		return t, nil
 	}
 	spec := *t.Repeat
@@ -293,7 +304,7 @@ func (s *search) follow(ctx context.Context, t *attempt) (err error) {
 		if t, err = s.try(ctx, again); err == nil {
 			t, err = s.confirm(ctx, t)
 		}
-		if err != nil {
+		if err != nil || s.parks(t) {
 			return err
 		}
 		if s.failures != nil { // otherwise a few limits would cost a test its seeds

@@ -177,3 +177,27 @@ func TestSeedAloneRepeatsARareTrial(t *testing.T) {
 		t.Errorf("the seed %d has not failed again under that number", seed)
 	}
 }
+
+// A twoChecks has TestA fail at line 9 in each varied trial, and at line 5 too once some variation has been shrunk away.
+type twoChecks struct{ fakeSimulator }
+
+func (s twoChecks) RunTests(ctx context.Context, t trial.Spec) (trial.Result, error) {
+	run, err := s.fakeSimulator.RunTests(ctx, t)
+	if run.Failures != nil && len(t.Plan.Vary) < len(sim.SpecOf(t.Plan.Seed, nil, t.Without).Plan.Vary) {
+		run.Failures = append(run.Failures, trial.Failure{Test: "TestA", How: trial.Check, Text: "a_test.go:5: late", Callers: []stack.Frame{{File: "a_test.go", Line: 5}}})
+	}
+	return run, err
+}
+
+func TestFailureMetWhileShrinkingCounts(t *testing.T) {
+	s := searchedBy(t.Context(), Options{}, twoChecks{func(t trial.Spec) (bool, time.Duration) { return t.Plan.Vary != nil, 100 * time.Millisecond }})
+	var got []string
+	for _, f := range s.test.failures() {
+		if f.isShown() {
+			got = append(got, f.Text)
+		}
+	}
+	if want := []string{"a_test.go:9: lost", "a_test.go:5: late"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -40,6 +40,9 @@ const (
 	raceSlowdown = 5
 	// maxNamed is how many tests of a package -run can select for them to count as named.
 	maxNamed = 16
+	// manyTests is how many tests a package can have for those without concurrency to get more than the usual seeds. Most tests of a
+	// large one are such, and would be most of the cost of each commit.
+	manyTests = 50
 	// longestBlock is how many seeds share a set-up that no seed could change.
 	longestBlock = sim.SeedsPerSetUp / 4
 	// restorable is how many bytes a trial may allocate for a server to be cheaper than a new process.
@@ -63,6 +66,9 @@ func (s *search) allowance() (_ allowance, isNamed bool) {
 // allot sets how many seeds a search gets that has had the usual ones, if the user has not said so.
 func (s *search) allot() {
 	if s.Count > 0 || s.For > 0 || s.Seed != 0 || s.alone != nil || s.shown.Unsupported != nil {
+		return
+	}
+	if !s.isConcurrent && len(s.pkg.searches) > manyTests {
 		return
 	}
 	a, isNamed := s.allowance()
@@ -221,6 +227,7 @@ func (s *search) recipeAt(at cursor) (recipe, cursor) {
 	n := at.n
 	c := s.base.withSeed(s.nextSeed(&at))
 	c.with = s.rareKinds(n, c.seed)
+	c.date = s.otherDate(n, c.seed)
 	c.isDrawn = s.With == nil || n == 0 && s.seedDrawsRare
 	if isReplayed := n == 0 && (s.alone != nil || len(s.pkg.searches) == 1); isReplayed {
 		c.shrunk = s.Shrunk
@@ -231,6 +238,19 @@ func (s *search) recipeAt(at cursor) (recipe, cursor) {
 		}
 	}
 	return c, at
+}
+
+// otherDate returns the date for the nth seed; zero for the usual one. A test gets the others only once it has passed on that, which is
+// the latest. So no certificate expires on any of them.
+func (s *search) otherDate(n int, seed uint64) time.Time {
+	if s.For == 0 || len(s.OtherDates) == 0 || n < usualSeeds || !s.hasPassed(s.test.Name) || s.isUndecided() {
+		return time.Time{}
+	}
+	i := seed / sim.SeedsPerSetUp % uint64(len(s.OtherDates)+1) // the seeds of one set-up share their date
+	if i == 0 {
+		return time.Time{}
+	}
+	return s.OtherDates[i-1]
 }
 
 // rareKinds returns the rare variations for the nth seed. Every other trial goes without, since only such a trial can show that a

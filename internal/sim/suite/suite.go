@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/cause"
+	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/server"
 	"github.com/distkit/dist/internal/sim/setting"
@@ -26,7 +27,9 @@ import (
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/proctree"
 	"github.com/distkit/dist/internal/sys/rerun"
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/progress"
+	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // Options are what the user asks of a run, and what that needs of its process.
@@ -35,19 +38,23 @@ type Options struct {
 
 	Selection sim.Selection
 	TestFlags []string // those of go test that a trial gets too, such as "-short=true"
+	RealFlags []string // those that mean nothing to a trial, such as "-cpu=1,4"
 	Args      []string // for the test binaries
 	Shuffle   string   // "on" or a number; "" for the order of the source
 
 	// Count is the number of times that each test gets the usual five seeds, and then no cached result will do. With 0, a cheap test
 	// gets more seeds, and a costly one fewer.
-	Count   int
-	Real    bool          // go test runs all tests too
-	Date    time.Time     // when the simulated clock starts
-	HasDate bool          // the user has named it
-	Timeout time.Duration // in real time, for each trial and each run of go test; 0 for none
+	Count      int
+	Real       bool          // go test runs all tests too
+	Date       time.Time     // when the simulated clock starts
+	HasDate    bool          // the user has named it
+	OtherDates []time.Time   // that For tries too; all are before Date
+	Timeout    time.Duration // in real time, for each trial and each run of go test; 0 for none
 
 	Known  []known.Entry
 	Accept bool // what would fail the command becomes known: see Failure.IsAdded
+
+	IsStrict bool // a test that is not simulated fails, unless Known lists it
 
 	Mode simulation.Mode // that the user has set
 
@@ -57,6 +64,8 @@ type Options struct {
 	Debug    bool // open the trial of the only test in Delve
 	Verbose  bool // write the events of each failure to a file
 	KeepLogs bool // also of the tests that pass
+
+	DebugAddr string // see sim.Test
 
 	Dir string   // in which the run has begun
 	Env []string // of the go command and the tests
@@ -72,12 +81,15 @@ type Options struct {
 	Patterns   []string // of the packages
 	GoFlags    string   // what go env prints for GOFLAGS
 	GoEnvFile  string   // likewise for GOENV
+	GoModCache string   // and for GOMODCACHE
 	BuildFlags []string // such as "-tags=integration"
 	Vet        string   // the value of -vet
 	TempDir    string   // the caller removes it
 	CacheDir   string   // where results are remembered; "" for nowhere
 	Executable string   // of this process
 	Version    string   // tells that from all others
+
+	Spool *transcript.Spool // for the logs of real Go, which can be printed until the caller closes it
 
 	Simulator func() map[string][]byte // see simbuild.Suite
 	Machine   string                   // likewise
@@ -98,14 +110,15 @@ type run struct {
 	built       chan struct{}                       // is closed when the build has ended, and first is set
 	trimOnce    sync.Once
 	servers     *server.Pool
+	dotenv      dotenvFiles
 	abort       context.CancelCauseFunc
 
 	seedDrawsRare bool // the user's Seed had the mark for that
 
 	// simulatorOf returns the simulator for the tests of a recipe. Unit tests replace it.
 	simulatorOf func(*Package, recipe) simulator
-	// passesOnReal runs a test that go test would simulate on real processes instead.
-	passesOnReal func(_ context.Context, _ *Package, test string) (bool, error)
+	// onReal runs a test that go test would simulate on real processes instead.
+	onReal func(_ context.Context, _ *Package, test string) (*transcript.Package, error)
 
 	hasFailure    atomic.Bool
 	tests, judged atomic.Int64 // that may be simulated, and those that have had their first seeds
@@ -125,14 +138,14 @@ const serversPerSlot = 4
 
 func newRun(o Options) *run {
 	o.Parallel = cmp.Or(o.Parallel, runtime.GOMAXPROCS(0))
-	r := &run{Options: o, realShuffle: o.Shuffle, shuffleSalt: rand.Uint64(), built: make(chan struct{})}
+	r := &run{Options: o, realShuffle: o.Shuffle, shuffleSalt: rand.Uint64(), built: make(chan struct{}), dotenv: make(dotenvFiles)}
 	r.Seed, r.seedDrawsRare = sim.CutRareMark(o.Seed)
 	r.slots, r.searchSlots, r.realSlots = make(chan struct{}, o.Parallel), make(chan struct{}, o.Parallel), make(chan struct{}, o.Parallel)
 	r.rules = policy.Rules{RunsReal: o.Real && !o.Debug, HasDate: o.HasDate, WantsAnyOrder: o.Shuffle == "on"}
 	r.rules.IsReplay = o.Seed != 0 && o.For == 0 && !r.rules.RunsReal
 	r.known, r.servers = known.ByPackage(o.Known), server.NewPool(serversPerSlot*o.Parallel)
 	r.simulatorOf = func(p *Package, c recipe) simulator { return r.simulator(p, c) }
-	r.passesOnReal = r.passesUnderGoTest
+	r.onReal = r.underGoTest
 	if !o.Strict && !slices.Contains(o.Without, vary.SplitWrite) {
 		r.Without = append(slices.Clip(o.Without), vary.SplitWrite)
 	}
@@ -212,6 +225,10 @@ func (r *run) start(ctx context.Context, ready chan<- *Package) (packages []*Pac
 	if err := r.writeGoEnv(); err != nil {
 		return nil, err
 	}
+	var before job.Before
+	if r.rules.RunsReal {
+		before = job.Before{Time: time.Now().UnixNano(), Except: []string{r.GoModCache}} // which go test may have yet to fill
+	}
 	if r.testsAllAtOnce() {
 		r.first = r.startGoTest(ctx, r.firstGoTest(goTestCommand{packages: r.Patterns, flags: []string{"-vet=" + r.Vet}}))
 	}
@@ -224,14 +241,21 @@ func (r *run) start(ctx context.Context, ready chan<- *Package) (packages []*Pac
 		delete(unsent, b)
 	}
 	err = r.build(ctx, r.Patterns, send, func(b *sim.Package) bool {
-		p := &Package{Path: b.Path, Dir: b.Dir, HasTests: b.HasTests, known: r.known[b.Path], ended: make(chan struct{})}
+		p := &Package{Path: b.Path, Dir: b.Dir, HasTests: b.HasTests, known: r.known[b.Path], before: before, ended: make(chan struct{})}
 		r.attach(p, b)
+		r.learnSecrets(p)
 		if cached := r.load(b.SuitePackage); cached != nil {
 			p.Simulation, p.IsCached = *cached, true
 		}
 		packages, unsent[b] = append(packages, p), p
 		return p.IsCached
 	})
+	if errors.As(err, new(sim.Unavailable)) && r.rules.RunsReal && packages != nil && len(unsent) == len(packages) {
+		for _, p := range packages {
+			p.fallBack(err)
+		}
+		err = nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -244,6 +268,13 @@ func (r *run) start(ctx context.Context, ready chan<- *Package) (packages []*Pac
 		r.first, err = r.startVetting(ctx, packages)
 	}
 	return packages, err
+}
+
+// fallBack leaves a package to go test, for the reason why nothing can be simulated.
+func (p *Package) fallBack(reason error) {
+	if p.HasTests && !p.IsCached {
+		p.built.Err, p.Unsupported = reason, excerpt.FirstLine(reason.Error())
+	}
 }
 
 // attach gives a package its binaries.

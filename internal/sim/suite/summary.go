@@ -45,6 +45,9 @@ type Summary struct {
 	Costly       []*Group `json:"costly,omitempty"`
 	NotBuilt     []string `json:"not_built,omitempty"` // packages
 
+	Unsupported string `json:"unsupported,omitempty"` // see Package
+	Diverged    string `json:"diverged,omitempty"`    // likewise
+
 	// Accepted has the entries that -accept adds to the known failures.
 	Accepted []known.Entry `json:"-"`
 	// IsInterrupted says that Ctrl-C has ended the run.
@@ -57,13 +60,15 @@ type Summary struct {
 type Group struct {
 	Text    string   `json:"text"`              // one line
 	Details string   `json:"details,omitempty"` // for its first test
+	Message string   `json:"message,omitempty"` // the first line of a failure on real Go
 	Command string   `json:"command,omitempty"` // likewise
 	File    string   `json:"file,omitempty"`    // of a failure, if that is in the package's directory
 	Line    int      `json:"line,omitempty"`
 	Delay   float64  `json:"delay,omitempty"` // that a failure needs, in seconds
 	Tests   []Member `json:"tests"`
 
-	key string
+	key          string
+	isAcceptable bool // it has no Command, but the summary has to say that -accept accepts it
 }
 
 // A Member is a test in a Group.
@@ -94,6 +99,7 @@ func (s *Summary) Add(p *Package) {
 		s.Unfinished++
 	}
 	s.Together += p.TogetherTrials
+	s.Unsupported, s.Diverged = cmp.Or(s.Unsupported, p.Unsupported), cmp.Or(s.Diverged, p.Diverged)
 	for _, t := range p.Tests {
 		s.count(p, t)
 	}
@@ -153,13 +159,20 @@ const dependsOnOthers = "it fails when it runs without the package's other tests
 
 func (s *Summary) addPart(p *Package, part *Part) {
 	m := Member{Package: p.Path, Test: part.Name}
-	if cause := part.Decision.Cause; cause != "" {
+	if cause := part.Decision.Cause; cause != "" && p.Unsupported == "" {
 		join(&s.NotSimulated, Group{Text: cause, Details: part.Reason, Command: part.Shows, key: cause}, m)
+	}
+	if part.Added != nil {
+		s.Accepted = append(s.Accepted, *part.Added)
+	}
+	if part.Decision.LacksSimulation {
+		text := lacksSimulation(part)
+		join(&s.Failures, Group{Text: text, key: text, isAcceptable: p.Unsupported == ""}, m)
 	}
 	if part.Decision.DependsOnOthers {
 		join(&s.Notes, Group{Text: dependsOnOthers}, m)
 	}
-	if slices.ContainsFunc(part.Failures, (*Failure).isShown) {
+	if part.Decision.LacksSimulation || slices.ContainsFunc(part.Failures, (*Failure).isShown) {
 		s.Failed++
 	}
 	for _, f := range part.Failures {
@@ -184,17 +197,20 @@ var leadingPlace = lazy.Regexp(`^([^:]+\.go):(\d+):`)
 func groupOf(p *Package, f *Failure) Group {
 	if f.IsReal && f.isKnown() {
 		return Group{Text: excerpt.FirstLine(f.Text), key: f.Entry.Signature}
-	} else if f.IsReal {
-		text := strings.Join(append([]string{f.Report.Headline}, f.Report.Notes...), "; ")
-		return Group{Text: text, key: text}
 	}
 	g := Group{Text: excerpt.FirstLine(f.Report.Problem), Details: f.Report.String(), Command: f.Replay(), Delay: f.Delay.Seconds(), key: p.Path + " " + f.Test}
-	if m := leadingPlace().FindStringSubmatch(g.Text); m != nil {
+	if f.IsReal {
+		g = Group{Text: strings.Join(append([]string{f.Report.Headline}, f.Report.Notes...), "; "), Message: excerpt.FirstLine(f.Text)}
+	}
+	if m := leadingPlace().FindStringSubmatch(cmp.Or(g.Message, g.Text)); m != nil {
 		g.key = p.Path + m[0]
 		if info, err := os.Stat(filepath.Join(p.Dir, m[1])); err == nil && !info.IsDir() {
 			g.File = filepath.Join(p.Dir, m[1])
 			g.Line, _ = strconv.Atoi(m[2])
 		}
+	}
+	if f.IsReal {
+		g.key = g.Text + cmp.Or(g.key, g.Message)
 	}
 	return g
 }
@@ -207,6 +223,9 @@ func (s *Summary) Text(more string) string {
 		if lines = slices.DeleteFunc(lines, func(l string) bool { return l == "" }); len(lines) > 0 {
 			paragraphs = append(paragraphs, strings.Join(lines, "\n"))
 		}
+	}
+	if s.Unsupported != "" {
+		add(nothingSimulated + s.Unsupported)
 	}
 	for _, g := range s.NotSimulated {
 		add("not simulated: "+g.Text+":", "  "+g.Names(), firstLines(g.Details), item("see", g.Command))
@@ -223,14 +242,18 @@ func (s *Summary) Text(more string) string {
 	for _, g := range s.Failures {
 		add(g.lines()...)
 	}
-	if slices.ContainsFunc(s.Failures, func(g *Group) bool { return g.Command != "" }) {
+	if slices.ContainsFunc(s.Failures, func(g *Group) bool { return g.Command != "" || g.isAcceptable }) {
 		add("to accept a failure for now, add -known=FILE -accept to a command that shows it; to switch a variation off, use -without")
 	}
 	if s.Simulated+s.Real == 0 {
 		more = ""
 	}
 	if s.IsPass() {
-		add(result.Pass(s.Work(), more).String())
+		pass := result.Pass(s.Work(), more)
+		if s.Diverged != "" {
+			pass.Notes = []string{s.Diverged}
+		}
+		add(pass.String())
 	} else {
 		add(s.Headline() + ": " + s.Work())
 	}
@@ -284,6 +307,23 @@ func (s *Summary) IsPass() bool {
 	hasTests := s.Simulated+s.Real+s.Skipped > 0 || s.LeftOut > 0 && !s.IsReplay
 	return s.Failed == 0 && s.Unfinished == 0 && s.NotBuilt == nil && hasTests
 }
+
+// Conclusion returns the verdict and the counts, in one line.
+func (s *Summary) Conclusion() string {
+	parts := []string{s.Headline() + ": " + s.Work()}
+	if s.IsPass() {
+		parts = []string{result.Pass(s.Work(), "").Headline}
+	}
+	if s.Unsupported != "" {
+		parts = append(parts, nothingSimulated+s.Unsupported)
+	}
+	if s.Diverged != "" {
+		parts = append(parts, s.Diverged)
+	}
+	return strings.Join(parts, "; ")
+}
+
+const nothingSimulated = "nothing is simulated, so only go test has run: "
 
 // Headline says why a run is not a pass.
 func (s *Summary) Headline() string {

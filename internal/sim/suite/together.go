@@ -23,7 +23,7 @@ func (r *run) newTogether(p *Package) *search {
 	for _, own := range p.searches {
 		name := own.test.Name
 		// go test gives a test that it simulates a process of its own.
-		if own.isCostly || own.test.MustSimulate || !own.test.IsSearched || own.tally(name).isHopeless() {
+		if own.isCostly || own.test.MustSimulate || !own.test.IsSearched || own.parked != nil || own.tally(name).isHopeless() {
 			continue
 		}
 		s.alone[name] = make(map[string][]Failure)

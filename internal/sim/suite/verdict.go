@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
+	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -33,6 +34,7 @@ func (r *run) decide(p *Package) {
 				part.Evidence.Limit = ""
 			}
 			e := part.Evidence
+			e.NeedsSimulation = r.needsSimulation(p, t, part)
 			for _, f := range part.Failures {
 				e.Failures = append(e.Failures, f.Evidence)
 			}
@@ -92,9 +94,8 @@ func (t *Test) markRepeats() {
 
 // repeats reports whether an earlier failure of the same part stands for this one.
 func (f *Failure) repeats(earlier *Failure) bool {
-	isAlike := f.How == earlier.How && f.Gist() == earlier.Gist() || f.How.IsHang() && earlier.How.IsHang()
 	if f.IsReal {
-		return earlier.IsReal || isAlike || !earlier.Evidence.HasPassed
+		return earlier.IsReal || earlier.isSameAs(f.Failure)
 	}
 	return f.Is(earlier.Failure) || f.follows(earlier) || !f.Evidence.HasPassed && !earlier.Evidence.HasPassed && f.Evidence.Source == policy.Trial
 }
@@ -120,7 +121,7 @@ func (r *run) end(ctx context.Context, p *Package) {
 	if r.Accept {
 		for _, t := range p.withMain() {
 			for _, part := range t.Parts {
-				p.accept(part)
+				r.accept(p, part)
 			}
 		}
 		r.decide(p)
@@ -132,6 +133,7 @@ func (r *run) end(ctx context.Context, p *Package) {
 			t.Ignored = r.ignoredBySearches()
 		}
 	}
+	p.Diverged = r.divergence(p)
 	p.IsCutOff = p.IsCutOff || p.Main.outcome() == policy.Open && !r.hasFailure.Load()
 	p.searches, p.together, p.real, p.second = nil, nil, evidence{}, evidence{} // the logs of a large suite would fill the memory
 }
@@ -148,7 +150,7 @@ func (r *run) judge(p *Package, t *Test) {
 	failed := make(map[string]*transcript.Test) // the logs of the parts that fail
 	for _, part := range t.Parts {
 		for _, f := range part.Failures {
-			p.complete(f, part.Evidence.Real)
+			p.complete(f, part)
 			if f.isShown() && f.trial != nil && f.trial.Artifacts != "" {
 				output.SaveResult(f.trial.Artifacts, f.Replay(), f.Report.String())
 			}
@@ -156,10 +158,18 @@ func (r *run) judge(p *Package, t *Test) {
 				failed[f.Test] = cmp.Or(f.log(), p.real.logOf(f.Test), &transcript.Test{Name: f.Test})
 			}
 		}
+		if part.Decision.LacksSimulation && failed[part.Name] == nil {
+			failed[part.Name] = &transcript.Test{Name: part.Name, Acts: []transcript.Act{{Line: inert.Line(lacksSimulation(part))}}}
+		}
 	}
 	if t.Log != nil || len(failed) > 0 {
 		t.Log = withFailures(cmp.Or(t.Log, &transcript.Test{Name: t.Name}), failed)
 	}
+}
+
+// lacksSimulation returns the failure of a part that has had to be simulated.
+func lacksSimulation(part *Part) string {
+	return "it is not simulated, which DIST_STRICT=all does not allow: " + part.Decision.Cause
 }
 
 // debugDetails returns what -v adds to the failures of a test.
@@ -207,7 +217,7 @@ func (r *run) lacksSeeds(t *Test) bool {
 	if t.Seeds == 0 {
 		return !t.hasLimit()
 	}
-	return !t.IsSearched && r.For == 0
+	return t.isParked || !t.IsSearched && r.For == 0
 }
 
 // log returns that of the failure's part in its trial; nil if there is none.
@@ -219,16 +229,22 @@ func (f *Failure) log() *transcript.Test {
 }
 
 // complete adds to the report of a failure what the other runs of its part say about it.
-func (p *Package) complete(f *Failure, real policy.Real) {
+func (p *Package) complete(f *Failure, part *Part) {
 	switch {
 	case f.IsReal:
 		f.Report.Headline = p.realHeadline(f)
 	case f.Evidence.PassesWithOthers:
 		f.Report.Causes = append(f.Report.Causes, "it passes after the package's other tests, so it depends on their order")
-	case real == policy.Failed:
-		f.Report.Causes = append(f.Report.Causes, failsOnReal)
+	case part.Evidence.Real == policy.Failed:
+		var real []trial.Failure
+		for _, other := range slices.Concat(part.Failures, p.real.failures) {
+			if other.IsReal && (other.Test == f.Test || other.Test == "") {
+				real = append(real, other.Failure)
+			}
+		}
+		f.Report.Causes = append(f.Report.Causes, f.comparedWith(real))
 	}
-	if f.isShown() && slices.ContainsFunc(p.known[f.Test], func(entry known.Entry) bool { return entry.Names(f.Failure) }) {
+	if f.isShown() && slices.ContainsFunc(known.Covering(p.known, f.Test), func(entry known.Entry) bool { return entry.Names(f.Failure) }) {
 		f.Report.Notes = append(f.Report.Notes, "it is worse than the known failure at this line: it has other messages, or is no longer a flake")
 	}
 }
@@ -239,6 +255,8 @@ func (p *Package) realHeadline(f *Failure) string {
 		return "it fails on real Go, outside its tests"
 	case slices.Contains(p.second.tally(f.Test).failures, f) && p.isSimulatedBySecond(transcript.Top(f.Test)):
 		return "it fails when go test simulates it; its log is above"
+	case f.Evidence.Known == policy.KnownAsFlake && !f.Evidence.HasPassed:
+		return fmt.Sprintf("it fails on real Go, in each of %d runs; its log is above", f.Evidence.FailedTrials)
 	case f.Evidence.HasPassed:
 		return "it is flaky on real Go: it has failed, and passed in another run; its log is above"
 	}

@@ -34,6 +34,8 @@ var Table = []Variable{
 		"Limit the time for shrinking a failure. Under `DIST_EXPLORE`, the default is 90 s to 5 minutes, depending on the trial. With `0`, failures are neither saved nor shrunk."},
 	{"DIST_SEED_SHRUNK", "TEXT",
 		"With `DIST_SEED`, run only the yields and variations that a failure of a simulated test needs. Its replay command has the text."},
+	{"DIST_SEED_FROM", "GO/ARCH",
+		"With `DIST_SEED`, where the trial has failed. If it passes, dist says that the replay diverged."},
 	{"DIST_SEED_OMIT", "TESTS",
 		"With `DIST_SEED`, leave exactly these subtests out of the trial. A replay command has their names, separated by spaces."},
 	{"DIST_WITH", "LIST",

@@ -4,16 +4,50 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 )
 
 // Mask replaces the secrets in a text: passwords in URLs and DSNs, values whose names look secret, and the [Known] values. It
-// does not allocate if there are none.
-func Mask(text string) string { return replace(text, findKnown(text, find(text, false))) }
+// does not allocate if there are none. Different secrets get different masks, as with a [Masker].
+func Mask(text string) string { return new(Masker).Mask(text) }
 
-// MaskAll is like [Mask], but replaces every value in a query string. It is for files that are committed.
-func MaskAll(text string) string { return replace(text, findKnown(text, find(text, true))) }
+// MaskAlike is like [Mask], but gives each secret the plain [Placeholder]. It is for texts that are compared.
+func MaskAlike(text string) string { return replace(text, findKnown(text, find(text, false)), nil) }
+
+// MaskAll is like [MaskAlike], but replaces every value in a query string. It is for files that are committed.
+func MaskAll(text string) string { return replace(text, findKnown(text, find(text, true)), nil) }
+
+// A Masker masks texts that belong together, such as the lines of a log. The first secret becomes "***", the next that differs "***2",
+// and so on. So a reader still sees whether two values are equal. The zero value is ready for use.
+type Masker struct{ seen []string }
+
+// maxNumber is the highest number of a mask, and so bounds the memory of a Masker.
+const maxNumber = 999
+
+// Mask is the function [Mask], with the numbers of the earlier texts.
+func (m *Masker) Mask(text string) string {
+	return replace(text, findKnown(text, find(text, false)), m)
+}
+
+// maskOf returns the mask for a value. A nil Masker has only one.
+func (m *Masker) maskOf(value string) string {
+	if m == nil {
+		return Placeholder
+	}
+	if number, ok := strings.CutPrefix(value, Placeholder); ok && len(number) <= len(strconv.Itoa(maxNumber)) && all(number, unicode.IsDigit) {
+		return value // the text has been masked before
+	}
+	i := slices.Index(m.seen, value)
+	if i < 0 && len(m.seen) < maxNumber {
+		i, m.seen = len(m.seen), append(m.seen, strings.Clone(value))
+	}
+	if i <= 0 {
+		return Placeholder
+	}
+	return Placeholder + strconv.Itoa(i+1)
+}
 
 // Same reports whether two texts are equal, or one of them may be the other with secrets masked. That does not depend on what
 // this process knows about secrets.
@@ -37,20 +71,22 @@ func covers(masked, text string) bool {
 // A span is the place of a secret in a text.
 type span struct{ from, to int }
 
-// replace puts one Placeholder in the place of each run of overlapping spans.
-func replace(text string, spans []span) string {
+// replace puts one mask in the place of each run of overlapping spans.
+func replace(text string, spans []span, m *Masker) string {
 	if spans == nil {
 		return text
 	}
 	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(a.from, b.from) })
 	var b strings.Builder
 	done := 0
-	for i, s := range spans {
-		if i == 0 || s.from > done {
-			b.WriteString(text[done:s.from])
-			b.WriteString(Placeholder)
+	for len(spans) > 0 {
+		run := spans[0]
+		for ; len(spans) > 0 && spans[0].from <= run.to; spans = spans[1:] {
+			run.to = max(run.to, spans[0].to)
 		}
-		done = max(done, s.to)
+		b.WriteString(text[done:run.from])
+		b.WriteString(m.maskOf(text[run.from:run.to]))
+		done = run.to
 	}
 	b.WriteString(text[done:])
 	return b.String()

@@ -81,9 +81,9 @@ func learnSamples(t testing.TB) {
 func TestMask(t *testing.T) {
 	learnSamples(t)
 	for _, s := range samples {
-		got := Mask(s.text)
-		if want := cmp.Or(s.want, s.text); got != want || Mask(got) != got {
-			t.Errorf("%s:\n got %s\nthen %s\nwant %s", s.text, got, Mask(got), want)
+		got := MaskAlike(s.text)
+		if want := cmp.Or(s.want, s.text); got != want || MaskAlike(got) != got {
+			t.Errorf("%s:\n got %s\nthen %s\nwant %s", s.text, got, MaskAlike(got), want)
 		}
 	}
 	if got, want := MaskAll(`Get "http://a/b?n=1&who=me#top": x=1`), `Get "http://a/b?n=***&who=***#top": x=1`; got != want {
@@ -118,7 +118,7 @@ func TestEarlySecretsAreNotForgotten(t *testing.T) {
 	for i := range 2 * maxKnown {
 		Learn(fmt.Sprintf("TOKEN=of-trial-%04d", i))
 	}
-	if got := Mask(fmt.Sprintf("Qx7Lm2Rt5Vb8 of-trial-%04d", 2*maxKnown-1)); got != "*** ***" || len(Known()) > maxKnown {
+	if got := MaskAlike(fmt.Sprintf("Qx7Lm2Rt5Vb8 of-trial-%04d", 2*maxKnown-1)); got != "*** ***" || len(Known()) > maxKnown {
 		t.Errorf("got %q, with %d values", got, len(Known()))
 	}
 }
@@ -155,7 +155,31 @@ func FuzzMask(f *testing.F) {
 func TestLearnArguments(t *testing.T) {
 	LearnArguments("server", "--requirepass", "Zebra7Horse", "--admin-token=Otter9Whale", "--token-file", "Tiger3Moose", "--name", "Camel5Llama", "-db=pg://u:Bison2Eagle@h")
 	const text = "Zebra7Horse Otter9Whale Tiger3Moose Camel5Llama Bison2Eagle"
-	if got, want := Mask(text), "*** *** Tiger3Moose Camel5Llama ***"; got != want {
+	if got, want := MaskAlike(text), "*** *** Tiger3Moose Camel5Llama ***"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestDifferentSecretsStayDifferent(t *testing.T) {
+	const text = "got password=one, want password=two, and had password=one"
+	if got, want := Mask(text), "got password=***, want password=***2, and had password=***"; got != want || Mask(got) != got {
+		t.Errorf("got %q, and then %q; want %q", got, Mask(got), want)
+	}
+	if got := MaskAll(text); strings.Contains(got, "2") {
+		t.Errorf("a stored text has a number: %q", got)
+	}
+	var m Masker
+	if got := m.Mask("password=one") + m.Mask(" password=two"); got != "password=*** password=***2" {
+		t.Errorf("two lines are %q", got)
+	}
+}
+
+func TestNameOfAPackageIsNoSecret(t *testing.T) {
+	const path = "example.com/payment-service/billing-engine"
+	Learn("SONAR_PROJECT_KEY=payment-service")
+	Disclose(path)
+	Learn("OTHER_PROJECT_KEY=billing-engine")
+	if got := Mask(path); got != path {
+		t.Errorf("got %q", got)
 	}
 }

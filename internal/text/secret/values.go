@@ -3,6 +3,7 @@ package secret
 import (
 	"net/url"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +16,15 @@ import (
 var (
 	learning sync.Mutex
 	known    atomic.Pointer[[]string] // replaced as a whole, so that Mask takes no lock
-	learnOwn = sync.OnceFunc(func() { Learn(os.Environ()...) })
+	public   []string                 // see Disclose
+	learnOwn = sync.OnceFunc(func() {
+		if Learn(os.Environ()...); current() == nil {
+			return
+		}
+		if info, ok := debug.ReadBuildInfo(); ok { // replay commands have the package
+			Disclose(info.Path)
+		}
+	})
 )
 
 // maxKnown bounds the cost of Mask if each trial has new secrets. The first half of the list stays, and the second is a queue.
@@ -23,22 +32,41 @@ const maxKnown = 512
 
 // Learn has Mask hide the secrets among some variables, given as NAME=VALUE. It knows those of this process's environment anyway,
 // as of its first call.
-func Learn(env ...string) {
+func Learn(env ...string) { LearnValues(Among(env...)...) }
+
+// LearnValues is [Learn] for a result of [Among].
+func LearnValues(values ...string) {
+	for _, value := range values {
+		learnValue(value)
+	}
+}
+
+// Among returns the secrets among some variables, given as NAME=VALUE.
+func Among(env ...string) (values []string) {
 	for _, v := range env {
 		name, value, _ := strings.Cut(v, "=")
 		if isVariableName(name) && !isLocation(name) {
 			for line := range strings.Lines(value) { // logs are masked line by line
-				learnValue(strings.TrimSpace(line))
+				values = append(values, strings.TrimSpace(line))
 			}
 		}
 		for _, s := range find(value, false) {
 			inner := value[s.from:s.to]
-			learnValue(inner)
+			values = append(values, inner)
 			if plain, err := url.PathUnescape(inner); err == nil && plain != inner {
-				learnValue(plain)
+				values = append(values, plain)
 			}
 		}
 	}
+	return slices.DeleteFunc(values, func(value string) bool { return !isDistinctive(value) })
+}
+
+// Disclose says that a name is public, such as the path of a package. No part of it is a secret, whichever variable has that value.
+func Disclose(name string) {
+	learning.Lock()
+	defer learning.Unlock()
+	public = append(public, name)
+	known.Store(new(slices.DeleteFunc(slices.Clone(current()), func(v string) bool { return strings.Contains(name, v) })))
 }
 
 // LearnArguments is [Learn] for a command line, such as --password VALUE, --requirepass=VALUE or a URL.
@@ -75,7 +103,7 @@ func Add(values ...string) {
 	defer learning.Unlock()
 	for _, v := range values {
 		list := current()
-		if v == "" || slices.Contains(list, v) {
+		if v == "" || slices.Contains(list, v) || slices.ContainsFunc(public, func(name string) bool { return strings.Contains(name, v) }) {
 			continue
 		}
 		if len(list) == maxKnown {

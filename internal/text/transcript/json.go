@@ -2,9 +2,8 @@ package transcript
 
 import (
 	"bufio"
-	"cmp"
+	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -13,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/text/lazy"
 )
 
-// This file converts between transcripts and the events of go test -json.
+// This file reads the events of go test -json.
 
 // An Event is a line of go test -json; see go doc cmd/test2json.
 type Event struct {
@@ -58,57 +57,32 @@ func (p *Package) Root() *Test {
 
 var verdicts = map[string]Verdict{"pass": Pass, "fail": Fail, "skip": Skip}
 
-// conclusion matches the lines with which the test binary and go test end.
-var conclusion = lazy.Regexp(`^((PASS|FAIL)\n|(ok  |FAIL|\?   )\t|exit status \d+\n|coverage: |\t\S+\t\tcoverage: )`)
+var (
+	// conclusion matches the lines with which the test binary and go test end.
+	conclusion = lazy.Regexp(`^((PASS|FAIL)\n|(ok  |FAIL|\?   )\t|exit status \d+\n|coverage: |\t\S+\t\tcoverage: )`)
+	// notBuilt matches that of a package that does not build. Before Go 1.24 nothing else says so, and it may be no event.
+	notBuilt = lazy.Regexp(`^FAIL\t(\S+) \[(build|setup) failed\]\n`)
+)
 
 // ParseJSON reads what go test -json has printed for one package. Lines that are no events count as output.
 func ParseJSON(output string) *Package {
-	p := new(Package)
-	tests := make(map[string]*Test)
-	unfinished := make(map[*Test]string) // long lines come in parts
-	var outside strings.Builder
+	r := newPackageReader(nil)
 	for line := range strings.Lines(output) {
 		var e Event
 		if json.Unmarshal([]byte(line), &e) != nil {
 			e = Event{Output: line}
 		}
-		t := tests[e.Test]
-		switch {
-		case e.Action == "run":
-			tests[e.Test] = p.begin(tests, e.Test)
-		case t == nil && verdicts[e.Action] != "":
-			p.Verdict, p.IsNotBuilt, p.Elapsed = verdicts[e.Action], e.FailedBuild != "", e.elapsed()
-		case t == nil:
-			p.HasEnded = p.HasEnded || e.Output == "PASS\n" || e.Output == "FAIL\n"
-			p.IsCached = p.IsCached || strings.HasPrefix(e.Output, "ok  \t"+e.Package+"\t(cached)")
-			if !conclusion().MatchString(e.Output) {
-				outside.WriteString(e.Output)
-			}
-		case e.Action == "pause", e.Action == "cont":
-			t.IsParallel, t.IsPaused = true, e.Action == "pause"
-		case e.Action == "attr":
-			t.Acts = append(t.Acts, Act{Key: e.Key, Value: e.Value})
-		case verdicts[e.Action] != "":
-			t.Verdict, t.Elapsed = verdicts[e.Action], e.elapsed()
-		case e.Action == "output":
-			text, isWhole := strings.CutSuffix(unfinished[t]+e.Output, "\n")
-			if unfinished[t] = ""; !isWhole {
-				unfinished[t] = text
-			} else if !framingLine().MatchString(text) {
-				t.Acts = append(t.Acts, Act{Line: strings.TrimPrefix(text, "    ")})
-			}
-		}
+		r.add(e)
 	}
-	p.Output = outside.String()
-	return p
+	return r.end("")
 }
 
 // ReadJSON reads what go test -json prints for any number of packages, and passes each on as soon as it has ended. It returns the
-// lines that are no events, as those with which the go command refuses its arguments.
-func ReadJSON(r io.Reader, ended func(path string, p *Package)) (rest string) {
-	events := make(map[string][]byte)   // by Package
-	outputs := make(map[string][]byte)  // of builds, by ImportPath, such as "kv_test [kv.test]"
-	failed := make(map[string][]string) // the ImportPaths that have failed, by their test binary
+// lines that are no events, as those with which the go command refuses its arguments. The spool may be nil.
+func ReadJSON(r io.Reader, spool *Spool, ended func(path string, p *Package)) (rest string) {
+	readers := make(map[string]*packageReader) // by Package
+	outputs := make(map[string]string)         // of builds, by ImportPath, such as "kv_test [kv.test]"
+	failed := make(map[string][]string)        // the ImportPaths that have failed, by their test binary
 	for lines := bufio.NewReader(r); ; {
 		line, err := lines.ReadBytes('\n')
 		var e Event
@@ -116,28 +90,107 @@ func ReadJSON(r io.Reader, ended func(path string, p *Package)) (rest string) {
 		case len(line) == 0 && err != nil:
 			return rest
 		case json.Unmarshal(line, &e) != nil:
-			rest += string(line)
+			if m := notBuilt().FindSubmatch(line); m != nil {
+				ended(string(m[1]), &Package{Verdict: Fail, IsNotBuilt: true, Output: rest})
+			} else {
+				rest += string(line)
+			}
 		case e.Action == "build-fail":
 			_, binary, _ := strings.Cut(e.ImportPath, " [")
 			failed[binary] = append(failed[binary], e.ImportPath)
 		case e.Action == "build-output":
-			outputs[e.ImportPath] = append(outputs[e.ImportPath], line...)
-		case e.Test == "" && verdicts[e.Action] != "":
-			var builds []byte
+			outputs[e.ImportPath] += e.Output
+		default:
+			if readers[e.Package] == nil {
+				readers[e.Package] = newPackageReader(spool)
+			}
+			own := readers[e.Package]
+			if own.add(e); own.Verdict == "" {
+				continue
+			}
+			builds := ""
 			if e.FailedBuild != "" { // which names only one, although vet may reject both the internal and the external tests
 				for _, path := range slices.Compact(slices.Sorted(slices.Values(append(failed[e.Package+".test]"], e.FailedBuild)))) {
-					builds = append(builds, outputs[path]...)
+					builds += outputs[path]
 				}
+			} else if own.IsNotBuilt {
+				builds = rest
 			}
-			ended(e.Package, ParseJSON(string(slices.Concat(builds, events[e.Package], line))))
-			delete(events, e.Package)
-		default:
-			events[e.Package] = append(events[e.Package], line...)
+			ended(e.Package, own.end(builds))
+			delete(readers, e.Package)
 		}
 	}
 }
 
-var framingLine = lazy.Regexp(`^(=== (RUN|PAUSE|CONT|NAME|ATTR) |\s*--- (PASS|FAIL|SKIP): )`)
+// A packageReader takes the events of one package.
+type packageReader struct {
+	Package
+	spool      *Spool
+	tests      map[string]*Test
+	unfinished map[*Test][]byte // long lines come in parts
+	outside    strings.Builder
+}
+
+func newPackageReader(spool *Spool) *packageReader {
+	return &packageReader{spool: spool, tests: make(map[string]*Test), unfinished: make(map[*Test][]byte)}
+}
+
+func (r *packageReader) add(e Event) {
+	switch t := r.tests[e.Test]; {
+	case e.Action == "run":
+		r.tests[e.Test] = r.begin(r.tests, e.Test)
+	case e.Test == "" && verdicts[e.Action] != "":
+		r.Verdict, r.IsNotBuilt, r.Elapsed = verdicts[e.Action], r.IsNotBuilt || e.FailedBuild != "", e.elapsed()
+	case t == nil:
+		r.HasEnded = r.HasEnded || e.Output == "PASS\n" || e.Output == "FAIL\n"
+		r.IsCached = r.IsCached || strings.HasPrefix(e.Output, "ok  \t"+e.Package+"\t(cached)")
+		if m := notBuilt().FindStringSubmatch(e.Output); m != nil && m[1] == e.Package && r.Tests == nil {
+			r.IsNotBuilt = true
+		}
+		if !conclusion().MatchString(e.Output) {
+			r.outside.WriteString(e.Output)
+		}
+	case e.Action == "pause", e.Action == "cont":
+		t.IsParallel, t.IsPaused = true, e.Action == "pause"
+	case e.Action == "attr":
+		t.Acts = append(t.Acts, Act{Key: e.Key, Value: e.Value})
+	case verdicts[e.Action] != "":
+		t.Verdict, t.Elapsed = verdicts[e.Action], e.elapsed()
+	case e.Action == "output" && isFramingOf(t, e.Output):
+		r.endLine(t)
+	case e.Action == "output":
+		if r.unfinished[t] = append(r.unfinished[t], e.Output...); strings.HasSuffix(e.Output, "\n") {
+			r.endLine(t)
+		}
+	}
+}
+
+// endLine adds what a test has printed since its last line.
+func (r *packageReader) endLine(t *Test) {
+	if text := r.unfinished[t]; len(text) > 0 {
+		r.spool.add(t, bytes.TrimPrefix(bytes.TrimSuffix(text, []byte("\n")), []byte("    ")))
+	}
+	delete(r.unfinished, t)
+}
+
+// end returns the package, given the output of its build.
+func (r *packageReader) end(builds string) *Package {
+	for t := range r.unfinished {
+		r.endLine(t)
+	}
+	p := r.Package
+	p.Output = builds + r.outside.String()
+	return &p
+}
+
+// isFramingOf reports whether a line is one of package testing about a test. What only looks like one about another is the test's own.
+func isFramingOf(t *Test, line string) bool {
+	if line = strings.TrimLeft(line, " "); !strings.HasPrefix(line, "=== ") && !strings.HasPrefix(line, "--- ") {
+		return false
+	}
+	words := strings.Fields(line)
+	return len(words) > 2 && words[2] == t.Name && slices.Contains([]string{"RUN", "PAUSE", "CONT", "NAME", "ATTR", "PASS:", "FAIL:", "SKIP:"}, words[1])
+}
 
 func (p *Package) begin(tests map[string]*Test, name string) *Test {
 	t := &Test{Name: name, HasBegun: true}
@@ -147,31 +200,4 @@ func (p *Package) begin(tests map[string]*Test, name string) *Test {
 		p.Tests = append(p.Tests, t)
 	}
 	return t
-}
-
-// Events returns the events of go test -json for a test, without their time and package. Their Output is that of go test -v. A test
-// that has not ended counts as failed.
-func (t *Test) Events() []Event {
-	events := []Event{{Action: "run", Test: t.Name}, t.output("=== RUN   " + t.Name)}
-	for _, a := range t.Acts {
-		switch {
-		case a.Subtest != nil:
-			events = append(events, a.Subtest.Events()...)
-		case a.Key != "":
-			events = append(events, Event{Action: "attr", Test: t.Name, Key: a.Key, Value: a.Value})
-		default:
-			events = append(events, t.output("    "+a.Line))
-		}
-	}
-	end := Event{Action: strings.ToLower(string(cmp.Or(t.Verdict, Fail))), Test: t.Name, Elapsed: new(t.Elapsed.Round(10 * time.Millisecond).Seconds())}
-	return append(events, t.output(t.Headline()), end)
-}
-
-func (t *Test) output(line string) Event {
-	return Event{Action: "output", Test: t.Name, Output: line + "\n"}
-}
-
-// Headline returns a line such as "--- FAIL: TestX (0.12s)".
-func (t *Test) Headline() string {
-	return fmt.Sprintf("--- %s: %s (%.2fs)", cmp.Or(t.Verdict, Fail), t.Name, t.Elapsed.Seconds())
 }

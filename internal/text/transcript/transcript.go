@@ -34,11 +34,13 @@ type Test struct {
 	Acts []Act
 }
 
-// An Act is a line of output, an attribute, or a subtest.
+// An Act is a line of output, an attribute, or a subtest. If it was read with a [Spool], it may also be several lines: see [Act.Lines].
 type Act struct {
 	Line       string
 	Key, Value string
 	Subtest    *Test
+
+	spooled *stretch
 }
 
 // Parse returns the transcript of the only top-level test in the output of a test binary. That test also gets what was printed
@@ -68,6 +70,22 @@ func Parse(top, output string, cutFraming func(line string) (text, framing strin
 		}
 	}
 	return root
+}
+
+// ParsePackage is like [ParseJSON], for the output of a test binary that has passed or failed. cutFraming is as for [Parse].
+func ParsePackage(output string, hasPassed bool, cutFraming func(line string) (text, framing string)) *Package {
+	p := &Package{Verdict: Fail, HasEnded: strings.Contains(output, "\x16PASS\n") || strings.Contains(output, "\x16FAIL\n")}
+	if hasPassed {
+		p.Verdict = Pass
+	}
+	root := Parse("", output, cutFraming)
+	for _, a := range root.Acts {
+		if a.Subtest != nil {
+			p.Tests = append(p.Tests, a.Subtest)
+		}
+	}
+	p.Output = root.Output()
+	return p
 }
 
 // parentOf returns the innermost running test that a name begins with. The name of a subtest may itself have slashes.
@@ -149,8 +167,8 @@ func (t *Test) FirstFailure() *Test {
 func (t *Test) Output() string {
 	var text strings.Builder
 	for _, a := range t.Acts {
-		if a.Subtest == nil && a.Key == "" {
-			text.WriteString(a.Line + "\n")
+		for line := range a.Lines() {
+			text.WriteString(line + "\n")
 		}
 	}
 	return text.String()

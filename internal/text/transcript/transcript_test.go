@@ -19,7 +19,7 @@ func TestEventsAreReadBack(t *testing.T) {
 	sub := &Test{Name: "TestX/a/b", HasBegun: true, Verdict: Skip, Acts: []Act{{Line: "a.go:2: not today"}}}
 	want := &Test{Name: "TestX", HasBegun: true, Verdict: Fail, Elapsed: time.Second, Acts: []Act{{Line: ""}, {Key: "k", Value: "v w"}, {Subtest: sub}}}
 	var output strings.Builder
-	for _, e := range want.Events() {
+	for e := range want.Events() {
 		json.NewEncoder(&output).Encode(e)
 	}
 	if got := ParseJSON(output.String()).Root().Find("TestX"); !reflect.DeepEqual(got, want) {

@@ -114,14 +114,7 @@ func TestMacOSFeatures(t *testing.T) {
 	if !*macOS {
 		t.Skip("needs -macos")
 	}
-	list := exec.Command("go", "list", "-deps", "-test", "-f", `{{if and .Module .Module.Main}}{{.Dir}}{{end}}`, "./testdata/macos")
-	out, err := list.Output()
-	if err != nil {
-		t.Fatalf("%v: %v", list, err)
-	}
-	dirs := slices.DeleteFunc(strings.Split(string(out), "\n"), func(dir string) bool {
-		return dir == "" || slices.Contains([]string{"host", "procfs"}, filepath.Base(dir)) // the process table comes from them
-	})
+	dirs := ownPackages(t, "./testdata/macos")
 	std, _ := build.Import("os", "", build.FindOnly)
 	overlay := macOSOverlay(t, append(dirs, std.Dir)...)
 	if out, err := exec.Command("go", "test", "-vet=off", "-count=1", "-timeout=1m", "-overlay", macOSOverlay(t, std.Dir), "-run=^TestIdleNodesAreGivenUp$", "../../quota").CombinedOutput(); err != nil {
@@ -161,4 +154,29 @@ func TestMacOSFeatures(t *testing.T) {
 			t.Errorf("%s %s: %v, want %s, and that it says %q", test.name, test.env, err, verdict, test.says)
 		}
 	}
+}
+
+// distkit simulate leaves everything to go test there.
+func TestMacOSCommand(t *testing.T) {
+	if !*macOS {
+		t.Skip("needs -macos")
+	}
+	tests := exec.Command("go", "test", "-vet=off", "-count=1", "-run=^Test(WithoutSimulation|KnownFlakeOfRealGo|RealTestsCleanUp)", "github.com/distkit/dist/e2e/suites")
+	overlay := macOSOverlay(t, ownPackages(t, "github.com/distkit/dist/cmd/distkit")...)
+	tests.Env = append(os.Environ(), "DISTKIT_TEST_EXTENDED=1", "GOFLAGS=-buildvcs=false -overlay="+overlay)
+	if out, err := tests.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// ownPackages returns the directories of those of dist that a package and its tests need, and that can have their files for macOS.
+func ownPackages(t *testing.T, pkg string) []string {
+	list := exec.Command("go", "list", "-deps", "-test", "-f", `{{if and .Module .Module.Main}}{{.Dir}}{{end}}`, pkg)
+	out, err := list.Output()
+	if err != nil {
+		t.Fatalf("%v: %v", list, err)
+	}
+	return slices.DeleteFunc(strings.Split(string(out), "\n"), func(dir string) bool {
+		return dir == "" || slices.Contains([]string{"host", "procfs"}, filepath.Base(dir)) // the process table comes from them
+	})
 }

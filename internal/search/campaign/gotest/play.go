@@ -107,7 +107,11 @@ func (s subject) pass(result *suite.Test, runner *suite.Runner) {
 	if longer > output.LongestTimed {
 		more = more.Untimed()
 	}
-	if text := wording.Pass(work, more.String()).String(); s.settings.For > 0 {
+	pass := wording.Pass(work, more.String())
+	if result.Diverged != "" {
+		pass.Notes = []string{result.Diverged}
+	}
+	if text := pass.String(); s.settings.For > 0 {
 		s.live(s.t, text)
 	} else {
 		s.t.Logf("explore: %s", text)

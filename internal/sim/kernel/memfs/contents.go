@@ -109,3 +109,13 @@ func (c *contents) Tail(n int64) []byte {
 	c.read(b, c.size-int64(len(b)))
 	return b
 }
+
+// Part returns the bytes between two offsets within the file.
+func (c *contents) Part(from, to int64) []byte {
+	b := make([]byte, to-from)
+	c.read(b, from)
+	return b
+}
+
+// Free turns the bytes between two offsets into a hole, from the beginning of their first page, and without any event.
+func (c *contents) Free(from, to int64) { c.punch(durable.Span{Off: durable.RoundDown(from), End: to}) }

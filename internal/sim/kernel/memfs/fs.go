@@ -27,6 +27,11 @@ type FS struct {
 	View // without any mounts
 	// Real has the machine's files that have been looked up or read so far. A name may occur twice.
 	Real []RealFile
+	// Before hides the machine's newest files, and Hidden has those so far. HasSeenChange says that there are some, or that a file of
+	// Real may have changed since then.
+	Before        Before
+	Hidden        []string
+	HasSeenChange bool
 	// Code returns the suffix that the name of a crash point gets for the calling goroutine: see point.Coder. It may be nil.
 	Code func() string
 

@@ -29,7 +29,7 @@ type RealFile struct {
 func (fs *FS) copyReal(name string) (n *Inode) {
 	fs.bypass(func() {
 		var st syscall.Stat_t
-		exists := syscall.Lstat(name, &st) == nil
+		exists := fs.lstat(name, &st)
 		fs.Real = append(fs.Real, RealFile{Name: name, Exists: exists})
 		if !exists {
 			return
@@ -94,7 +94,10 @@ func (n *Inode) load() syscall.Errno {
 	n.fs.Real = append(n.fs.Real, RealFile{Name: n.origin, Exists: true, IsRead: true})
 	var names []string
 	var err error
-	n.fs.bypass(func() { names, err = n.readOrigin() })
+	n.fs.bypass(func() {
+		names, err = n.readOrigin()
+		n.fs.noteChangeOf(n.origin)
+	})
 	slices.Sort(names)
 	for _, name := range names {
 		n.Child(name)

@@ -210,6 +210,7 @@ const SO_REUSEADDR = 2
 const SO_REUSEPORT = 15
 const SO_SNDBUF = 7
 const SO_SNDBUFFORCE = 32
+const STATX_BTIME = 2048
 const SYSFS_MAGIC = 1650812274
 const SYS_EPOLL_PWAIT2 = 441
 const SYS_FACCESSAT2 = 439
@@ -338,6 +339,44 @@ type Statfs_t struct {
 	Frsize  int64
 	Flags   int64
 	Spare   [4]int64
+}
+type StatxTimestamp struct {
+	Sec  int64
+	Nsec uint32
+	_    int32
+}
+type Statx_t struct {
+	Mask                      uint32
+	Blksize                   uint32
+	Attributes                uint64
+	Nlink                     uint32
+	Uid                       uint32
+	Gid                       uint32
+	Mode                      uint16
+	_                         [1]uint16
+	Ino                       uint64
+	Size                      uint64
+	Blocks                    uint64
+	Attributes_mask           uint64
+	Atime                     StatxTimestamp
+	Btime                     StatxTimestamp
+	Ctime                     StatxTimestamp
+	Mtime                     StatxTimestamp
+	Rdev_major                uint32
+	Rdev_minor                uint32
+	Dev_major                 uint32
+	Dev_minor                 uint32
+	Mnt_id                    uint64
+	Dio_mem_align             uint32
+	Dio_offset_align          uint32
+	Subvol                    uint64
+	Atomic_write_unit_min     uint32
+	Atomic_write_unit_max     uint32
+	Atomic_write_segments_max uint32
+	Dio_read_offset_align     uint32
+	Atomic_write_unit_max_opt uint32
+	_                         [1]uint32
+	_                         [8]uint64
 }
 type Sysinfo_t struct {
 	Uptime    int64

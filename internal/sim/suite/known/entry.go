@@ -18,7 +18,7 @@ type Entry struct {
 	Test    string `toml:"test"` // with its subtests; "" for TestMain
 	Reason  string `toml:"reason"`
 
-	// These are its finding.Identity.
+	// These are its finding.Identity. See also [Entry.IsForAnyFlake] and [NotSimulated].
 	Signature string   `toml:"signature"`
 	Code      []string `toml:"code,omitempty"`
 	Detail    string   `toml:"detail,omitempty"`
@@ -29,6 +29,7 @@ type Entry struct {
 
 	// These are the flags of the trial that has had it. Without a Seed, it has occurred on real Go.
 	Seed    uint64      `toml:"seed,omitempty"`
+	Date    string      `toml:"date,omitempty"`
 	Run     string      `toml:"run,omitempty"`
 	Skip    string      `toml:"skip,omitempty"`
 	Omit    []string    `toml:"omit,omitempty"`
@@ -39,6 +40,26 @@ type Entry struct {
 	isOfNodes bool // see ForNodes
 }
 
+// NotSimulated is the Signature of an entry that accepts no failure, but that its test and the subtests of that run only on real Go.
+const NotSimulated = "it is not simulated"
+
+// IsForAnyFlake reports whether the entry has no signature. It then accepts each flake of its test, and of the subtests of that.
+func (e Entry) IsForAnyFlake() bool { return e.Test != "" && e.Signature == "" }
+
+// Covering returns the entries that may accept a failure of a test, given all of its package by their tests. Its own come first.
+func Covering(entries map[string][]Entry, test string) []Entry {
+	all := slices.Clone(entries[test])
+	for strings.Contains(test, "/") {
+		test = test[:strings.LastIndexByte(test, '/')]
+		for _, e := range entries[test] {
+			if e.IsForAnyFlake() || e.Signature == NotSimulated {
+				all = append(all, e)
+			}
+		}
+	}
+	return all
+}
+
 func (e Entry) identity() finding.Identity {
 	return finding.Identity{Signature: e.Signature, Code: e.Code, Detail: e.Detail}
 }
@@ -46,6 +67,9 @@ func (e Entry) identity() finding.Identity {
 // Names reports whether a failure of the entry's test has its identity. Real Go shows only the place of a check, and ends a deadlock
 // like any hang. So where it is involved, it is enough that one of the two has all the code of the other.
 func (e Entry) Names(f trial.Failure) bool {
+	if e.IsForAnyFlake() || e.Signature == NotSimulated {
+		return e.IsForAnyFlake()
+	}
 	id := f.Identity
 	if e.Seed != 0 && !f.IsReal {
 		return e.identity().Covers(id)
@@ -98,19 +122,22 @@ func matches(pattern, words []string) bool {
 	if n := len(pattern) - 1; n >= 0 && pattern[n] == anyRest && len(words) >= n {
 		pattern, words = pattern[:n], words[:n]
 	}
-	return slices.EqualFunc(pattern, words, func(p, word string) bool { return p == word || p == anyWord })
+	return slices.EqualFunc(pattern, words, func(p, word string) bool { return p == anyWord || secret.Same(p, word) })
 }
 
-// wordsOf splits a message. It replaces secrets, and what an edit or another machine would change: paths and lines.
+// wordsOf splits a message. It masks secrets, and replaces what an edit or another machine would change: paths and lines.
 func wordsOf(message string) []string {
 	words := strings.Fields(secret.MaskAll(message))
 	for i, word := range words {
-		if strings.ContainsAny(word, `/\`) || strings.Contains(word, ".go:") || strings.Contains(word, secret.Placeholder) {
+		if strings.ContainsAny(word, `/\`) || strings.Contains(word, ".go:") {
 			words[i] = anyWord
 		}
 	}
 	return words
 }
+
+// shortestKey is the length from which a word with digits may be a secret that no variable has shown, and stays out of the file.
+const shortestKey = 16
 
 // Patterns returns the Messages of an entry, given those that its failure has had in each of some runs. They keep the words that all
 // runs have in common. A single run cannot tell whether a number is one of those. If the runs differ in the number of their messages, it
@@ -127,7 +154,8 @@ func Patterns(runs [][]string) (patterns []string) {
 				words, rest = words[:min(len(words), len(other))], []string{anyRest}
 			}
 			for k, word := range words {
-				if word != other[k] || len(runs) == 1 && strings.ContainsAny(word, "0123456789") {
+				isNumber := strings.ContainsAny(word, "0123456789")
+				if word != other[k] || isNumber && (len(runs) == 1 || len(word) >= shortestKey) || strings.Contains(word, secret.Placeholder) {
 					words[k] = anyWord
 				}
 			}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
+	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/goflags"
 )
 
@@ -48,10 +49,27 @@ func Read(name string) ([]Entry, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("%s: %w: correct the file", name, err)
 	}
-	if i := slices.IndexFunc(all.Failures, func(f Entry) bool { return f.Package == "" || f.Signature == "" }); i >= 0 {
-		return nil, fmt.Errorf("%s: entry %d lacks its package or its signature: delete it, and add the failure with -accept", name, i+1)
+	for i, e := range all.Failures {
+		if problem := e.problem(); problem != "" {
+			return nil, fmt.Errorf("%s: entry %d %s", name, i+1, problem)
+		}
 	}
 	return all.Failures, nil
+}
+
+// problem says what is wrong with an entry, with the remedy; "" if nothing is. One that has only lost its signature, as in a merge,
+// must not accept more than before.
+func (e Entry) problem() string {
+	_, isDate := epoch.Parse(e.Date)
+	switch isOfOneFailure := e.Code != nil || e.Detail != "" || e.Messages != nil || e.Seed != 0; {
+	case e.Package == "":
+		return "lacks its package: add that"
+	case e.Signature == "" && (e.Test == "" || isOfOneFailure):
+		return "lacks its signature: delete it, and add the failure with -accept; to accept all flakes of a test, give only package, test and reason"
+	case e.Date != "" && !isDate:
+		return "has a wrong date: it must be " + epoch.Allowed()
+	}
+	return ""
 }
 
 const header = "# Failures that do not fail distkit simulate -known. Say why in \"reason\", and delete an entry once it is fixed.\n"

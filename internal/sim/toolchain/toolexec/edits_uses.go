@@ -41,9 +41,9 @@ var runtimeUses = []edit{
 	uses("setCrashFD(fd uintptr) uintptr", "the effect of SetCrashOutput"),
 
 	// The clock and math/rand report themselves. The machine sees system calls, and so crypto/rand.
-	varies("newproc(fn *funcval)"),
+	onEntry("newproc(fn *funcval)", "simConcurs()"),
 	varies("timeSleep(ns int64)"),
-	varies("newTimer(when, period int64, f func(arg any, seq uintptr, delay int64), arg any, c *hchan) *timeTimer"),
+	onEntry("newTimer(when, period int64, f func(arg any, seq uintptr, delay int64), arg any, c *hchan) *timeTimer", "simConcurs()"),
 	varies("legacy_fastrand() uint32"),
 	varies("legacy_fastrandn(n uint32) uint32"),
 	varies("legacy_fastrand64() uint64"),
@@ -62,7 +62,7 @@ var libraryUses = map[string][]edit{
 		uses("(t *T) Deadline() (deadline time.Time, ok bool)", "the deadline of a test"),
 		uses("AllocsPerRun(runs int, f func()) (avg float64)", "the count of allocations"),
 		// A top-level test has nothing to run in parallel with, unless another has asked before.
-		onEntry("(t *T) Parallel()", "if t.level > 1 || parallelStart.Load() > 0 { simVaries() }"),
+		onEntry("(t *T) Parallel()", "if t.level > 1 || parallelStart.Load() > 0 { simConcurs() }"),
 	},
 }
 
