@@ -66,7 +66,7 @@ const (
 // steady. Under -accept it does that for new failures, so that their entries say which they are.
 func (r *run) retryFlakes(ctx context.Context, p *Package, e *evidence, c goTestCommand) error {
 	isOpen := func(f *Failure) bool {
-		isAdded := r.Accept && f.Evidence.Known == policy.New && e == &p.real && !f.How.IsHang()
+		isAdded := r.Accept && f.Evidence.Known == policy.New && e == &p.real && !f.How.IsHang() && !p.failsEachTrial(f.Test)
 		return !f.Evidence.HasPassed && (f.Evidence.Known == policy.KnownAsFlake || isAdded)
 	}
 	isEnough := func(f *Failure, began time.Time) bool {
@@ -92,6 +92,14 @@ func (r *run) retryFlakes(ctx context.Context, p *Package, e *evidence, c goTest
 		r.addReal(p, e, ran)
 	}
 	return nil
+}
+
+// failsEachTrial reports whether the trials of a part have shown a steady failure.
+func (p *Package) failsEachTrial(name string) bool {
+	return slices.ContainsFunc(p.searches, func(s *search) bool {
+		own := s.tallies[name]
+		return own != nil && slices.ContainsFunc(own.failures, func(f *Failure) bool { return f.Evidence.IsSteady() && f.Evidence.Denial == "" })
+	})
 }
 
 // accepts reports whether a failure on real Go is known, or is about to be.

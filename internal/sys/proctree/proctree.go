@@ -56,5 +56,8 @@ func signalOf(ctx context.Context) (_ os.Signal, isReceived bool) {
 	if s, ok := errors.AsType[signaled](context.Cause(ctx)); ok {
 		return s.Signal, true
 	}
+	if signal.Ignored(os.Interrupt) { // and so it is by a child
+		return syscall.SIGTERM, false
+	}
 	return os.Interrupt, false
 }
