@@ -11,9 +11,9 @@ import (
 	"io"
 	"iter"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 
 	"github.com/distkit/dist/internal/sys/nodefiles"
@@ -51,8 +51,15 @@ func addFileTo(h hash.Hash, name string) error {
 	return err
 }
 
-// importcfgFormat has go list -export print an importcfg.
-const importcfgFormat = "-f={{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
+// listArchives returns a go command that compiles packages, and prints an importcfg for them and their dependencies.
+func (b *Builder) listArchives(ctx context.Context, args ...string) *exec.Cmd {
+	const format = "-f={{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
+	cmd := b.Command(ctx, append([]string{"list", "-export", "-deps", format}, args...)...)
+	// Since Go 1.28 it would name files that have only types. The experiment that turns this off would have to be set for the
+	// user's whole build, because the linker refuses archives with other experiments.
+	cmd.Env = append(cmd.Env, "TESTGO_EXPORT_ARCHIVE=1")
+	return cmd
+}
 
 // archivesIn returns the files that an importcfg names.
 func archivesIn(importcfg []byte) iter.Seq[string] {
@@ -69,7 +76,7 @@ func archivesIn(importcfg []byte) iter.Seq[string] {
 // build. The go command itself checks only the sizes of its archives.
 func (b *Builder) CheckGoCache(ctx context.Context, args ...string) error {
 	// With -e it lists all that compiles. If it fails nevertheless, the error of the build says why.
-	importcfg, _ := b.Command(ctx, slices.Concat([]string{"list", "-e", "-export", "-deps", importcfgFormat}, args)...).Output()
+	importcfg, _ := b.listArchives(ctx, append([]string{"-e"}, args...)...).Output()
 	return b.checkArchives(importcfg)
 }
 

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -92,9 +93,12 @@ func (b *Builder) archives(ctx context.Context, module *Builder, pkg string) ([]
 		return archives, nil
 	}
 	args := append(slices.Clip(module.Options.Flags.Args), pkg)
-	archives, err := module.Command(ctx, slices.Concat([]string{"list", "-export", "-deps", importcfgFormat}, args)...).Output()
+	archives, err := module.listArchives(ctx, args...).Output()
 	if err != nil {
 		return nil, cmp.Or(module.CheckGoCache(ctx, args...), b.BuildError(Stderr(err), err))
+	}
+	if hasOnlyTypes(archives) {
+		return nil, b.BuildError(nil, ErrNoArchives)
 	}
 	if b.Toolchain == "" {
 		return archives, nil
@@ -104,4 +108,25 @@ func (b *Builder) archives(ctx context.Context, module *Builder, pkg string) ([]
 	}
 	saveImportcfg(saved, archives)
 	return archives, nil
+}
+
+// ErrNoArchives is in the error of a build that needs dist's own packages, if the go command does not say where it has compiled them.
+var ErrNoArchives = errors.New("go list -export names no archives in this release of Go: set GOTOOLCHAIN, or upgrade github.com/distkit/dist")
+
+// hasOnlyTypes reports whether no file of an importcfg is an archive. If only some are not, those are damaged.
+func hasOnlyTypes(importcfg []byte) bool {
+	const magic = "!<arch>\n"
+	for name := range archivesIn(importcfg) {
+		f, err := os.Open(name)
+		if err != nil {
+			return false
+		}
+		start := make([]byte, len(magic))
+		io.ReadFull(f, start) // a shorter file is no archive either
+		f.Close()
+		if string(start) == magic {
+			return false
+		}
+	}
+	return true
 }
