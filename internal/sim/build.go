@@ -40,6 +40,12 @@ type Unavailable struct{ Err error }
 
 func (u Unavailable) Error() string { return u.Err.Error() }
 
+// Is reports whether target is [support.ErrPlatform], and is the reason. Other causes stay hidden, or a caller would take them for
+// a failure of its own.
+func (u Unavailable) Is(target error) bool {
+	return target == support.ErrPlatform && errors.Is(u.Err, target)
+}
+
 // A build has its result once that would be the same with another try.
 type build struct {
 	mu     sync.Mutex // held while it runs

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim/simbuild"
+	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -24,8 +25,10 @@ import (
 func classify(err error) error {
 	failed, ok := errors.AsType[*engine.Error](err)
 	switch {
-	case errors.As(err, new(simbuild.NotSimulable)):
+	case errors.As(err, new(simbuild.NotSimulable)), errors.Is(err, support.ErrPlatform):
 		return Unavailable{err}
+	case errors.Is(err, gobuild.ErrNoArchives):
+		return Unavailable{support.PlatformError("this Go cannot be simulated, because " + gobuild.ErrNoArchives.Error())}
 	case trouble.IsMarked(err):
 		return err
 	case !ok:
@@ -37,6 +40,11 @@ func classify(err error) error {
 	if remedy := remedyOf(strings.Join(append([]string{failed.Error()}, failed.Details...), "\n")); remedy != "" {
 		return troubled(err, remedy)
 	}
+	for _, line := range failed.Details {
+		if m := unfitGo().FindStringSubmatch(line); m != nil {
+			return Unavailable{support.PlatformError(m[1] + ": use an unmodified release of Go, set GOTOOLCHAIN, or upgrade github.com/distkit/dist")}
+		}
+	}
 	isRefused := failed.Code == diagnostics.ProgramBuild || failed.Code == diagnostics.ProgramInstrument
 	lacksSources := failed.Phase == diagnostics.PhaseExec && errors.Is(failed, fs.ErrNotExist)
 	switch {
@@ -47,6 +55,9 @@ func classify(err error) error {
 	}
 	return troubled(err, "")
 }
+
+// unfitGo matches the line with which toolexec reports that its edits do not fit the source of Go.
+var unfitGo = lazy.Regexp(`^dist: simulate: (.+ cannot be simulated, because .+)`)
 
 func troubled(err error, remedy string) error {
 	if remedy == "" {
@@ -77,10 +88,14 @@ func remedyOf(output string) string {
 	return ""
 }
 
-// isCompileError reports whether the go command has rejected the code.
+// isCompileError reports whether the go command has rejected the user's code.
 func isCompileError(err error) bool {
 	failed, ok := errors.AsType[*engine.Error](err)
-	return ok && len(failed.Details) > 0 && errors.As(classify(err), new(Unavailable))
+	if !ok || len(failed.Details) == 0 {
+		return false
+	}
+	err = classify(err)
+	return errors.As(err, new(Unavailable)) && !errors.Is(err, support.ErrPlatform)
 }
 
 // brokenProgram returns the diagnosis of a program that does not compile for real processes either, or nil. A test with

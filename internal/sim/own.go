@@ -37,7 +37,7 @@ func OwnPackage(path string) *Package {
 // likeOwnBinary is the Package.prepare of this process.
 func likeOwnBinary(ctx context.Context, what *simbuild.Simulation) (gobuild.Options, error) {
 	if err := support.Platform(runtime.GOOS, runtime.GOARCH, runtime.Version()); err != nil {
-		return gobuild.Options{}, simbuild.NotSimulable(err.Error())
+		return gobuild.Options{}, err
 	}
 	what.GODEBUG = goflags.Recorded("DefaultGODEBUG")
 	o := gobuild.Options{Dir: cmp.Or(inputs.Module(), what.ConfigDir), Flags: gobuild.TestFlags(testing.CoverMode()), Root: scope.TempRoot}

@@ -102,7 +102,7 @@ func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) error {
 	}
 	for _, p := range built {
 		if p.Err != nil {
-			if p.Err = classify(p.Err); !errors.As(p.Err, new(Unavailable)) {
+			if p.Err = classify(p.Err); !errors.As(p.Err, new(Unavailable)) || errors.Is(p.Err, support.ErrPlatform) {
 				return p.Err
 			}
 		}

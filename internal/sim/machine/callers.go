@@ -99,7 +99,7 @@ func traitsOf(f stack.Frame) (t traits, isUser bool) {
 		return 0, false
 	case is("github.com/hanwen/go-fuse/v2/splice.", "github.com/hanwen/go-fuse/v2/fuse.init"): // dist imports these, which set themselves up
 		return own | seedless, false
-	case is(simPackages+"machine.", "golang.org/x/sys/unix.", "sync.(*Pool).pin"):
+	case is(simPackages+"machine.", "golang.org/x/sys/unix.", "sync.(*Pool).pin", "sync.(*stripe)"):
 		return shared, false
 	case f.IsOwn(), is(dependencies...):
 		t = own

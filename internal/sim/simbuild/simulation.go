@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -370,8 +371,11 @@ func editToolchain(ctx context.Context, b *gobuild.Builder, env *gobuild.GoEnv, 
 	if b.Options.Getenv("GOGC") == "" { // the compiler and the linker would spend a fifth of their time on collecting garbage
 		b.Options.Env = append(slices.Clip(b.Options.Environ()), "GOGC=300")
 	}
-	_, toolexec, err := b.BuildTool(ctx, env, "simulate", module, "./toolexec")
+	tools, toolexec, err := b.BuildTool(ctx, env, "simulate", module, "./toolexec")
 	if err != nil {
+		return err
+	}
+	if err := checkEdits(ctx, b, tools.Options, toolexec); err != nil {
 		return err
 	}
 	packages, err := exec.CommandContext(ctx, toolexec, "packages").Output()
@@ -396,6 +400,26 @@ func editToolchain(ctx context.Context, b *gobuild.Builder, env *gobuild.GoEnv, 
 	flags.Args = append(goflags.Without(flags.Args, "toolexec", "pgo"),
 		"-toolexec="+goflags.Join(append([]string{toolexec, linker, strconv.Itoa(len(own))}, own...)), "-pgo=off")
 	selectSimulatedFiles(b)
+	return nil
+}
+
+// checkEdits returns an error if an edit does not apply to the toolchain, before minutes are spent on compiling. It reads much of
+// Go's source, so it remembers a pass in the directory of the tools. If the source changes after that, the build reports the same.
+func checkEdits(ctx context.Context, b *gobuild.Builder, tools *gobuild.Options, toolexec string) error {
+	args := []string{"check"}
+	if b.Options.Flags.Has("-race") {
+		args = append(args, "-race")
+	}
+	passed := filepath.Join(tools.Dir, fmt.Sprintf("checked-%.8x", sha256.Sum256(fmt.Append(nil, tools.Getenv("GOROOT"), args))))
+	if _, err := os.Stat(passed); err == nil {
+		return nil
+	}
+	check := exec.CommandContext(ctx, toolexec, args...)
+	check.Env = tools.Environ()
+	if out, err := check.CombinedOutput(); err != nil {
+		return b.BuildError(gobuild.Lines(out), err)
+	}
+	os.WriteFile(passed, nil, 0o600) // only a cache
 	return nil
 }
 

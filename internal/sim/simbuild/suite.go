@@ -79,8 +79,8 @@ type suiteBuild struct {
 	imports goflags.Overlay // the user's overlay, and the files that add Import; nil if no package needs those
 }
 
-// BuildSuite builds the simulated test binaries of some packages. The error is a [NotSimulable] if none could ever be built, and
-// otherwise as for [Build]. What concerns only some packages is in their Err.
+// BuildSuite builds the simulated test binaries of some packages. The error is that of Supports, or a [NotSimulable] if none could
+// ever be built, and otherwise as for [Build]. What concerns only some packages is in their Err.
 func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) ([]*SuitePackage, error) {
 	b := &gobuild.Builder{Program: &config.Program{Name: "simulated.test"}, Options: &o}
 	var err error
@@ -114,7 +114,7 @@ func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) ([]*SuitePa
 // prepare finds out what the simulated builds of some packages consist of, and sets their keys.
 func (s *suiteBuild) prepare(ctx context.Context, packages []*SuitePackage) error {
 	if err := s.Supports(s.env.GOOS, s.env.GOARCH, s.env.Version); err != nil {
-		return NotSimulable(err.Error())
+		return err
 	}
 	if err := checkSimulable(s.user.Options.Flags); err != nil {
 		return err

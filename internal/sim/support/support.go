@@ -3,6 +3,7 @@ package support
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"go/version"
 	"slices"
@@ -13,16 +14,28 @@ import (
 
 // Releases are the releases of Go whose runtime the simulator is known to edit correctly. An edit may still apply to another
 // release, and mean something else there.
-var Releases = []string{"go1.26", "go1.27"}
+var Releases = []string{"go1.26", "go1.27", "go1.28"}
 
-// Platform returns an error, with a remedy, unless trials can be simulated on a system with a version of Go, such as "go1.26.8".
+// ErrPlatform matches, for [errors.Is], each error which says that nothing can be simulated on this system or with this Go: the
+// release is unknown, or the simulator's edits do not fit its source. Its own text is in none of those errors.
+var ErrPlatform = errors.New("the platform cannot be simulated")
+
+// A PlatformError is an [ErrPlatform] with its reason and a remedy, in one line.
+type PlatformError string
+
+func (e PlatformError) Error() string { return string(e) }
+
+// Is reports whether target is ErrPlatform.
+func (e PlatformError) Is(target error) bool { return target == ErrPlatform }
+
+// Platform returns a [PlatformError] unless trials can be simulated on a system with a version of Go, such as "go1.26.8".
 func Platform(goos, goarch, goVersion string) error {
 	if goos != "linux" || !slices.Contains([]string{"amd64", "arm64"}, goarch) {
-		return fmt.Errorf("simulation needs linux/amd64 or linux/arm64, not %s/%s: run the test there, as in the dev container", goos, goarch)
+		return PlatformError(fmt.Sprintf("simulation needs linux/amd64 or linux/arm64, not %s/%s: run the test there, as in the dev container", goos, goarch))
 	}
 	release, _, _ := strings.Cut(goVersion, " ") // experiments may follow
 	if !slices.Contains(Releases, version.Lang(release)) {
-		return fmt.Errorf("simulation needs %s, not %s: set GOTOOLCHAIN, or upgrade github.com/distkit/dist", strings.Join(Releases, " or "), goVersion)
+		return PlatformError(fmt.Sprintf("simulation needs %s, not %s: set GOTOOLCHAIN, or upgrade github.com/distkit/dist", strings.Join(Releases, " or "), goVersion))
 	}
 	return nil
 }

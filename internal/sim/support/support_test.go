@@ -1,6 +1,7 @@
 package support
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -19,6 +20,8 @@ func TestPlatform(t *testing.T) {
 	for _, test := range []struct{ goos, goarch, version, want string }{
 		{"linux", "amd64", "go1.26.8", ""},
 		{"linux", "amd64", "go1.27rc1", ""},
+		{"linux", "amd64", "go1.28rc1", ""},
+		{"linux", "amd64", "go1.28.0", ""},
 		{"linux", "amd64", "go1.26.8 X:jsonv2", ""},
 		{"linux", "amd64", "go1.26.8-X:jsonv2", ""},
 		{"linux", "amd64", "go1.25.3", "not go1.25.3: set GOTOOLCHAIN"},
@@ -28,7 +31,7 @@ func TestPlatform(t *testing.T) {
 		{"linux", "riscv64", "go1.26.8", "not linux/riscv64"},
 		{"darwin", "amd64", "go1.26.8", "not darwin/amd64"},
 	} {
-		if err := Platform(test.goos, test.goarch, test.version); !matches(err, test.want) {
+		if err := Platform(test.goos, test.goarch, test.version); !matches(err, test.want) || errors.Is(err, ErrPlatform) != (err != nil) {
 			t.Errorf("Platform(%q, %q, %q) = %v, want %q", test.goos, test.goarch, test.version, err, test.want)
 		}
 	}

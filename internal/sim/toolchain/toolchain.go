@@ -7,7 +7,7 @@ import (
 	"io/fs"
 )
 
-//go:embed toolexec/main.go toolexec/edit.go toolexec/embed.go toolexec/edits.go toolexec/edits_*.go toolexec/added toolexec/rules/sim_rules.go
+//go:embed toolexec/main.go toolexec/check.go toolexec/edit.go toolexec/embed.go toolexec/edits.go toolexec/edits_*.go toolexec/added toolexec/rules/sim_rules.go
 var source embed.FS
 
 // Module returns the files of a module with the command "./toolexec", by their names.

@@ -22,6 +22,7 @@ import (
 var releases = map[string]struct{ marksErrors bool }{
 	"go1.26": {},
 	"go1.27": {marksErrors: true},
+	"go1.28": {marksErrors: true},
 }
 
 // goVersion is a variable for tests.

@@ -29,7 +29,7 @@ var roles = []struct {
 	prefixes []string
 }{
 	{opaque, []string{
-		"sync.(*Pool).pin", "golang.org/x/sys/unix.(*mmapper)", "golang.org/x/sys/unix.(*mremapMmapper)", // shared locks
+		"sync.(*Pool).pin", "sync.(*stripe)", "golang.org/x/sys/unix.(*mmapper)", "golang.org/x/sys/unix.(*mremapMmapper)", // shared locks
 		"github.com/anishathalye/porcupine.", // dist's checker, which starts goroutines
 	}},
 	{primitive, []string{

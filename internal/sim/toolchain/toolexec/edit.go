@@ -5,13 +5,16 @@ package main
 import (
 	"crypto/sha256"
 	"embed"
+	"errors"
 	"fmt"
 	"go/build"
+	"go/version"
 	"io/fs"
 	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 )
@@ -57,9 +60,20 @@ func onAMD64(e edit) edit {
 	return e
 }
 
-// since returns its edits from a release of Go on. This program is built by the toolchain that it edits.
+// isSince reports whether the edited Go is a release, or a later one. This program is built by the toolchain that it edits.
+func isSince(release string) bool { return slices.Contains(build.Default.ReleaseTags, release) }
+
+// changedIn returns the text that Go's source has before a release, or the one that it has from then on.
+func changedIn(release, earlier, later string) string {
+	if isSince(release) {
+		return later
+	}
+	return earlier
+}
+
+// since returns its edits from a release of Go on.
 func since(release string, edits ...edit) []edit {
-	if !slices.Contains(build.Default.ReleaseTags, release) {
+	if !isSince(release) {
 		return nil
 	}
 	return edits
@@ -67,7 +81,7 @@ func since(release string, edits ...edit) []edit {
 
 // until returns its edits before a release of Go.
 func until(release string, edits ...edit) []edit {
-	if since(release, edits...) != nil {
+	if isSince(release) {
 		return nil
 	}
 	return edits
@@ -102,12 +116,17 @@ func keyOf(pkg string) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(state))
 }
 
-// addedTo returns the added files of a package, as if they were in dir.
+// addedTo returns the added files of a package, as if they were in dir. One with a name such as sim_go1.28.go is added from that
+// release on.
 func addedTo(pkg, dir string) (files []*file) {
 	names, _ := fs.Glob(added, path.Join("added", pkg, "*.txt"))
 	for _, name := range names {
+		base := strings.TrimSuffix(path.Base(name), ".txt")
+		if release := strings.TrimSuffix(strings.TrimPrefix(base, "sim_"), ".go"); version.IsValid(release) && !isSince(release) {
+			continue
+		}
 		text, _ := added.ReadFile(name)
-		files = append(files, &file{filepath.Join(dir, strings.TrimSuffix(path.Base(name), ".txt")), string(text), true})
+		files = append(files, &file{filepath.Join(dir, base), renamed(string(text)), true})
 	}
 	if pkg == "runtime" {
 		files = append(files, &file{filepath.Join(dir, "sim_rules.go"), strings.Replace(rules, "\npackage rules\n", "\npackage runtime\n", 1), true})
@@ -127,8 +146,9 @@ func editPackage(pkg string, t target, files []*file) ([]*file, error) {
 	return append(files, more...), apply(own, pkg, files)
 }
 
-// apply fails if an anchor is missing or ambiguous.
+// apply returns an error with a line for each anchor that is missing or ambiguous.
 func apply(list []edit, pkg string, files []*file) error {
+	var failures []error
 	for _, e := range list {
 		found := 0
 		for _, f := range files {
@@ -139,11 +159,23 @@ func apply(list []edit, pkg string, files []*file) error {
 		}
 		isAmbiguous := found > 1 && !e.repeated
 		if found == 0 || isAmbiguous {
-			return fmt.Errorf("edit package %s: its source has %q %d times: use an unmodified release of Go, or upgrade github.com/distkit/dist", pkg, e.anchor, found)
+			failures = append(failures, misfit(pkg, fmt.Sprintf("has %q %d times, so an edit does not apply", e.anchor, found)))
 		}
 	}
-	return nil
+	return errors.Join(failures...)
 }
+
+// misfit returns the error for a package that the edits do not fit. Package sim knows the words of that for the standard library,
+// which it takes for a limit of all tests.
+func misfit(pkg, problem string) error {
+	if !isStandard(pkg) {
+		return fmt.Errorf("package %s %s: use another version of it, or upgrade github.com/distkit/dist", pkg, problem)
+	}
+	return fmt.Errorf("%s cannot be simulated, because its package %s %s", runtime.Version(), pkg, problem)
+}
+
+// isStandard reports whether an edited package comes with Go.
+func isStandard(pkg string) bool { return !strings.Contains(pkg, ".") }
 
 // restoreMain undoes the renaming of a program's package, so that its types print as they do in a real process.
 func restoreMain(_ string, _ target, files []*file) ([]*file, error) {

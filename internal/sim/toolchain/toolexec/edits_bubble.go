@@ -22,7 +22,7 @@ var bubbleEdits = []edit{
 	replace("if gp.bubble == nil {\n\t\tpanic(\"goroutine is not in a bubble\")", "if simBubbleOf(gp) == nil {\n\t\tpanic(\"goroutine is not in a bubble\")"),
 	onEntry("synctest_isInBubble() bool", "if simEnabled { return simBubbleOf(getg()) != nil }"),
 	replace("if b := getg().bubble; b != nil", "if b := simBubbleOf(getg()); b != nil"),
-	replaceAll("if s.g.bubble != nil &&", "if simBubbleOf(s.g) != nil &&"),
+	replaceAll("if "+semaWaiter+".g.bubble != nil &&", "if simBubbleOf("+semaWaiter+".g) != nil &&"),
 
 	// Go takes each timer of a process for a fake one, which follows the clock of its caller. A bubble may use it all the same.
 	before("\tisFake bool ", "simIsOutside bool"),

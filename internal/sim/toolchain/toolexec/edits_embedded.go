@@ -20,9 +20,9 @@ var embeddedEdits = map[string][]edit{
 		onEntry("postMallocgcDebug(x unsafe.Pointer, elemsize uintptr, typ *_type)", "if simTracksOwners { simNoteAllocation(x) }"),
 		after("\tzeroedBase uintptr", "; simOwners uintptr"),
 		// Channels and conditions may lead from one node to another.
-		onEntry("send(c *hchan, sg *sudog, ep unsafe.Pointer, unlockf func(), skip int)", "if simTracksOwners { simNoteSend(c, sg.g) }"),
-		replace("if sg := c.recvq.dequeue(); sg != nil {", "if sg := simDequeueReceiver(c); sg != nil {"),
-		replace("sg = c.recvq.dequeue()", "sg = simDequeueReceiver(c)"),
+		onEntry(sendSignature, "if simTracksOwners { simNoteSend(c, "+waiter+".g) }"),
+		replace("if "+waiter+" := c.recvq.dequeue(); "+waiter+" != nil {", "if "+waiter+" := simDequeueReceiver(c); "+waiter+" != nil {"),
+		replace(waiter+" = c.recvq.dequeue()", waiter+" = simDequeueReceiver(c)"),
 		onEntry("notifyListNotifyOne(l *notifyList)", "if simTracksOwners { simNoteSignal(l) }"),
 		onEntry("notifyListNotifyAll(l *notifyList)", "if simTracksOwners { simNoteSignal(l) }"),
 		onEntry("closechan(c *hchan)", "simNoteClose(c)"),
@@ -75,7 +75,8 @@ func enterAs(receiver, err string) string {
 	return fmt.Sprintf("if saved := simEnter(%s, %d); saved != 0 { defer simLeave(saved, %s) }", receiver, isMethod, err)
 }
 
-// http2PoolEdits give each node its own connections in the pool of HTTP/2, of which net/http and x/net each have a copy.
+// http2PoolEdits give each node its own connections in the pool of HTTP/2, of which net/http and x/net each have a copy. Since
+// Go 1.28, net/http has one pool for all protocols, with the keys of HTTP/1.
 var http2PoolEdits = []edit{
 	replaceAll("p.conns[addr]", "p.conns[simPoolKey(addr)]"),
 	replaceAll("p.dialing[addr]", "p.dialing[simPoolKey(addr)]"),
@@ -84,8 +85,8 @@ var http2PoolEdits = []edit{
 }
 
 func init() {
-	if moved := since("go1.27", http2PoolEdits...); moved != nil {
-		embeddedEdits["net/http/internal/http2"] = moved
+	if isSince("go1.27") && !isSince("go1.28") {
+		embeddedEdits["net/http/internal/http2"] = http2PoolEdits
 	}
 	for pkg, list := range embeddedEdits {
 		edits[pkg] = append(edits[pkg], list...)

@@ -22,7 +22,7 @@ var runtimeUses = []edit{
 	uses("ReadMemStats(m *MemStats)", "memory statistics"),
 	uses("readGCStats(pauses *[]uint64)", "memory statistics"),
 	uses("readMetrics(samplesp unsafe.Pointer, len int, cap int)", "the metrics of the runtime"),
-	after("copyFn func(profilerecord.MemProfileRecord)) (n int, ok bool) {", ` simUse("profiles");`),
+	after(memProfileEntry, ` simUse("profiles");`),
 	uses("blockProfileInternal(size int, copyFn func(profilerecord.BlockProfileRecord)) (n int, ok bool)", "profiles"),
 	uses("mutexProfileInternal(size int, copyFn func(profilerecord.BlockProfileRecord)) (n int, ok bool)", "profiles"),
 	uses("threadCreateProfileInternal(size int, copyFn func(profilerecord.StackRecord)) (n int, ok bool)", "profiles"),

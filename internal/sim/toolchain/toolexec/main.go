@@ -2,10 +2,13 @@
 
 // Toolexec runs between the go command and its tools, and builds a test binary that simulates processes:
 //
+//	toolexec check [-race]
 //	toolexec packages
 //	go build -toolexec='toolexec LINKER N [WORD ...]' -gcflags=PACKAGE=-dist-simulate=KEY
 //
-// The first form prints each package that has edits, and its KEY. In the second, the flag selects such a package, and puts KEY
+// The first form prints each edit that does not apply to the Go that has built this program, and fails if there is one.
+//
+// The second prints each package that has edits, and its KEY. In the third, the flag selects such a package, and puts KEY
 // into its key in the build cache. It is compiled from edited copies in the go command's work directory, so nothing in GOROOT
 // is written. With the KEY "main", the package is a program that an overlay has made importable, and gets its name back.
 // The flag -dist-embed=KEY selects a package whose functions the test may call in an embedded node.
@@ -17,12 +20,15 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"go/build"
 	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,15 +49,51 @@ func main() {
 		}
 		return
 	}
+	if isRace := slices.Equal(os.Args[1:], []string{"check", "-race"}); isRace || slices.Equal(os.Args[1:], []string{"check"}) {
+		if _, err := check(build.Default.GOROOT, target{goarch: build.Default.GOARCH, isRace: isRace}); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	command, err := prepare(os.Args[1:])
 	if err != nil {
 		log.Fatal(err)
+	}
+	if pkg := editedStandard(os.Args[1:]); pkg != "" {
+		if err := runCompiler(command, pkg); err != nil {
+			log.Fatal(err)
+		}
+		return
 	}
 	path, err := exec.LookPath(command[0])
 	if err == nil {
 		err = syscall.Exec(path, command, os.Environ())
 	}
 	log.Fatalf("run %s: %v", command[0], err)
+}
+
+// editedStandard returns the package that a command compiles, if that comes with Go and has edits. Otherwise it returns "".
+func editedStandard(args []string) string {
+	isEdited := func(arg string) bool { return strings.HasPrefix(arg, marker) && arg != marker+"main" }
+	if pkg := args[slices.Index(args, "-p")+1]; slices.ContainsFunc(args, isEdited) && isStandard(pkg) {
+		return pkg
+	}
+	return ""
+}
+
+// runCompiler compiles an edited package of Go. The edits may apply to a release and not compile there, which the error then says.
+func runCompiler(command []string, pkg string) error {
+	out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
+	if err == nil {
+		os.Stdout.Write(out)
+		return nil
+	}
+	// An error without a position, or in an import, is about the flags, the archives or the machine.
+	line := regexp.MustCompile(`(?m)^.*\.go:\d+(:\d+)?: .*$`).Find(out)
+	if line == nil || bytes.Contains(line, []byte("could not import")) {
+		return fmt.Errorf("%s: %w\n%s", command[0], err, out)
+	}
+	return fmt.Errorf("%w\n%s", misfit(pkg, "does not compile with the edits ("+string(line)+")"), out)
 }
 
 // prepare returns the command to run for the go command.
