@@ -363,7 +363,11 @@ func (b *Builder) rewrite(ctx context.Context, env *GoEnv, packages []Package, d
 	if selected, err = b.SelectPackages(packages); err != nil {
 		return nil, nil, err
 	}
-	more, err := b.Instrument(ctx, env, selected, dir)
+	roots := []string{"--", b.Program.Package}
+	if b.IsTestBinary() {
+		roots = slices.Insert(roots, 0, "-test")
+	}
+	more, err := b.Instrument(ctx, env, selected, dir, roots)
 	return append(flags, more...), selected, err
 }
 

@@ -51,10 +51,12 @@ func addFileTo(h hash.Hash, name string) error {
 	return err
 }
 
+// importcfgFormat has go list -export print an importcfg.
+const importcfgFormat = "-f={{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
+
 // listArchives returns a go command that compiles packages, and prints an importcfg for them and their dependencies.
 func (b *Builder) listArchives(ctx context.Context, args ...string) *exec.Cmd {
-	const format = "-f={{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
-	cmd := b.Command(ctx, append([]string{"list", "-export", "-deps", format}, args...)...)
+	cmd := b.Command(ctx, append([]string{"list", "-export", "-deps", importcfgFormat}, args...)...)
 	// Since Go 1.28 it would name files that have only types. The experiment that turns this off would have to be set for the
 	// user's whole build, because the linker refuses archives with other experiments.
 	cmd.Env = append(cmd.Env, "TESTGO_EXPORT_ARCHIVE=1")

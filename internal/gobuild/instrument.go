@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	goversion "go/version"
 	"os"
 	"path/filepath"
 	"slices"
@@ -130,8 +131,8 @@ func (b *Builder) checkSites(selected Instrumentation, executable string) error 
 }
 
 // Instrument returns the flags with which the go command adds sites to the selected packages. The files that the flags name are
-// in dir, or in the cache.
-func (b *Builder) Instrument(ctx context.Context, env *GoEnv, selected Instrumentation, dir string) (flags []string, err error) {
+// in dir, or in the cache. roots are the arguments with which go list names what is built.
+func (b *Builder) Instrument(ctx context.Context, env *GoEnv, selected Instrumentation, dir string, roots []string) (flags []string, err error) {
 	if goflags.Value(b.Options.Flags.Args, "compiler") == "gccgo" || goflags.IsOn(b.Options.Flags.Args, "linkshared") {
 		return nil, b.Refuse("instrument works with neither -compiler=gccgo nor -linkshared: remove the flag or the setting")
 	}
@@ -144,7 +145,11 @@ func (b *Builder) Instrument(ctx context.Context, env *GoEnv, selected Instrumen
 		return nil, err
 	}
 	importcfg := filepath.Join(dir, "importcfg")
-	if err := os.WriteFile(importcfg, archives, 0o600); err != nil {
+	types, err := b.listTypes(ctx, env, roots)
+	if err != nil {
+		return nil, err
+	}
+	if err := errors.Join(os.WriteFile(importcfg, archives, 0o600), os.WriteFile(importcfg+".types", types, 0o600)); err != nil {
 		return nil, b.Fail("instrument program "+b.Program.Name, err)
 	}
 	if !filepath.IsAbs(goflags.Value(b.Options.Flags.Args, "pgo")) {
@@ -162,4 +167,19 @@ func (b *Builder) Instrument(ctx context.Context, env *GoEnv, selected Instrumen
 		}
 	}
 	return flags, nil
+}
+
+// listTypes returns the files with the types of some packages and their dependencies, in the form of an importcfg. It returns nil
+// before Go 1.28, where go/importer can read the types from the compiler's own archives.
+func (b *Builder) listTypes(ctx context.Context, env *GoEnv, roots []string) ([]byte, error) {
+	if release, _, _ := strings.Cut(env.Version, " "); goversion.IsValid(release) && goversion.Compare(goversion.Lang(release), "go1.28") < 0 {
+		return nil, nil
+	}
+	// With -e, the build itself reports the errors in the code.
+	args := slices.Concat([]string{"list", "-e", "-export", "-deps", importcfgFormat}, ListArgs(b.Options.Flags.Args), roots)
+	types, err := b.Command(ctx, args...).Output()
+	if err != nil {
+		return nil, b.BuildError(Stderr(err), err)
+	}
+	return types, b.checkArchives(types) // a damaged file would silently cost sites
 }

@@ -170,7 +170,11 @@ func (s *suiteBuild) compile(ctx context.Context, packages []*SuitePackage) erro
 	}
 	selected := defaultSites(packages)
 	b.Program.Instrument = slices.Sorted(maps.Keys(selected))
-	sites, err := b.Instrument(ctx, s.env, selected, s.Dir)
+	roots := []string{"-test", "--"}
+	for _, p := range packages {
+		roots = append(roots, p.Path)
+	}
+	sites, err := b.Instrument(ctx, s.env, selected, s.Dir, roots)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,8 @@
 // The flag selects a package, and puts KEY into its key in the build cache. So only such packages and
 // their importers are compiled again, and no source file is written to, not even an overlay, which the
 // go command refuses for the module cache. IMPORTCFG lists the archives of package hook, in its last
-// line, and of that package's dependencies.
+// line, and of that package's dependencies. IMPORTCFG.types has the same form, and lists the files to
+// read types from instead of the archives. Since Go 1.28, only the compiler can read those of an archive.
 //
 // The N words are the user's own -toolexec. That tool has to see the original files, and the code that it
 // adds needs sites, too. So it runs first, and is given this program as its compiler.
@@ -17,6 +18,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"go/version"
@@ -129,6 +131,20 @@ func addHook(command []string, extra string) (archives map[string]string, hook s
 	return archives, hook, os.WriteFile(*name, []byte(merged.String()), 0o600)
 }
 
+// useTypes replaces archives with the files that an importcfg lists for their types. compiled names the importing package as go list
+// does. If that is "p [q.test]", it gets the packages that are compiled for the same test binary, where there are such.
+func useTypes(archives map[string]string, importcfg, compiled string) {
+	types := make(map[string]string)
+	for line := range strings.Lines(importcfg) {
+		pkg, file, _ := strings.Cut(strings.TrimPrefix(strings.TrimSuffix(line, "\n"), "packagefile "), "=")
+		types[pkg] = file
+	}
+	_, binary, _ := strings.Cut(compiled, " ")
+	for path, archive := range archives {
+		archives[path] = cmp.Or(types[path+" "+binary], types[path], archive)
+	}
+}
+
 // sourceFiles returns the source files of a compiler command, which follow its flags. An overlay may give a source file any name.
 func sourceFiles(command []string) []string {
 	first := len(command)
@@ -147,6 +163,11 @@ func compile(command []string, extra string) error {
 	if err != nil {
 		return err
 	}
+	types, err := os.ReadFile(extra + ".types")
+	if err != nil {
+		return err
+	}
+	useTypes(archives, string(types), os.Getenv("TOOLEXEC_IMPORTPATH"))
 	files := sourceFiles(command)
 	rewritten, err := instrument(*value(command, "-p"), files, archives, hook)
 	if err != nil {

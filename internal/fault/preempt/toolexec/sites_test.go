@@ -9,6 +9,7 @@ import (
 	"go/token"
 	"go/types"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -87,6 +88,17 @@ func bare(mu *sync.Mutex) { mu.Lock() }
 `
 
 const hookPath = "github.com/distkit/dist/internal/fault/preempt/hook"
+
+func TestUseTypes(t *testing.T) {
+	const importcfg = "packagefile sync=sync.x\npackagefile kv=kv.x\npackagefile kv [kv.test]=kv-test.x\n"
+	for compiled, kv := range map[string]string{"server": "kv.x", "kv_test [kv.test]": "kv-test.x", "db_test [db.test]": "kv.x"} {
+		got := map[string]string{"sync": "sync.a", "kv": "kv.a", "unlisted": "unlisted.a"}
+		useTypes(got, importcfg, compiled)
+		if want := map[string]string{"sync": "sync.x", "kv": kv, "unlisted": "unlisted.a"}; !maps.Equal(got, want) {
+			t.Errorf("%s gets %v, want %v", compiled, got, want)
+		}
+	}
+}
 
 func TestSites(t *testing.T) {
 	out, err := exec.Command("go", "list", "-export", "-deps", "-f={{.ImportPath}}={{.Export}}", hookPath).Output()
