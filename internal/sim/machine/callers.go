@@ -80,6 +80,7 @@ var (
 		"testing.(*M).", "testing.(*T).Run", "testing.highPrecisionTime",
 		"github.com/distkit/dist/internal/cluster/session.Main", "github.com/distkit/dist/runtime.Load",
 		simPackages + "guest", simPackages + "kernel",
+		"encoding/json.Marshal", "encoding/json.(*Encoder).Encode", // which call package json/v2 since Go 1.27
 		"encoding/json.mapEncoder.", "flag.sortFlags", "internal/fmtsort.", "maps.Copy", "maps.Equal[", "reflect.deepValueEqual",
 		"io/ioutil.ReadDir", "os.ReadDir", "path/filepath.glob", "path/filepath.readDirNames",
 	}

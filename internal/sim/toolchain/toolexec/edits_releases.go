@@ -50,7 +50,7 @@ var go128Edits = map[string][]edit{
 	},
 	// The runtime's poller would get a simulated descriptor. The timeout makes up for a wakeup that only a real kernel omits.
 	"internal/poll": {replace(":= runtime_pollWaitWriteTimeout(pd.runtimeCtx, timeout)", ":= simWait(pd.runtimeCtx, 'w')")},
-	// A Counter is made of atomics, but in a package that has no sites.
+	// A Counter is made of atomics, which offer no yield.
 	"sync": {
 		yieldBefore("(c *Counter[T]) Add(delta T)", "a call of sync.Counter"),
 		yieldBefore("(c *Counter[T]) Value() T", "a call of sync.Counter"),
