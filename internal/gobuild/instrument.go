@@ -7,6 +7,7 @@ import (
 	"fmt"
 	goversion "go/version"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -17,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -175,10 +177,13 @@ func (b *Builder) listTypes(ctx context.Context, env *GoEnv, roots []string) ([]
 	if release, _, _ := strings.Cut(env.Version, " "); goversion.IsValid(release) && goversion.Compare(goversion.Lang(release), "go1.28") < 0 {
 		return nil, nil
 	}
-	// With -e, the build itself reports the errors in the code.
 	args := slices.Concat([]string{"list", "-e", "-export", "-deps", importcfgFormat}, ListArgs(b.Options.Flags.Args), roots)
 	types, err := b.Command(ctx, args...).Output()
-	if err != nil {
+	// In spite of -e it fails for a package with errors, but lists the others. The build itself reports those errors.
+	exit, ok := errors.AsType[*exec.ExitError](err)
+	isInCode := ok && exit.Exited() && len(types) > 0 && !slices.ContainsFunc(Stderr(err), machineLacks().MatchString) &&
+		trouble.Remedy(string(exit.Stderr)) == ""
+	if err != nil && !isInCode {
 		return nil, b.BuildError(Stderr(err), err)
 	}
 	return types, b.checkArchives(types) // a damaged file would silently cost sites
