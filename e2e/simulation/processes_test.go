@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/sys/lineage"
+	"github.com/distkit/dist/internal/testenv"
 )
 
 func TestNodesAreProcesses(t *testing.T) {
@@ -79,6 +80,16 @@ func TestFallback(t *testing.T) {
 	p.run("TestOwnProcess", strict, 0, `runs on real processes: program server .* has init commands`)
 	p.run("TestEitherMode", strict, 0, `--- PASS`, `runs on real processes`)
 	p.run("TestNeverReal", strict, 0, `--- SKIP`, `the test has simulate=only, but`, `!started`)
+}
+
+func TestUnfitGoFallsBack(t *testing.T) {
+	p := newProject(t, searches)
+	p.instead = []string{"go", "test", "-C", searches.Dir(), "-count=1", "-vet=off"} // a binary of another GOROOT would count as outdated
+	// The change is in the linker, so that the tests need not be compiled again.
+	env := strings.Join(testenv.ChangedGo(t, "cmd/link/internal/ld/inittask.go", ") inittasks() {", ") inittasks( ) {"), " ")
+	const reason = `go1\S+ cannot be simulated, because its package cmd/link/internal/ld has .*inittasks.* 0 times`
+	p.run("TestEitherMode", env, 0, `--- PASS`, `runs on real processes: `+reason)
+	p.run("TestNeverReal", env, 0, `--- SKIP`, `the test has simulate=only, but `+reason)
 }
 
 func TestNoFallbackForAFailedBuild(t *testing.T) {

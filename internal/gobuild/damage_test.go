@@ -34,3 +34,20 @@ func TestSavedImportcfgIsVerified(t *testing.T) {
 		}
 	}
 }
+
+func TestHasOnlyTypes(t *testing.T) {
+	dir := t.TempDir()
+	line := func(name, text string) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return "packagefile " + name + "=" + path + "\n"
+	}
+	archive, types, empty := line("archive", "!<arch>\n__.PKGDEF"), line("types", "i\x02some types"), line("empty", "")
+	for importcfg, want := range map[string]bool{archive: false, empty + archive: false, types + types: true} {
+		if got := hasOnlyTypes([]byte(importcfg)); got != want {
+			t.Errorf("hasOnlyTypes(%q) = %t, want %t", importcfg, got, want)
+		}
+	}
+}

@@ -9,16 +9,45 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim/simbuild"
+	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
-func TestClassify(t *testing.T) {
-	said := func(output string) error {
-		lines := strings.Split(output, "\n")
-		return &engine.Error{Failure: diagnostics.Failure{Code: diagnostics.ProgramBuild, Op: "build", Err: errors.New(lines[0]), Details: lines}}
+// said returns the error of a go command with some output.
+func said(output string) error {
+	lines := strings.Split(output, "\n")
+	return &engine.Error{Failure: diagnostics.Failure{Code: diagnostics.ProgramBuild, Op: "build", Err: errors.New(lines[0]), Details: lines}}
+}
+
+func TestClassifyPlatform(t *testing.T) {
+	const unfit = "go1.28.0 cannot be simulated, because its package sync is missing"
+	unknown := support.Platform("linux", "amd64", "go1.20")
+	for err, want := range map[error]string{
+		unknown: unknown.Error(),
+		said("# sync\ndist: simulate: " + unfit + "\nmore"):                     unfit + ": use an unmodified release",
+		&engine.Error{Failure: diagnostics.Failure{Err: gobuild.ErrNoArchives}}: "this Go cannot be simulated",
+	} {
+		got := classify(err)
+		isLimit := errors.Is(got, support.ErrPlatform) && errors.As(got, new(Unavailable)) && !isCompileError(err)
+		if !isLimit || !strings.HasPrefix(got.Error(), want) || strings.Contains(got.Error(), "\n") {
+			t.Errorf("%v: got %q, want an ErrPlatform of one line that begins with %q", err, got, want)
+		}
 	}
+	for _, err := range []error{
+		simbuild.NotSimulable("-msan cannot be simulated"),
+		said("# db\ndb.go:3:2: undefined: sqlite3.Open"),
+		said("dist: simulate: " + unfit + "\nwrite $WORK/b001/_pkg_.a: no space left on device"),
+	} {
+		if got := classify(err); errors.Is(got, support.ErrPlatform) {
+			t.Errorf("%v is an ErrPlatform", got)
+		}
+	}
+}
+
+func TestClassify(t *testing.T) {
 	for _, err := range []error{
 		simbuild.NotSimulable("-race cannot be simulated"),
 		said("# db\ndb.go:3:2: undefined: sqlite3.Open"),

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 )
 
-// check applies all edits to the source of a Go in memory, and compiles nothing. It returns the files of the edited packages, and an
-// error with a line for each edit that does not apply.
-func check(goroot string, t target) (all []*file, _ error) {
+// check applies all edits to the source of a Go in memory, and compiles nothing. Its error has a line for each edit that does not
+// apply.
+func check(goroot string, t target) error {
 	context := build.Default
 	context.GOROOT, context.GOARCH, context.CgoEnabled = goroot, t.goarch, false
 	if t.isRace {
@@ -30,23 +30,23 @@ func check(goroot string, t target) (all []*file, _ error) {
 			continue
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 		files, err := readFiles(dir, listed.GoFiles)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		files, err = editPackage(pkg, t, files)
-		all, failures = append(all, files...), append(failures, err)
+		_, err = editPackage(pkg, t, files)
+		failures = append(failures, err)
 	}
 	if t.isRace {
 		files, err := readFiles(filepath.Join(goroot, "src", "runtime"), []string{raceFile})
 		if err != nil {
-			return nil, err
+			return err
 		}
 		failures = append(failures, apply(raceAssembly, "runtime", files))
 	}
-	return all, errors.Join(failures...)
+	return errors.Join(failures...)
 }
 
 func isMissing(name string) bool {

@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"go/build"
 	"go/parser"
@@ -114,6 +115,24 @@ func applyEdits(t *testing.T, to target) (all []*file) {
 		all = append(all, files...)
 	}
 	return all
+}
+
+func TestCheckListsEveryMisfit(t *testing.T) {
+	goroot := t.TempDir()
+	dir := filepath.Join(goroot, "src", "math", "rand")
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "rand.go"), []byte("package rand\n"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"cannot be simulated, because its package runtime is missing"}
+	for _, e := range edits["math/rand"] {
+		want = append(want, fmt.Sprintf("cannot be simulated, because its package math/rand has %q 0 times", e.anchor))
+	}
+	err := check(goroot, target{goarch: "amd64"})
+	for _, text := range want {
+		if !strings.Contains(fmt.Sprint(err), text) {
+			t.Errorf("%q is not in:\n%v", text, err)
+		}
+	}
 }
 
 func TestEditsKeepLines(t *testing.T) {

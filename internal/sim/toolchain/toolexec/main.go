@@ -50,12 +50,12 @@ func main() {
 		return
 	}
 	if isRace := slices.Equal(os.Args[1:], []string{"check", "-race"}); isRace || slices.Equal(os.Args[1:], []string{"check"}) {
-		if _, err := check(build.Default.GOROOT, target{goarch: build.Default.GOARCH, isRace: isRace}); err != nil {
+		if err := check(build.Default.GOROOT, target{goarch: build.Default.GOARCH, isRace: isRace}); err != nil {
 			log.Fatal(err)
 		}
 		return
 	}
-	command, err := prepare(os.Args[1:])
+	command, err := prepare(slices.Clone(os.Args[1:]))
 	if err != nil {
 		log.Fatal(err)
 	}
