@@ -25,6 +25,7 @@ jobs:
         include:
           - { os: ubuntu-24.04, go: "1.26" }
           - { os: ubuntu-latest, go: "1.27" }
+          - { os: ubuntu-latest, go: "1.28.0-rc.1" }
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-go@v6

@@ -25,7 +25,7 @@ jobs:
           path: .dist # ./... skips a directory that begins with a dot
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.27" # or 1.26: no other release can be simulated
+          go-version: "1.27" # only 1.26 to 1.28 can be simulated
           cache: false
       - uses: actions/cache/restore@v5
         id: cache
