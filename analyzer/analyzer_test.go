@@ -81,7 +81,7 @@ func withoutBootstraps(t *testing.T) {
 // The table of faults says of each function of package nemesis what the ops that it builds need.
 func TestStrikes(t *testing.T) {
 	testenv.NeedExtended(t)
-	pkgs, err := packages.Load(&packages.Config{Mode: packages.LoadSyntax}, distPath+"/nemesis")
+	pkgs, err := packages.Load(&packages.Config{Mode: packages.LoadAllSyntax}, distPath+"/nemesis")
 	if err != nil || len(pkgs) != 1 || len(pkgs[0].Errors) > 0 {
 		t.Fatalf("%v: %v", pkgs, err)
 	}

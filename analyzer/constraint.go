@@ -69,7 +69,7 @@ var (
 	knownOS = set("aix android darwin dragonfly freebsd hurd illumos ios js linux nacl netbsd openbsd plan9 solaris wasip1 windows zos")
 
 	knownArch = set("386 amd64 amd64p32 arm armbe arm64 arm64be loong64 mips mipsle mips64 mips64le mips64p32 mips64p32le" +
-		" ppc ppc64 ppc64le riscv riscv64 s390 s390x sparc sparc64 wasm")
+		" ppc ppc64 ppc64le riscv riscv64 s390 s390x sparc sparc64 wasm wasm32")
 )
 
 func set(words string) map[string]bool {

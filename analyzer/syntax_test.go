@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -54,7 +55,8 @@ func TestSystemsAreKnown(t *testing.T) {
 	}
 	for name, known := range map[string]map[string]bool{"KnownOS": knownOS, "KnownArch": knownArch} {
 		lit := f.Scope.Lookup(name).Decl.(*ast.ValueSpec).Values[0].(*ast.CompositeLit)
-		if len(lit.Elts) != len(known) {
+		// Ours are those of the latest release, which only adds to them.
+		if isLatest := slices.Contains(build.Default.ReleaseTags, "go1.28"); isLatest && len(lit.Elts) != len(known) {
 			t.Errorf("%s has %d entries, ours %d", name, len(lit.Elts), len(known))
 		}
 		for _, e := range lit.Elts {

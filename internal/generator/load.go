@@ -81,8 +81,8 @@ func (g *generation) load(ctx context.Context, dirs []*directory, helpers []stri
 		BuildFlags: flags,
 		Tests:      true,
 	}
-	pkgs, err := packages.Load(cfg, roots...)
-	if err == nil && len(recompiled(pkgs, wanted)) > 0 {
+	pkgs, err := LoadPackages(cfg, roots...)
+	if err == nil && cfg.Mode&packages.NeedDeps == 0 && len(recompiled(pkgs, wanted)) > 0 {
 		cfg.Mode |= packages.NeedDeps // several times dearer: only this gives the source of what no pattern names
 		pkgs, err = packages.Load(cfg, roots...)
 	}
@@ -117,6 +117,20 @@ func (g *generation) load(ctx context.Context, dirs []*directory, helpers []stri
 	}
 	ctxt := goenv.context(tags)
 	return g.analyze(units, append(pkgs, again...), ctxt)
+}
+
+// LoadPackages is [packages.Load] for any release of Go. If x/tools is too old to read the export data of that release, it adds
+// NeedDeps to cfg, and checks all dependencies from their source. That is slower, but no user has to upgrade x/tools.
+func LoadPackages(cfg *packages.Config, patterns ...string) ([]*packages.Package, error) {
+	pkgs, err := packages.Load(cfg, patterns...)
+	isTooNew := func(e packages.Error) bool { return strings.Contains(e.Msg, "iexport format version") }
+	for p := range packages.Postorder(pkgs) {
+		if slices.ContainsFunc(p.Errors, isTooNew) {
+			cfg.Mode |= packages.NeedDeps
+			return packages.Load(cfg, patterns...)
+		}
+	}
+	return pkgs, err
 }
 
 // recompiled returns the helpers between an external test package and the package
@@ -173,8 +187,10 @@ func (g *generation) loadErrors(p *packages.Package, u *unit) (found errorList) 
 	explained := false
 	packages.Visit([]*packages.Package{p}, nil, func(dep *packages.Package) {
 		checked := slices.ContainsFunc(dep.Errors, func(e packages.Error) bool { return e.Kind != packages.ListError })
+		// If dependencies are checked from their source, the go command compiles none, and so reports nothing about them.
+		isUnreported := dep != p && !slices.ContainsFunc(dep.Errors, func(e packages.Error) bool { return e.Kind == packages.ListError })
 		for _, e := range dep.Errors {
-			if e.Kind != packages.ListError {
+			if e.Kind != packages.ListError && !isUnreported {
 				continue
 			}
 			if dep == p && !u.dir.explicit && strings.Contains(e.Msg, "build constraints exclude all Go files") {

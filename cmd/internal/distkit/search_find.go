@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/tools/go/packages"
 	"golang.org/x/tools/go/types/typeutil"
+
+	"github.com/distkit/dist/internal/generator"
 )
 
 const explorePath = "github.com/distkit/dist/explore"
@@ -45,7 +47,7 @@ func (f *searchFinder) find(ctx context.Context, tags []string) ([]*searchSource
 		cfg.BuildFlags = []string{"-tags=" + strings.Join(tags, ",")}
 	}
 	load := func(patterns []string) ([]*packages.Package, error) {
-		roots, err := packages.Load(cfg, patterns...)
+		roots, err := generator.LoadPackages(cfg, patterns...)
 		for p := range packages.Postorder(roots) {
 			if p.Errors != nil && tags == nil {
 				return nil, fmt.Errorf("load %s: %v", p.ID, p.Errors[0])
