@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	goversion "go/version"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -174,7 +173,8 @@ func (b *Builder) Instrument(ctx context.Context, env *GoEnv, selected Instrumen
 // listTypes returns the files with the types of some packages and their dependencies, in the form of an importcfg. It returns nil
 // before Go 1.28, where go/importer can read the types from the compiler's own archives.
 func (b *Builder) listTypes(ctx context.Context, env *GoEnv, roots []string) ([]byte, error) {
-	if release, _, _ := strings.Cut(env.Version, " "); goversion.IsValid(release) && goversion.Compare(goversion.Lang(release), "go1.28") < 0 {
+	var minor int
+	if _, err := fmt.Sscanf(env.Version, "go1.%d", &minor); err == nil && minor < 28 {
 		return nil, nil
 	}
 	args := slices.Concat([]string{"list", "-e", "-export", "-deps", importcfgFormat}, ListArgs(b.Options.Flags.Args), roots)
