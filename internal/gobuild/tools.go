@@ -57,6 +57,7 @@ func (b *Builder) CompileModule(ctx context.Context, env *GoEnv, name string, mo
 	if err := b.writeModule(tools.Options.Dir, module); err != nil {
 		return nil, err
 	}
+	tools.Options.Env = append(tools.Options.Env, "GOARCH="+env.GOARCH) // unlike a tool, the package is linked into the user's binary
 	return b.archives(ctx, tools, pkg)
 }
 

@@ -250,10 +250,8 @@ func (r *run) start(ctx context.Context, ready chan<- *Package) (packages []*Pac
 		packages, unsent[b] = append(packages, p), p
 		return p.IsCached
 	})
-	if errors.As(err, new(sim.Unavailable)) && r.rules.RunsReal && packages != nil && len(unsent) == len(packages) {
-		for _, p := range packages {
-			p.fallBack(err)
-		}
+	if errors.As(err, new(sim.Unavailable)) && r.rules.RunsReal && packages != nil {
+		fallBack(packages, err)
 		err = nil
 	}
 	if err != nil {
@@ -270,10 +268,16 @@ func (r *run) start(ctx context.Context, ready chan<- *Package) (packages []*Pac
 	return packages, err
 }
 
-// fallBack leaves a package to go test, for the reason why nothing can be simulated.
-func (p *Package) fallBack(reason error) {
-	if p.HasTests && !p.IsCached {
-		p.built.Err, p.Unsupported = reason, excerpt.FirstLine(reason.Error())
+// fallBack leaves the packages to go test that have no simulation yet, for the reason why none can be built. Usually those are all.
+func fallBack(packages []*Package, reason error) {
+	isAll := !slices.ContainsFunc(packages, func(p *Package) bool { return p.built.Executable != "" || p.IsCached })
+	for _, p := range packages {
+		if p.HasTests && p.built.Executable == "" {
+			p.built.Err = reason
+		}
+		if isAll {
+			p.Unsupported = excerpt.FirstLine(reason.Error())
+		}
 	}
 }
 
