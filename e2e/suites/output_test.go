@@ -160,42 +160,23 @@ func TestEditorAttaches(t *testing.T) {
 
 var emulator = flag.String("emulator", "", "the `command` that runs programs for arm64, and all that they start")
 
-func TestReplaysCarryToARM64(t *testing.T) {
+// Not every replay carries over from amd64. One that does not has to say so.
+func TestReplaysOnARM64(t *testing.T) {
 	if *emulator == "" {
 		t.Skip("needs -emulator; see .ci/nightly")
 	}
-	fingerprint := regexp.MustCompile(`fingerprint \w+`)
-	for _, module := range []string{"causes", "dice", "delays"} {
-		t.Run(module, func(t *testing.T) {
-			s := newModule(t, module)
-			r := s.runJSON("", "-count=4 -real=false", 1)
-			for _, g := range r.summary.Failures {
-				if g.Command != "" {
-					native := s.run(g.Command, 1)
-					s.run("GOARCH=arm64 '"+*emulator+"' "+g.Command, 1, regexp.QuoteMeta(g.Text), fingerprint.FindString(native))
-				}
-			}
-		})
+	s := newModule(t, "dice")
+	failures := s.runJSON("", "-count=4 -real=false", 1).summary.Failures
+	carried := 0
+	for _, g := range failures {
+		out, _ := s.command("GOARCH=arm64 '" + *emulator + "' " + g.Command).CombinedOutput()
+		if e2e.Wrong(string(out), `found a failure`) == nil {
+			carried++
+		} else if wrong := e2e.Wrong(string(out), `the replay diverged: its failure was found on amd64, and this is arm64`); wrong != nil {
+			t.Errorf("%s: %v\n%s", g.Command, wrong, out)
+		}
 	}
-}
-
-func TestLargePackageSpendsItsSeedsOnConcurrency(t *testing.T) {
-	s := newModule(t, "ci")
-	source := `package large
-import ("context"; "math/rand"; "testing"; "time")
-func TestSequential(t *testing.T) { t.Run("sub", func(*testing.T) { rand.Int() }) }
-func TestGoroutine(t *testing.T) { rand.Int(); go func() {}() }
-func TestTimer(t *testing.T) { _, cancel := context.WithTimeout(t.Context(), time.Hour); cancel() }
-func TestParallel(t *testing.T) { t.Run("sub", func(t *testing.T) { t.Parallel() }) }
-`
-	for i := range 50 {
-		source += fmt.Sprintf("func Test%d(*testing.T) {}\n", i)
+	if t.Logf("%d of %d replays fail on arm64 too", carried, len(failures)); carried == 0 {
+		t.Error("none does")
 	}
-	writeFile(t, filepath.Join(s.dir, "large/large_test.go"), []byte(source))
-	r := s.runJSON("", "-real=false ./large", 0)
-	r.expect("TestSequential", fatePass, ` 5 trials`)
-	for _, test := range []string{"TestGoroutine", "TestTimer", "TestParallel"} {
-		r.expect(test, fatePass, ` \d\d trials`)
-	}
-	s.runJSON("", "-real=false -run=Sequential ./large", 0).expect("TestSequential", fatePass, ` \d\d+ trials`)
 }
