@@ -31,7 +31,9 @@ func TestOutputOfAFailedTestLeadsToItsFailure(t *testing.T) {
 		t.Errorf("%v\n%s", wrong, r.outputs["TestSubtests/paid"])
 	}
 	r.expect("TestOtherCheckOnRealGo", fateRed, `on real Go, the test has another failure: .*it is real`, `!real Go too`, `failure: it fails on real Go`)
-	r.expect("TestSameCheckOnRealGo", fateRed, `it fails on real Go too`, `!failure: it fails on real Go`)
+	for _, test := range []string{"TestSameCheckOnRealGo", "TestSameCheckAfterLog"} {
+		r.expect(test, fateRed, `it fails on real Go too`, `!failure: it fails on real Go`)
+	}
 	r.expect("TestLastSeat", fateRed, `leaked`)
 
 	replay := anyReplay.FindStringSubmatch(r.outputs["TestLastSeat"])[1]

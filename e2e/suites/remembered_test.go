@@ -110,6 +110,8 @@ func TestBadFileOfKnownFailures(t *testing.T) {
 	s := newModule(t, "known")
 	s.run(`"$DISTKIT" simulate -known=missing.toml`, 2, `missing.toml`, `-accept`)
 	s.run(`"$DISTKIT" simulate -accept`, 2, `-known`)
+	writeFile(t, filepath.Join(s.dir, "inline.toml"), []byte("failure = []\n"))
+	s.run(`"$DISTKIT" simulate -known=inline.toml -accept ./leaks`, 2, `inline.toml has no list`, `test = 'TestKnown'`)
 	for text, want := range map[string]string{
 		"[[failure]]\n<<<<<<< HEAD\n":                    `bad.toml:2: .*correct the line`,
 		"[[failure]]\npakage = 'example.com/known'\n":    `bad.toml:2: unknown key .*pakage`,

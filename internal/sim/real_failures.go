@@ -70,6 +70,7 @@ func racesIn(test, output string) (all []trial.Failure) {
 
 var (
 	placedMessage = lazy.Regexp(`(?m)^(\S+\.go):(\d+): (.*(?:\n    .*)*)`)
+	leadingPlace  = lazy.Regexp(`^\S+\.go:\d+: `)
 	loggingCall   = lazy.Regexp(`\.(Log|Error|Fatal)f?\(`)
 )
 
@@ -116,9 +117,19 @@ func silentFailure(t *transcript.Test) trial.Failure {
 	f := trial.Failure{Test: t.Name, How: trial.Check, Text: t.Name + " failed", Meaning: released(finding.Gist(oneLine(t.Output())))}
 	if strings.HasPrefix(t.Name, "Example") {
 		f.Message = oneLine(t.Output())
+		return f
 	}
+	for line := range strings.Lines(t.Output()) {
+		if line = strings.TrimSpace(line); line != "" {
+			f.Log = append(f.Log, validText(leadingPlace().ReplaceAllString(line, "")))
+		}
+	}
+	f.Log = slices.Clone(f.Log[max(len(f.Log)-maxLog, 0):])
 	return f
 }
+
+// maxLog is how many of its last lines stand for such a failure.
+const maxLog = 5
 
 // endOf returns what has ended the process before its tests; nil if nothing has. A timeout is a failure of each test that was running.
 func endOf(ran *transcript.Package) (all []trial.Failure) {

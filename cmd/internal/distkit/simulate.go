@@ -219,7 +219,7 @@ func (r *simulateRun) printHeld() {
 func (r *simulateRun) conclude(ctx context.Context, err error) error {
 	summary := &r.summary
 	if acceptErr := r.accept(summary.Accepted); err != nil && ctx.Err() != nil {
-		return cmp.Or(acceptErr, errors.New("interrupted before any test has run"))
+		return cmp.Or(acceptErr, errors.New("interrupted during the build, so no test has a verdict"))
 	} else if err = errors.Join(err, acceptErr); err != nil {
 		return err
 	}

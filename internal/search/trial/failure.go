@@ -28,6 +28,7 @@ type Failure struct {
 	Message string        `json:",omitempty"` // the part of Text that tells it from other failures of the same callers
 	Callers []stack.Frame `json:",omitempty"` // in the user's code, the innermost first; a check on real Go has only its place
 	At      time.Duration `json:",omitempty"` // of virtual time
+	Log     []string      `json:"-"`          // of a check on real Go without a Message: the lines that may say what has failed, without their places
 
 	IsFatal    bool `json:",omitempty"` // it has ended its process
 	IsAfterEnd bool `json:",omitempty"` // the test had returned

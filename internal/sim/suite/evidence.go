@@ -91,7 +91,9 @@ func (e *evidence) addFailures(t *attempt, entries map[string][]known.Entry) map
 		if messages[f] == nil {
 			failed[f.Test] = append(failed[f.Test], f)
 		}
-		if len(messages[f]) < job.MaxRepeats {
+		if occurred.Log != nil {
+			messages[f] = slices.Clone(occurred.Log)
+		} else if len(messages[f]) < job.MaxRepeats {
 			messages[f] = append(messages[f], occurred.Message)
 		}
 	}

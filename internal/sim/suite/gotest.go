@@ -59,7 +59,7 @@ func (r *run) goTestArgs(c goTestCommand) []string {
 	if r.Shuffle != "" {
 		args = append(args, "-shuffle="+r.realShuffle)
 	}
-	if r.FailFast {
+	if r.stopsRealEarly() {
 		args = append(args, "-failfast")
 	}
 	if len(c.packages) == 0 {
@@ -67,6 +67,9 @@ func (r *run) goTestArgs(c goTestCommand) []string {
 	}
 	return slices.Concat(args, r.BuildFlags, r.TestFlags, r.RealFlags, c.flags, c.packages, []string{"-args"}, r.Args)
 }
+
+// stopsRealEarly reports whether go test gets -failfast. It would also stop at a failure that is accepted.
+func (r *run) stopsRealEarly() bool { return r.FailFast && r.Known == nil && !r.Accept }
 
 // goCommand returns a command for proctree.Run.
 func (r *run) goCommand(args ...string) *exec.Cmd {
@@ -171,9 +174,7 @@ func (g *goTestRun) isRunning() bool {
 
 // goTest runs a command for one package, and adds its coverage.
 func (r *run) goTest(ctx context.Context, p *Package, c goTestCommand) (*transcript.Package, error) {
-	<-r.realEnded() // which has as many packages at once as -p allows
-	r.realSlots <- struct{}{}
-	defer func() { <-r.realSlots }()
+	defer r.takeRealSlot()()
 	if !r.goesOn(ctx) {
 		return nil, context.Canceled
 	}
@@ -192,6 +193,13 @@ func (r *run) goTest(ctx context.Context, p *Package, c goTestCommand) (*transcr
 		err = p.realCoverage.read(profile)
 	}
 	return ran, err
+}
+
+// takeRealSlot waits until another package may run on real Go. The first go test has as many at once as -p allows.
+func (r *run) takeRealSlot() (release func()) {
+	<-r.realEnded()
+	r.realSlots <- struct{}{}
+	return func() { <-r.realSlots }
 }
 
 // realEnded returns a channel that is closed once the first go test runs no tests.

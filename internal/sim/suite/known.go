@@ -49,8 +49,10 @@ func (r *run) missing(p *Package) (entries []known.Entry) {
 
 // lacks reports whether the package has not had what an entry accepts.
 func (p *Package) lacks(entry known.Entry) bool {
-	switch {
-	case entry.IsForAnyFlake(), entry.Flaky && entry.Seed == 0: // without a seed, a pass says little
+	switch t := p.testOf(entry.Test); {
+	case t.Name == "" && entry.Test != "": // the test is gone
+		return true
+	case entry.IsForAnyFlake(), entry.Flaky && (entry.Seed == 0 || t.Name != "" && t.Seeds == 0): // without its seed, a pass says little
 		return false
 	case entry.Signature == known.NotSimulated:
 		isOnlyReal := func(part *Part) bool { return transcript.Contains(entry.Test, part.Name) && part.Decision.Cause != "" }
@@ -136,7 +138,7 @@ func (p *Package) lacksVerdict(f *Failure) bool {
 func (r *run) entryFor(p *Package, f *Failure) known.Entry {
 	id, c := f.Identity, f.trial.recipe
 	entry := known.Entry{Package: p.Path, Test: f.Test, Signature: id.Signature, Code: id.Code, Detail: id.Detail, Flaky: f.Evidence.HasPassed}
-	if !entry.Flaky && f.How == trial.Check && f.Message != "" {
+	if !entry.Flaky && f.How == trial.Check && (f.Message != "" || f.Log != nil) {
 		entry.Messages = known.Patterns(f.Messages)
 	}
 	if f.IsReal && entry.Signature == string(trial.Check) {

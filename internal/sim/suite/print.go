@@ -201,7 +201,10 @@ func (pr Printer) conclusion(p *Package) (events []transcript.Event) {
 	words := []string{"FAIL", p.Path, fmt.Sprintf("%.3fs", p.Elapsed.Seconds())}
 	switch verdict := p.Verdict(); {
 	case p.IsNotBuilt:
-		events = []transcript.Event{{Action: "build-output", ImportPath: p.Path, Output: p.Output}, {Action: "build-fail", ImportPath: p.Path}}
+		for line := range strings.Lines(p.Output) { // gotestsum drops an event that begins with the line "# package"
+			events = append(events, transcript.Event{Action: "build-output", ImportPath: p.Path, Output: line})
+		}
+		events = append(events, transcript.Event{Action: "build-fail", ImportPath: p.Path})
 		end.FailedBuild = p.Path
 		return slices.Concat(events, outputOf("FAIL\t"+p.Path+" [build failed]"), []transcript.Event{end})
 	case !p.HasTests:

@@ -43,7 +43,7 @@ func (r *run) runPastCrashes(ctx context.Context, p *Package, e *evidence, c goT
 			}
 		}
 		t := r.addReal(p, e, ran)
-		e.hasRunAll = c.run == nil && (ran.Verdict != transcript.Fail || ran.HasEnded && !r.FailFast)
+		e.hasRunAll = c.run == nil && (ran.Verdict != transcript.Fail || ran.HasEnded && !r.stopsRealEarly())
 		for _, f := range e.failures {
 			if f.IsFatal && f.trial == t && r.accepts(f) && f.Test != "" && !slices.Contains(p.crashers, f.Test) {
 				p.crashers = append(p.crashers, f.Test)

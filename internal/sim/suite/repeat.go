@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file gives a part of -for to the tests that are not simulated. Those that have passed on real Go run there again and again. Each
-// error is the machine's trouble, or context.Canceled.
+// This file gives -count, and a part of -for, to the tests that are not simulated. Those that have passed on real Go run there again and
+// again. Each error is the machine's trouble, or context.Canceled.
 
 // maxRealShare is the largest part of -for that they get while searches could use it. A seed finds more than a real run, and replays.
 const maxRealShare = 0.25
@@ -73,6 +73,33 @@ func (r *run) repeatAll(ctx context.Context, packages []*Package, length time.Du
 		}
 	}
 	return r.repeat(ctx, all, time.Now().Add(length))
+}
+
+// repeatForCount runs a package without any simulated test as often as -count says, since it gets no seeds instead.
+func (r *run) repeatForCount(ctx context.Context, p *Package) error {
+	if r.Count < 2 || !r.rules.RunsReal || p.searches != nil || p.Tests == nil || len(p.deferred) > 0 || p.isRedOnReal() || !r.goesOn(ctx) {
+		return nil
+	}
+	binary, err := r.buildReal(ctx, p)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(binary.path)
+	defer r.takeRealSlot()()
+	for n := 1; n < r.Count && !p.isRedOnReal(); n++ {
+		ran, err := binary.run(ctx, nil)
+		if err != nil {
+			p.IsCutOff = true
+			return err
+		}
+		r.addReal(p, &p.real, ran)
+		p.Tests[0].Repetitions++ // the summary has only the sum
+	}
+	return nil
+}
+
+func (p *Package) isRedOnReal() bool {
+	return slices.ContainsFunc(p.real.failures, func(f *Failure) bool { return f.Evidence.FailsAnyway() })
 }
 
 // isRepeatable reports whether only real Go has judged some part of the test, and nothing has failed.

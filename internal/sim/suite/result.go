@@ -83,7 +83,7 @@ type Test struct {
 	Seeds       int           // that were simulated
 	IsSearched  bool          // it has had all the seeds that it was to get
 	Cost        time.Duration // of CPU time for each seed, if that has cost it some seeds; otherwise 0
-	Repetitions int           // the runs on real Go that -for has added
+	Repetitions int           // the runs on real Go that -for or -count has added
 
 	Parts   []*Part // those that have not simply passed
 	Stuck   []Stuck

@@ -30,7 +30,7 @@ type Summary struct {
 	Cached       int `json:"cached"`        // those of Simulated whose trials an earlier run has made
 	Real         int `json:"real"`          // the tests that are not simulated, and have passed or failed on real Go
 	RealSubtests int `json:"real_subtests"` // of simulated tests
-	Repetitions  int `json:"repetitions"`   // the runs on real Go that -for has added
+	Repetitions  int `json:"repetitions"`   // the runs on real Go that -for or -count has added
 	Skipped      int `json:"skipped"`
 	Failed       int `json:"failed"`     // tests and subtests, and packages that have failed outside their tests
 	LeftOut      int `json:"left_out"`   // the tests that are not simulated, and have not run on real Go either
@@ -196,7 +196,7 @@ var leadingPlace = lazy.Regexp(`^([^:]+\.go):(\d+):`)
 
 func groupOf(p *Package, f *Failure) Group {
 	if f.IsReal && f.isKnown() {
-		return Group{Text: excerpt.FirstLine(f.Text), key: f.Entry.Signature}
+		return Group{Text: excerpt.FirstLine(f.Text), key: f.Entry.Signature + excerpt.FirstLine(f.Text)}
 	}
 	g := Group{Text: excerpt.FirstLine(f.Report.Problem), Details: f.Report.String(), Command: f.Replay(), Delay: f.Delay.Seconds(), key: p.Path + " " + f.Test}
 	if f.IsReal {

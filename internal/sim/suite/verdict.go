@@ -244,7 +244,12 @@ func (p *Package) complete(f *Failure, part *Part) {
 		}
 		f.Report.Causes = append(f.Report.Causes, f.comparedWith(real))
 	}
-	if f.isShown() && slices.ContainsFunc(known.Covering(p.known, f.Test), func(entry known.Entry) bool { return entry.Names(f.Failure) }) {
+	entries := known.Covering(p.known, f.Test)
+	switch i := slices.IndexFunc(entries, func(entry known.Entry) bool { return entry.Names(f.Failure) }); {
+	case !f.isShown() || i < 0:
+	case entries[i].IsForAnyFlake():
+		f.Report.Notes = append(f.Report.Notes, "the known failures accept the flakes of this test, but it has not passed")
+	default:
 		f.Report.Notes = append(f.Report.Notes, "it is worse than the known failure at this line: it has other messages, or is no longer a flake")
 	}
 }

@@ -74,6 +74,12 @@ func (e Entry) Names(f trial.Failure) bool {
 	if e.Seed != 0 && !f.IsReal {
 		return e.identity().Covers(id)
 	}
+	isLogged := func(line string) bool {
+		return isSameGist(headOf(e.Signature), string(trial.Check)+": "+finding.Gist(line))
+	}
+	if slices.ContainsFunc(f.Log, isLogged) { // a trial takes the message before t.Fail for that of the failure
+		return true
+	}
 	hasSameCode := hasAll(e.Code, id.Code) || hasAll(id.Code, e.Code)
 	return isSameGist(headOf(e.Signature), headOf(id.Signature)) && hasSameCode || e.namesAsReleased(f)
 }

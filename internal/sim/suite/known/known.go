@@ -113,6 +113,9 @@ func Add(name string, entries []Entry) error {
 	} else if err == nil {
 		size = info.Size()
 	}
+	if old, _ := os.ReadFile(name); toml.Unmarshal(append(bytes.TrimPrefix(old, []byte("\ufeff")), text...), new(file)) != nil {
+		return fmt.Errorf("add to the known failures: %s has no list of [[failure]] tables that could be extended", name)
+	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
 	if err != nil {
 		return fmt.Errorf("add to the known failures: %w", err)
