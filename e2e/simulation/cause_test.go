@@ -14,7 +14,7 @@ const lostDeposit = `(?s)node-1: func at vary_test.go:\d+ +node-1: func at vary_
 
 func TestShrunkTrialOfNodesIsReplayed(t *testing.T) {
 	p := newProject(t, searches)
-	replay := regexp.MustCompile(`replay: (DIST_SEED=\d+ (?:DIST_WITH=\S+ )?DIST_SEED_SHRUNK=\S+) go test`)
+	replay := regexp.MustCompile(`replay: (DIST_SEED=\d+ (?:DIST_WITH=\S+ )?DIST_SEED_SHRUNK=\S+ DIST_SEED_FROM=\S+) go test`)
 	found := p.run("TestWay", search+"WAY=yield DIST_EXPLORE_SHRINK=5m", 1, lostDeposit, replay.String())
 	command := replay.FindStringSubmatch(found)[1]
 	p.run("TestWay", "WAY=yield "+command, 1, lostDeposit, regexp.QuoteMeta(command), fingerprint.FindString(found), `it needs a goroutine that yields`)

@@ -45,8 +45,8 @@ func TestOutputOfAFailedTestLeadsToItsFailure(t *testing.T) {
 
 func TestGreenRunHasNoErrors(t *testing.T) {
 	s := newModule(t, "ci")
-	if r := s.runJSON("", "-for=1s -real=false -cpu=1 ./floor", 0); r.stderr != "" {
-		t.Errorf("a pipe has got %q", r.stderr)
+	if stderr := s.run(`"$DISTKIT" simulate -json -real=false -cpu=1 ./floor >/dev/null`, 0); stderr != "" {
+		t.Errorf("a pipe has got %q", stderr)
 	}
 	file := filepath.Join(t.TempDir(), "summary.json")
 	s.run(`"$DISTKIT" simulate -json ./floor 2>'`+file+`'`, 0)

@@ -50,11 +50,10 @@ type jsonRun struct {
 // runJSON runs distkit simulate -json with some variables and arguments, and checks its exit status.
 func (s shop) runJSON(env, args string, status int) jsonRun {
 	s.t.Helper()
-	cmd := s.command(env + ` "$DISTKIT" simulate -json ` + args)
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
+	stderr := filepath.Join(s.t.TempDir(), "stderr") // a pipe would get no progress
+	cmd := s.command(env + ` "$DISTKIT" simulate -json ` + args + ` 2>'` + stderr + `'`)
 	stdout, err := cmd.Output()
-	r := jsonRun{shop: s, actions: make(map[string]string), logs: make(map[string]string), outputs: make(map[string]string), stderr: stderr.String()}
+	r := jsonRun{shop: s, actions: make(map[string]string), logs: make(map[string]string), outputs: make(map[string]string), stderr: string(readFile(s.t, stderr))}
 	if cmd.ProcessState.ExitCode() != status {
 		defer func() { s.t.Errorf("%s: %v, want status %d\n%s", args, err, status, r.summary.Text("")) }()
 	}
