@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -24,7 +25,7 @@ func TestSecretsStayOutOfFiles(t *testing.T) {
 				text, _ := os.ReadFile(name)
 				if strings.Contains(string(text), secret) {
 					t.Errorf("%s has a secret:\n%s", name, text)
-				} else if strings.Contains(string(text), "app:***@") {
+				} else if regexp.MustCompile(`app:\*\*\*\d*@`).Match(text) {
 					masked = append(masked, filepath.Base(name))
 				}
 				return nil
