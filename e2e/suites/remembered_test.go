@@ -261,7 +261,8 @@ func TestFloorForWhatIsSimulated(t *testing.T) {
 func TestSecretsThatTestsLoad(t *testing.T) {
 	s, key := newModule(t, "ci"), "made-up-"+strings.Map(func(r rune) rune { return 'a' + r%26 }, rand.Text())
 	writeFile(t, filepath.Join(s.dir, "payment-service/key"), []byte(key))
-	const command = `SONAR_PROJECT_KEY=payment-service "$DISTKIT" simulate -v `
+	// The cache of go test does not notice what TestMain reads, and would show the key of an earlier run of this test.
+	command := "UNIQUE=" + rand.Text() + ` SONAR_PROJECT_KEY=payment-service "$DISTKIT" simulate -v `
 	s.run(command+"-run=Compares ./payment-service", 1, `got token=\*\*\*, want token=\*\*\*2`, `FAIL\texample.com/ci/payment-service`, ` \./payment-service\n`)
 	for range 2 { // the second run must not take a result from the cache, which would not know the key
 		s.run(command+"-run=Logs ./payment-service", 0, `it sends \*\*\*`, `!`+key)
