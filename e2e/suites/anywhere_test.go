@@ -106,6 +106,9 @@ func TestRealTestsCleanUp(t *testing.T) {
 				if command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); len(command) > 0 {
 					t.Errorf("%q still runs", command)
 				}
+				if left, _ := os.ReadDir(s.temp); len(left) > 0 {
+					t.Errorf("it has left %v", left)
+				}
 			}
 			if sig == syscall.SIGKILL {
 				dist.Eventually(t, time.Minute, isGone)

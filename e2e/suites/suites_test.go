@@ -272,6 +272,9 @@ func TestNothingOutlivesAKill(t *testing.T) {
 		if command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); len(command) > 0 {
 			t.Errorf("%q still runs", command)
 		}
+		if left, _ := filepath.Glob(filepath.Join(s.temp, "dist-*")); left != nil {
+			t.Errorf("it has left %v", left)
+		}
 	})
 }
 

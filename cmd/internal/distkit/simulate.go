@@ -22,6 +22,7 @@ import (
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/nodefiles"
+	"github.com/distkit/dist/internal/sys/proctree"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/inert"
@@ -176,6 +177,7 @@ func (r *simulateRun) start(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("make a directory for this run: %w", err)
 	}
+	defer proctree.RemoveIfKilled(tmp)()
 	defer lock.Remove()
 	defer nodefiles.RemoveAll(tmp)
 	defer gobuild.Unpin()

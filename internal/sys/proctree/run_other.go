@@ -25,3 +25,6 @@ func Run(ctx context.Context, cmd *exec.Cmd) error {
 	})()
 	return cmd.Wait()
 }
+
+// RemoveIfKilled does nothing, since there is no shell for that.
+func RemoveIfKilled(string) (dismiss func()) { return func() {} }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"time"
@@ -20,7 +21,7 @@ func Run(ctx context.Context, cmd *exec.Cmd) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	w, err := startWatcher()
+	w, err := startWatcher(watcherScript)
 	if err != nil {
 		return fmt.Errorf("start a shell to watch %s: %w", cmd.Path, err)
 	}
@@ -89,7 +90,7 @@ func (g group) isEmpty(leaderExited <-chan struct{}) bool {
 	return g.signal(syscall.Signal(0)) != nil
 }
 
-// A watcher is a shell that ends a group if this process is killed. It has a group of its own, so that it survives.
+// A watcher is a shell that cleans up if this process is killed. It has a group of its own, so that it survives.
 type watcher struct {
 	shell *exec.Cmd
 	input *os.File
@@ -106,13 +107,13 @@ for turn in $(seq 50); do
 done
 kill -s KILL -- "-$group"`
 
-func startWatcher() (*watcher, error) {
+func startWatcher(script string, args ...string) (*watcher, error) {
 	read, write, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer read.Close()
-	shell := exec.Command("/bin/sh", "-c", watcherScript)
+	shell := exec.Command("/bin/sh", append([]string{"-c", script, "sh"}, args...)...)
 	shell.Stdin, shell.Env, shell.SysProcAttr = read, []string{"PATH=/usr/bin:/bin:" + os.Getenv("PATH")}, &syscall.SysProcAttr{Setpgid: true}
 	if err := shell.Start(); err != nil {
 		write.Close()
@@ -128,4 +129,21 @@ func (w *watcher) dismiss() {
 	w.input.WriteString("\n")
 	w.input.Close()
 	w.shell.Wait()
+}
+
+// removerScript waits for a line that dismisses it. If its input ends instead, it lets the other children end, and removes a directory.
+// By then another process may have taken that name, so it looks for a file of its own.
+const removerScript = `read line && exit
+sleep 1
+[ -e "$2" ] && mv -- "$1" "$1-$$" && rm -rf -- "$1-$$"`
+
+// RemoveIfKilled has a directory removed if this process ends before it calls dismiss. It does nothing if it cannot start a shell.
+func RemoveIfKilled(dir string) (dismiss func()) {
+	token := filepath.Join(dir, fmt.Sprint("owner-", os.Getpid()))
+	if os.WriteFile(token, nil, 0o600) == nil {
+		if w, err := startWatcher(removerScript, dir, token); err == nil {
+			return w.dismiss
+		}
+	}
+	return func() {}
 }
