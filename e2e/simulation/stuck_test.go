@@ -57,7 +57,7 @@ func TestStuckGoroutinesAreShownWithoutVerbose(t *testing.T) {
 }
 
 // firstSeed is the one with which go test begins.
-const firstSeed = "DIST_SEED=3940649673949185"
+const firstSeed = "DIST_SEED=3377699720527873"
 
 func TestCrashAfterTheTestFailsIt(t *testing.T) {
 	newProject(t, searches).run(ordinaryStuck, "DIST_SEED=1 WHERE=test WAY=panic", 1, `panic: too late`, `after the test had returned`)

@@ -84,16 +84,16 @@ func TestKnownFailureKeepsItsRareVariation(t *testing.T) {
 func TestForRepeatsOnRealGo(t *testing.T) {
 	s := newModule(t, "rare")
 	env, _ := newMarks(t)
-	r := s.runJSON(env, "-for=1h -run='Fails|Panics' ./real", 1)
+	r := s.runJSON(env, "-for=1h -without=pause -run='Fails|Panics' ./real", 1)
 	r.expect("TestFailsLate", fateRealRed, `the seventh run`, `flaky on real Go`)
 	r.expect("TestFailsAtOnce", fateRealRed, `the second run`, `flaky on real Go`)
 	r.expect("TestPanics/real", fateRealRed, `flaky on real Go`, `panic: the fourth run`)
-	if want := 6 + 2 + 3; r.summary.Repetitions != want {
+	if want := 6 + 2 + 3 + 3*10; r.summary.Repetitions != want { // ten more runs tell how common each failure is
 		t.Errorf("got %d repetitions, want %d", r.summary.Repetitions, want)
 	}
 
 	env, marks := newMarks(t)
-	r = s.runJSON(env, "-for=1h -failfast -run='Correct|Last' ./real", 1)
+	r = s.runJSON(env, "-for=1h -failfast -without=pause -run='Correct|Last' ./real", 1)
 	r.expect("TestCorrectSetUp", fateReal)
 	r.expect("TestCorrectAfterSetUp", fateReal)
 	if got := marks(); !slices.Contains(got, "TestCorrectSetUp-2") || !slices.Contains(got, "TestCorrectAfterSetUp-3") {

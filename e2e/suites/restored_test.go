@@ -117,7 +117,7 @@ func TestFlakesBehindASharedSetUp(t *testing.T) {
 	r := s.runJSON("", "-real=false -count=2000 ./shared", 1)
 	for test, place := range map[string]string{"TestRarely": "test", "TestBySetUp": "set-up"} {
 		needs := `it needs certain random numbers at ` + s.placeOf("shared/shared_test.go", place)
-		r.expect(test, fateRed, needs, `-seed=(4[2-5]|8[7-9]|90)\d{14} `)
+		r.expect(test, fateRed, needs, `-seed=(3[6-9]|8[1-4])\d{14} `)
 		s.run(r.replayOf(test), 1, needs)
 	}
 }

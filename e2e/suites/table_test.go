@@ -167,7 +167,7 @@ func (tb table) accept(flakes []flake, flags string) {
 func TestNodesTakeNothingAway(t *testing.T) {
 	tb := newTable(t)
 	usual := []flake{orderFlake, delayFlake, randomFlake, hangFlake}
-	const seeds, firstSeed = "-count=12", "3940649673949185" // without which a search draws its seeds
+	const seeds, firstSeed = "-count=12", "3377699720527873" // without which a search draws its seeds
 	// A search ends with the last failure. With another rare variation it adds no stalls, which would explain some of these too.
 	tb.find(usual, map[string]string{"for": "10m", "seed": firstSeed, "with": "reused-port"}, "")
 	tb.accept(usual, seeds)

@@ -35,7 +35,7 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 		return nil
 	}
 	// It may take seconds to be sure of a hang among tickers. But once that is known, a test that stays blocked for a while will do.
-	if o := first.Tests; o != nil && o.Hang != nil && o.Hang.After > 2*o.Hang.Since+10*time.Minute && first.CPU > 100*time.Millisecond {
+	if o := first.Tests; o != nil && o.Hang != nil && o.Hang.After > 2*o.Hang.Since+10*time.Minute && first.CPU > 100*time.Millisecond && j.HangsAt == 0 {
 		j.HangsAt = 2*o.Hang.Since + 10*time.Minute
 	}
 	j.MaxCPU = min(spareCPU+slowdown*first.CPU, job.MaxCPU)
@@ -68,6 +68,9 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 	c := &cause.Cause{Record: last.Record, Failure: failure, Yields: yields, Yielded: last.Facts.Yielded, IsMinimal: isMinimal, Delay: delay, Source: source.Lines}
 	if j.ListsDice && isMinimal && first.CPU < diceCPU {
 		c.Dice = neededDice(ctx, j, last.Dice, run)
+	}
+	if j.ListsDice && isMinimal && first.CPU < diceCPU/10 && c.Dice == nil && needsMoment(ctx, j, run) {
+		c.Moment = j.Epoch.Add(j.Delay).Format("15:04:05.000")
 	}
 	if saves && recorded.Records {
 		const name = "events.txt"

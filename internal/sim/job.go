@@ -63,6 +63,9 @@ func (s *Simulator) wholeJob(spec trial.Spec) job.Job {
 	j.Vary, j.Yields, j.Singles, j.Without = spec.Plan.Vary, spec.Plan.Yields, spec.Singles, spec.Without
 	j.Omit, j.MayRestore, j.HasDice = spec.Omit, spec.MayRestore, seed != spec.Plan.Seed || IsShared(seed)
 
+	j.WakesLate, j.YieldsInLibrary = isSecondEdition(spec.Plan.Seed), isSecondEdition(spec.Plan.Seed) && spec.Plan.Seed%2 == 1
+	j.HangsAt, j.ListsAims = spec.HangsAt, spec.ListsAims
+
 	keep := "failed"
 	if spec.Keep {
 		keep = "always"
@@ -86,9 +89,9 @@ func (s *Simulator) wholeJob(spec trial.Spec) job.Job {
 // sharedJob returns the job for test functions with a shared seed. Their set-up is calm.
 func (s *Simulator) sharedJob(spec trial.Spec) job.Job {
 	var calm trial.Spec
-	calm.Plan.Seed, calm.Discard = WithDice(spec.Plan.Seed%(1<<randomBits)>>numberBits), true
+	calm.Plan.Seed, calm.Discard = WithDice(spec.Plan.Seed%(1<<randomBits)>>numberBits)|spec.Plan.Seed&firstEdition, true
 	setUp, j := s.wholeJob(calm), s.wholeJob(spec)
-	setUp.IsSetUp = true
+	setUp.IsSetUp, setUp.YieldsInLibrary = true, false
 	j.SetUp, j.Epoch, j.Env = &setUp, setUp.Epoch, nil
 	// Many tests seed their own generator with the time.
 	j.Delay, j.UserSeed = time.Duration(1+spec.Plan.Seed%SeedsPerSetUp)*time.Microsecond, spec.Plan.Seed

@@ -47,7 +47,7 @@ func (s *Simulator) RunTests(ctx context.Context, spec trial.Spec) (trial.Result
 	case err != nil || r.Unsupported != nil:
 	case r.Failures == nil && s.test.Twice:
 		err = s.checkRepeats(ctx, j, report, r.Artifacts)
-	case r.Failures != nil && !spec.Discard && !isCostlyHang(r):
+	case r.Failures != nil && !spec.Discard && !IsCostlyHang(r):
 		r.Simulation.Diverged = s.compare(ctx, j, report, r.Artifacts)
 	}
 	switch {
@@ -67,7 +67,8 @@ func (s *Simulator) RunTests(ctx context.Context, spec trial.Spec) (trial.Result
 	return r, nil
 }
 
-func isCostlyHang(r trial.Result) bool {
+// IsCostlyHang reports whether a trial has had such a hang.
+func IsCostlyHang(r trial.Result) bool {
 	return r.CPU > costlyHang && slices.ContainsFunc(r.Failures, func(f trial.Failure) bool { return f.How.IsHang() })
 }
 
@@ -81,6 +82,9 @@ func (s *Simulator) executeWhole(ctx context.Context, j *job.Job) (report job.Re
 	records := j.Records // see addRecord
 	j.Records = false
 	*j, report, err = s.executeAtTurnover(ctx, *j)
+	if err == nil && report.Tests.Hang == nil { // further runs of the job may go on for longer
+		j.HangsAt = 0
+	}
 	if err == nil && report.Tests.CrashedAfter > 0 {
 		*j, report, err = s.linger(ctx, *j, report)
 	}

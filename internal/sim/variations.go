@@ -51,7 +51,7 @@ func (s Shrinker) Shrink(ctx context.Context, t trial.Spec, run trial.Result) (L
 	if t.Singles != nil { // it has been shrunk before
 		least.Proven = slices.Collect(maps.Keys(least.Plan.Vary))
 	}
-	if t.Singles != nil || least.Plan.Vary == nil || isCostlyHang(run) {
+	if t.Singles != nil || least.Plan.Vary == nil || IsCostlyHang(run) {
 		return s.explained(ctx, least)
 	}
 	if alone, ok := s.withOnlyYields(ctx, least); ok {

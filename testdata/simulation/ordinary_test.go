@@ -18,7 +18,7 @@ import (
 // This file has the simulated tests that are not searches.
 
 // firstSeed is the one with which go test begins.
-const firstSeed = "3940649673949185"
+const firstSeed = "3377699720527873"
 
 //dist:nodes=2 simulate
 func TestSubtests(t *testing.T) {

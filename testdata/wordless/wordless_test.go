@@ -51,7 +51,7 @@ func TestExec(t *testing.T) {
 //dist:nodes=1 program=server
 func TestLateExec(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("DIST_SEED") == "3940649673949185" && os.Getenv("DIST_SIMULATE") != "off" { // the first seed meets no limit
+	if os.Getenv("DIST_SEED") == "3377699720527873" && os.Getenv("DIST_SIMULATE") != "off" { // the first seed meets no limit
 		return
 	}
 	if err := exec.Command("true").Run(); err != nil {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal"
+	"github.com/distkit/dist/internal/delay"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sim/suite"
@@ -45,12 +46,13 @@ does, and for each flake. Passes are cached. Where nothing can be simulated, as 
 it runs only go test.
 
   -for DURATION   for that long in all, try new seeds and rare variations, and repeat
-                  on real Go what cannot be simulated
+                  on real Go, with delays, what cannot be simulated
   -real=false     leave go test and vet out, except for the tests that fail every trial
   -seed N         run only this seed, and nothing on real Go
   -from GO/ARCH   with -seed: where it has failed; if it passes, the replay has diverged
   -shrunk TEXT    with -seed: run only the yields that a replay command lists
   -omit TEST      with -seed: leave out exactly this test or subtest; may be repeated
+  -delay TEXT     run a test on real Go, with the delays that a replay command lists
   -race           also find data races, with Go's detector
   -strict         also split small writes within one host, which Linux does not do
   -known FILE     do not fail for the failures that FILE lists
@@ -115,6 +117,11 @@ func setupSimulate(own *flag.FlagSet) action {
 		}
 		r.Date, r.OtherDates, r.HasDate = date, nil, true
 		return nil
+	})
+	own.Func("delay", "", func(text string) (err error) {
+		r.DelayedTest, text, _ = strings.Cut(text, ",")
+		r.Delays, err = delay.ParsePlan(text)
+		return err
 	})
 	own.BoolVar(&r.Real, "real", true, "")
 	own.BoolVar(&r.Accept, "accept", false, "")
@@ -220,6 +227,9 @@ func (r *simulateRun) printHeld() {
 // conclude ends the command, given the error of its run.
 func (r *simulateRun) conclude(ctx context.Context, err error) error {
 	summary := &r.summary
+	if err == nil && r.Delays != nil && summary.IsPass() && summary.Repetitions == 0 {
+		return fmt.Errorf("-delay is for %s, which has not run: select that test and its package", r.DelayedTest)
+	}
 	if acceptErr := r.accept(summary.Accepted); err != nil && ctx.Err() != nil {
 		return cmp.Or(acceptErr, errors.New("interrupted during the build, so no test has a verdict"))
 	} else if err = errors.Join(err, acceptErr); err != nil {

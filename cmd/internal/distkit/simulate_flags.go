@@ -29,6 +29,9 @@ func (r *simulateRun) readFlags(ctx context.Context) error {
 	if err := r.ReadVariables(os.Getenv, r.given...); err != nil {
 		return err
 	}
+	if r.Delays != nil && (!r.Real || r.For > 0 || r.Debug) {
+		return errors.New("-delay replays a failure on real Go, so it excludes -seed, -real=false, -for and -debug: use the replay command as it is")
+	}
 	mode, err := simulation.ReadMode()
 	if err != nil {
 		return err

@@ -28,6 +28,9 @@ func Lines(file string) []string {
 	return lines
 }
 
+// Path returns the path of a file, by its name in a stack trace; "" if it cannot be found.
+func Path(file string) string { return here().find(file) }
+
 // WorkDir is the directory in which this process began. A test may change it later.
 var WorkDir, _ = filepath.Abs(".")
 

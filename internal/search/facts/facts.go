@@ -27,6 +27,7 @@ type Simulation struct {
 	SawChange   bool           // it has used files of the machine that may have changed since the moment of job.Job.Before
 	Hidden      []string       // those of them that it has not seen, since they are newer
 	Stuck       []Stuck        // only if the trial has had no other failure
+	Aims        []vary.Single  `json:",omitempty"` // the stalls that are worth a trial each; only if the job has asked for them
 
 	// Diverged says why a failure is not known to repeat exactly; "" if it is. The simulator sets it after a second run.
 	Diverged string

@@ -38,6 +38,8 @@ type Spec struct {
 	Omit       []string       `json:"-"`
 	Singles    *[]vary.Single `json:"-"`
 	MayRestore bool           `json:"-"` // a process may run it that has been restored after other trials, which changes only its cost
+	HangsAt    time.Duration  `json:"-"`
+	ListsAims  bool           `json:"-"`
 
 	NoCode bool `json:",omitempty"` // crash points have no calls in their names, as in the release that has saved this Spec
 

@@ -18,6 +18,12 @@ const (
 // for that long is safe.
 const MostDelay, SafeWait = 40 * time.Millisecond, 50 * time.Millisecond
 
+// AimedStall is the length of a stall that is the only delay of its trial.
+const AimedStall = MostDelay - 2*time.Millisecond
+
+// TimerSlack is how late Linux may end a sleep, by default.
+const TimerSlack = 50 * time.Microsecond
+
 // StallTime returns the sum of the stalls that a trial may have.
 func (o Odds) StallTime() time.Duration {
 	switch {
@@ -30,7 +36,7 @@ func (o Odds) StallTime() time.Duration {
 }
 
 // IsStall reports whether the row's kind has goroutines stall.
-func (r Row) IsStall() bool { return r.Kind == Stall || r.Kind == LongStall }
+func (r Row) IsStall() bool { return r.Kind == Stall || r.Kind == LongStall || r.Kind == Freeze }
 
 // IsRare reports whether a trial has the row's kind only if that is added to what its seed draws.
 func (r Row) IsRare() bool { return r.rareOdds > 0 }
@@ -45,8 +51,21 @@ func Rare() (kinds []Kind) {
 	return kinds
 }
 
-// DrawRare returns some rare kinds to add to the trial of a seed.
+// DrawRare returns some rare kinds to add to the trial of a seed. Most stalls come in trials of their own, in which they are aimed.
 func DrawRare(seed uint64) (kinds []Kind) {
+	r := rand.New(rand.NewPCG(seed, salt+2))
+	kinds = slices.DeleteFunc(DrawFirstRare(seed), func(kind Kind) bool { return kind == Stall })
+	if stall := []Kind{Stall, Freeze, ""}[r.IntN(3)]; stall != "" {
+		kinds = slices.Insert(kinds, 0, stall)
+	}
+	if r.IntN(3) == 0 {
+		kinds = append(kinds, Oversleep)
+	}
+	return kinds
+}
+
+// DrawFirstRare is DrawRare for the seeds of the first edition, which replay commands still have: see package sim.
+func DrawFirstRare(seed uint64) (kinds []Kind) {
 	r := rand.New(rand.NewPCG(seed, salt+1))
 	if r.IntN(4) > 0 { // most often, since a stall has the most places to try
 		kinds = append(kinds, Stall)
@@ -82,7 +101,7 @@ func (o Odds) Without(kinds []Kind) Odds {
 
 // ForYields returns a copy that has Yield and Stall only if a trial with exactly some yields has those.
 func (o Odds) ForYields(yields []Single) Odds {
-	o = o.With(Yield, 0).With(Stall, 0).With(LongStall, 0)
+	o = o.With(Yield, 0).With(Stall, 0).With(LongStall, 0).With(Freeze, 0)
 	for _, y := range yields {
 		if y.Pause > LongestPause {
 			o = o.With(Stall, 1)

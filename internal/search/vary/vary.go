@@ -35,6 +35,8 @@ const (
 	NewDay     Kind = "new-day"
 	ReusedPort Kind = "reused-port"
 	LongStall  Kind = "long-stall"
+	Freeze     Kind = "freeze"
+	Oversleep  Kind = "oversleep"
 )
 
 // These are the parts of two kinds that only a slow machine, or another network, would have. They are not drawn, but can be
@@ -160,6 +162,18 @@ var Table = []Row{
 		Effect: "Goroutines pause for 8 ms or more, and 512 ms in all.",
 		Source: "sched(7)",
 		Quote:  "All scheduling is preemptive",
+	},
+	{
+		Kind: Freeze, Need: "a process that stalls", rareOdds: 1, caseOf: []Kind{Yield, Pause, Stall},
+		Effect: "All goroutines pause together, for 38 ms.",
+		Source: "sched(7)",
+		Quote:  "All scheduling is preemptive",
+	},
+	{
+		Kind: Oversleep, Need: "a sleep that ends late", rareOdds: 1, caseOf: []Kind{Yield, Pause},
+		Effect: "Each `time.Sleep` takes 50 µs longer.",
+		Source: "package time",
+		Quote:  "for at least the duration d",
 	},
 }
 

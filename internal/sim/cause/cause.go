@@ -28,6 +28,8 @@ type Cause struct {
 	Delay     time.Duration  // that they have to add up to; 0 for none, and if that is not known
 
 	Dice []dice.Die // with other numbers from any of which the trial passes
+	// Moment is the time of day at which the trial starts, "12:00:00.998", if it passes when that has another fraction of a second.
+	Moment string
 
 	// Source returns the lines of a file, by its name in a stack trace, or nil. They give locks and channels their names.
 	Source func(file string) []string
@@ -68,11 +70,14 @@ func (c *Cause) Lines(rest result.Text) (lines []string) {
 	for _, d := range c.Dice {
 		lines = append(lines, inert.Line(fmt.Sprintf("it needs %s at %s, in %s", diceNeeds[d.Kind], d.At.Place(), lastName(d.At))))
 	}
+	if c.Moment != "" {
+		lines = append(lines, "it depends on the moment within a second: it fails if it starts at "+c.Moment+", and passes at others")
+	}
 	if c.Record == nil {
 		return lines
 	}
-	if c.Delay > 0 {
-		lines = append(lines, fmt.Sprintf("it needs a delay of %v: the code probably assumes a quick machine", c.Delay.Round(10*time.Microsecond)))
+	if delay := c.NeededDelay(); delay > 0 {
+		lines = append(lines, fmt.Sprintf("it needs a delay of %v: the code probably assumes a quick machine", delay.Round(10*time.Microsecond)))
 	}
 	l, w := newLog(c.Record, c.Failure), newWording(c.Record, c.Source)
 	below := w.blocked(l.failedAt())
@@ -81,7 +86,7 @@ func (c *Cause) Lines(rest result.Text) (lines []string) {
 	}
 	const aboveRows = 2 // a doubt, and the heads
 	rows, doubt := l.selectRows(c, min(max(screen-rest.Lines()-len(lines)-len(below)-aboveRows, minRows), maxRows))
-	if len(c.Dice) > 0 && len(c.Yields) == 0 { // the order of the operations is not to blame
+	if (len(c.Dice) > 0 || c.Moment != "") && len(c.Yields) == 0 { // the order of the operations is not to blame
 		return append(lines, below...)
 	}
 	if table := w.table(l, rows); len(table.Heads) > 1 || len(rows) > 1 && len(c.Yields) > 0 {

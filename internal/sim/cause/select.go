@@ -139,6 +139,7 @@ func (l *log) selectRows(c *Cause, most int) (_ []int, doubt string) {
 		rows, shown, first, hasConflict = both, shown+1, min(first, y), hasConflict || conflicts
 	}
 	l.addWakers(rows, first, most)
+	l.addTimers(rows, c.Delay > 0)
 	switch {
 	case shown == 0:
 		doubt = "dist cannot tell which operations matter; these are the last ones"
@@ -146,6 +147,8 @@ func (l *log) selectRows(c *Cause, most int) (_ []int, doubt string) {
 		doubt = fmt.Sprintf("dist is not sure which of %d yields matter; these are the likeliest", max(len(yields), len(c.Yields)))
 	case shown < len(yields):
 		doubt = fmt.Sprintf("it needs %d yields, of which these are the likeliest to show its cause", len(yields))
+	case !hasConflict && !l.Stacks[l.Events[first].Stack][0].IsUser():
+		doubt = "the goroutine is delayed between two steps of " + l.Stacks[l.Events[first].Stack][0].Package() + ", whose own operations are not shown"
 	case !hasConflict:
 		doubt = "no other goroutine uses a lock, a channel or an atomic of the delayed one meanwhile, so look for a plain variable or a reading of the clock"
 	}

@@ -52,7 +52,10 @@ func watchEvents() {
 	}
 	if Job.Records {
 		recording = newRecorder()
-		wanted |= 1<<eventFailure | 1<<eventWait | 1<<eventOperation
+		wanted |= 1<<eventFailure | 1<<eventWait | 1<<eventOperation | 1<<eventClock
+	}
+	if Job.ListsAims {
+		wanted |= 1 << eventWait
 	}
 	setObserver((*body).observe, wanted)
 }
@@ -85,8 +88,14 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 		return Job.Linger
 	case eventWait:
 		withRecorder(func(r *recorder) { r.noteWait(b, n, callers) })
+		if Job.ListsAims {
+			chooser.NoteWait(n)
+		}
 	case eventClock:
-		offerTurnover(callers)
+		if wantsTurnover() {
+			offerTurnover(callers)
+		}
+		withRecorder(func(r *recorder) { r.noteReading(callers) })
 	case eventSelected:
 		if slices.Contains(Job.Omit, text) {
 			return 1

@@ -33,6 +33,14 @@ func (w *hangWatch) samples() <-chan time.Time {
 	return time.Tick(patience.Interval)
 }
 
+// overdue returns the channel that says when Job.HangsAt has come; nil without that.
+func (w *hangWatch) overdue() <-chan time.Time {
+	if Job.HangsAt == 0 {
+		return nil
+	}
+	return time.After(Job.HangsAt - now() + time.Microsecond)
+}
+
 // check reports whether the simulation has to end. It then notes where the tests are.
 func (w *hangWatch) check() (ends bool) {
 	s := patience.Sample{Now: now()}
@@ -77,6 +85,9 @@ func isPastCutOff() bool {
 
 func describeHang(isCutOff bool) *job.Hang {
 	h := &job.Hang{After: now().Truncate(patience.Interval), Test: bodyOf(Test).stacks(), Nodes: NodeStacks()}
+	if h.After == 0 {
+		h.After = now().Round(time.Millisecond)
+	}
 	if OnHang == nil {
 		return h
 	}

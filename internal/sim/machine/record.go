@@ -263,7 +263,33 @@ func (r *recorder) dropLast() {
 
 // note adds an event that has no object, if the user's code is on the stack.
 func (r *recorder) note(b *body, e record.Event, callers []uintptr) {
+	r.noteFrom(b, e, r.originOf(callers))
+}
+
+// noteYield adds the yield with which an offer has just been answered. One in the standard library gets that frame too.
+func (r *recorder) noteYield(b *body, o *yield.Offer, pause time.Duration) {
+	offer, library := chooser.Last()
+	from := r.originOf(ownCallers())
+	if library != nil {
+		from.stack = r.stackOf(append([]stack.Frame{*library}, r.Stacks[from.stack]...))
+	}
+	operation := o.Operation
+	if site, ok := sitename.Parse(operation); ok {
+		_, operation, _ = strings.Cut(site.Name, ": ")
+	}
+	r.noteFrom(b, record.Event{Op: record.Yield, Length: pause, Offer: offer, IsAfter: strings.HasPrefix(operation, "after ")}, from)
+}
+
+// noteReading follows each reading of the clock.
+func (r *recorder) noteReading(callers []uintptr) {
+	if r.MeasuresTime {
+		return
+	}
 	from := r.originOf(callers)
+	r.MeasuresTime = from.isReading && isTestFile(&r.Stacks[from.stack][0])
+}
+
+func (r *recorder) noteFrom(b *body, e record.Event, from origin) {
 	if e.Op == record.Fail && from.inPanic { // package testing fails a test before it lets its panic go on
 		e.Op = record.Crash
 	}
@@ -271,7 +297,7 @@ func (r *recorder) note(b *body, e record.Event, callers []uintptr) {
 	if own == nil {
 		return
 	}
-	own.Length, own.Note, own.Objects = e.Length, e.Note, e.Objects
+	own.Length, own.Note, own.Objects, own.Offer, own.IsAfter = e.Length, e.Note, e.Objects, e.Offer, e.IsAfter
 	if tried := g.attempt; tried != nil && !tried.Waits { // it has panicked in that operation
 		g.attempt = nil
 		r.add(g, *tried)

@@ -23,6 +23,7 @@ type origin struct {
 	inContext, inPipe, inTimer bool // the innermost callers belong to such an object
 	inMain, inTest, inPanic    bool
 	inDeadline                 bool // that of a descriptor is set
+	isReading                  bool // the user's code has read the clock, and not only to set a timer
 }
 
 // originOf takes return addresses, the innermost first.
@@ -42,7 +43,9 @@ func (r *recorder) originOf(callers []uintptr) origin {
 		inMain:  calls(all, "runtime.simMain"), inTest: calls(all, "testing.tRunner"), inPanic: calls(all, "runtime.gopanic"),
 	}
 	o.inDeadline = calls(nearest, "internal/poll.simSetDeadline")
+	o.isReading = o.isDirect && calls(all, "time.Now", "time.Since", "time.Until") && !calls(all, "context.")
 	o.stack = r.stackOf(framesOfUser(all))
+	o.isReading = o.isReading && len(r.Stacks[o.stack]) > 0
 	if len(r.origins) > record.MaxEvents { // a recursion can have any number
 		clear(r.origins)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/kernel/yield"
-	"github.com/distkit/dist/internal/sim/record"
 )
 
 // This file connects the runtime's choices to what the trial varies.
@@ -31,14 +30,23 @@ func Vary(odds vary.Odds, sites []string) {
 	}
 	chooser.BoundsDelays = !Job.IsSearch() && odds[vary.LongStall] == 0
 	mayStall, stallTime := odds.StallTime() > 0, odds.StallTime()
-	if odds[vary.Yield] > 0 || mayStall || Job.Singles != nil && len(*Job.Singles) > 0 {
+	chooser.InLibrary, chooser.Oversleeps = Job.YieldsInLibrary && !Job.IsEmbedded, odds[vary.Oversleep] > 0
+	chooser.AfterSleeps = Job.WakesLate
+	mayFreeze := odds[vary.Freeze] > 0
+	if odds[vary.Yield] > 0 || mayStall || mayFreeze || chooser.Oversleeps || Job.ListsAims || Job.Singles != nil && len(*Job.Singles) > 0 {
 		setYields(func(b *body, o *yield.Offer) (int, time.Duration) {
 			if mayStall && currentTest() != "" { // the initialization of packages would use them up, where there is nobody to overtake
 				chooser.BeginStalls(stallTime)
 			}
+			if mayFreeze && currentTest() != "" {
+				chooser.BeginFreeze()
+			}
+			if Job.ListsAims && currentTest() != "" {
+				chooser.BeginSurvey()
+			}
 			turns, pause := chooser.Choose(o, &b.budget)
 			if turns > 0 || pause > 0 {
-				withRecorder(func(r *recorder) { r.note(b, record.Event{Op: record.Yield, Length: pause}, ownCallers()) })
+				withRecorder(func(r *recorder) { r.noteYield(b, o, pause) })
 			}
 			return turns, pause
 		})
@@ -56,12 +64,21 @@ func yielded() []vary.Yielded {
 	return chooser.Yielded
 }
 
+// aims returns the stalls that a survey has found.
+func aims() []vary.Single {
+	if chooser == nil {
+		return nil
+	}
+	return chooser.Aims()
+}
+
 // unused returns the variations of the job that have had no effect so far.
 func unused() (kinds []vary.Kind) {
 	for _, row := range Job.Vary.Rows() {
 		hasYielded := slices.ContainsFunc(yielded(), func(y vary.Yielded) bool {
 			return row.Kind == vary.Yield && y.Stall == 0 || row.IsStall() && y.Stall > 0
 		})
+		hasYielded = hasYielded || row.Kind == vary.Oversleep && chooser != nil && chooser.HasOverslept
 		if !hasYielded && !hasTurnedOver(row.Kind) && !Kernel.Queue.HasVaried(row.Kind) {
 			kinds = append(kinds, row.Kind)
 		}

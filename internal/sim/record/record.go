@@ -21,6 +21,8 @@ type Record struct {
 	Dropped    int     // how many others there were
 	Stacks     [][]stack.Frame
 	Goroutines []Goroutine
+
+	MeasuresTime bool // a test itself has read the clock
 }
 
 // An Op is a kind of event.
@@ -82,6 +84,10 @@ type Event struct {
 	Length  time.Duration `json:",omitempty"` // of a sleep, a timer, or the pause of a yield
 	Note    string        `json:",omitempty"` // the error of a system call; the test that fails; what a Default has tried
 	Holds   []int         `json:",omitempty"` // of a yield: the stacks at which the goroutine has taken the locks that it holds
+
+	// These describe a yield too.
+	IsAfter bool `json:",omitempty"` // it follows its operation
+	Offer   int  `json:",omitempty"` // see vary.Single
 }
 
 // A Goroutine is one that has an event.

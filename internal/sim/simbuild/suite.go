@@ -61,6 +61,8 @@ type SuitePackage struct {
 	Executable string // "" if it was not built
 	Err        error  // why it was not, although it has tests and is not cached: a NotSimulable, or as for [Build]
 
+	needsCgo error // its Err if it does not build without cgo; nil if it uses none
+
 	root *gobuild.Package
 	// All that the package and its tests are built from, apart from the standard library. simulated is nil unless the simulated
 	// build may have packages or files that the real one lacks.
@@ -208,7 +210,7 @@ func (s Suite) linkPreferring(ctx context.Context, b *gobuild.Builder, packages 
 	if err := s.link(ctx, b, packages, sites); err != nil {
 		return err
 	}
-	return s.link(ctx, b, filter(packages, func(p *SuitePackage) bool { return p.Err != nil }), nil)
+	return s.link(ctx, b, filter(packages, func(p *SuitePackage) bool { return p.Err != nil && p.needsCgo == nil }), nil)
 }
 
 // link builds the test binaries of some packages, with some more flags. It returns an error, and not only sets an Err, if the
@@ -238,6 +240,9 @@ func (s Suite) link(ctx context.Context, b *gobuild.Builder, packages []*SuitePa
 		}
 		var failed []string
 		for name, p := range batch {
+			if p.Err = p.needsCgo; p.Err != nil {
+				continue
+			}
 			p.Err = b.CompileError(gobuild.Lines(out), errors.Join(err, fmt.Errorf("go test -c has not written %s", name)))
 			failed = append(failed, p.Path)
 		}

@@ -72,11 +72,17 @@ func (g packageGraph) suitePackage(root *gobuild.Package, env *gobuild.GoEnv, f 
 	}
 	p.HasTests = true
 	p.Tests, p.HasMain = testsOf(main)
+	var withCgo error
 	for _, pkg := range p.real {
 		p.UsesDist = p.UsesDist || pkg.IsDist()
 		if err := checkCgo(pkg, f); err != nil {
-			p.Err = err
+			withCgo, p.needsCgo = err, NotSimulable("package "+pkg.Path()+" uses cgo, and the tests do not build without that")
 		}
+	}
+	// The tests may build without cgo too. If they then fail every trial, as with a stub for a database driver, real Go has the last
+	// word. It would not have that for a test with the word simulate.
+	if withCgo != nil && (p.UsesDist || f.Has("-race")) {
+		p.Err = withCgo
 	}
 	return p
 }
@@ -106,7 +112,7 @@ func (g packageGraph) closure(path string) (all []*gobuild.Package) {
 
 // mayHaveMoreSources reports whether the simulated build of a package may compile a file that the real one does not.
 func (s *suiteBuild) mayHaveMoreSources(p *SuitePackage) bool {
-	return p.HasTests && p.Err == nil && (p.UsesDist || s.sources.mayGain(p))
+	return p.HasTests && p.Err == nil && (p.UsesDist || p.needsCgo != nil || s.sources.mayGain(p))
 }
 
 // listSimulated lists some packages again, as the simulated build sees them.
@@ -126,6 +132,8 @@ func (s *suiteBuild) listSimulated(ctx context.Context, packages []*SuitePackage
 	for _, p := range packages {
 		if p.simulated = graph.closure(p.Path); p.UsesDist {
 			p.Err = s.checkImport(p)
+		} else if slices.ContainsFunc(p.simulated, func(pkg *gobuild.Package) bool { return pkg.Error != nil }) {
+			p.Err = p.needsCgo
 		}
 	}
 	return nil

@@ -17,6 +17,9 @@ type pending struct {
 	recipe recipe
 	after  cursor
 	cancel context.CancelFunc
+	// isUnwatched says that it has begun before any trial had passed, so it is not stopped early if it hangs.
+	isUnwatched bool
+	began       time.Time
 
 	ended   chan struct{}
 	attempt *attempt
@@ -44,6 +47,10 @@ func (s *search) trySeeds(ctx context.Context, wanted func(running int) int) err
 		select {
 		case <-ticker.C:
 			isSlow = true
+			if next.isUnwatched && s.patience() > 0 && time.Since(next.began) > slowProof+10*s.cpu/time.Duration(s.seeds) {
+				drop(ahead)
+				ahead = nil
+			}
 			continue
 		case <-next.ended:
 		}
@@ -86,6 +93,8 @@ func (s *search) begin(ctx context.Context, ahead []*pending) *pending {
 	p := &pending{ended: make(chan struct{})}
 	p.recipe, p.after = s.recipeAt(from)
 	spec := s.specOf(p.recipe)
+	spec.HangsAt = s.patience()
+	p.isUnwatched, p.began = spec.HangsAt == 0, time.Now()
 	if from.n == 0 && s.keepsFirstTrial() {
 		spec.Keep, spec.Discard = true, false
 	}

@@ -2,6 +2,7 @@ package suite
 
 import (
 	"slices"
+	"time"
 
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/trial"
@@ -14,6 +15,7 @@ type attempt struct {
 	recipe
 	trial.Result
 	isAdHoc bool                        // its spec does not follow from the recipe, since shrinking has changed it
+	hangsAt time.Duration               // from which on it has hung in the same place; 0 if that is not known
 	logs    map[string]*transcript.Test // see logOf
 }
 

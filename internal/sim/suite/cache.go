@@ -132,7 +132,7 @@ type cacheEntry struct {
 
 // cacheFile returns the name of the entry of a package; "" if its result cannot be cached.
 func (r *run) cacheFile(p *simbuild.SuitePackage) string {
-	isRepeatable := r.For == 0 && r.Seed == 0 && r.Shuffle != "on" && !r.Debug && !r.Accept && r.Count == 0
+	isRepeatable := r.For == 0 && r.Seed == 0 && r.Shuffle != "on" && !r.Debug && !r.Accept && r.Count == 0 && r.Delays == nil
 	if r.CacheDir == "" || p.Key == "" || !isRepeatable {
 		return ""
 	}

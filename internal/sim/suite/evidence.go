@@ -198,6 +198,9 @@ func (e *evidence) hasPassed(name string) bool {
 	return e.tallies[name] != nil && e.tallies[name].passes != nil
 }
 
+// isRed reports whether some part fails, whatever else may happen.
+func (e *evidence) isRed() bool { return slices.ContainsFunc(e.order, (*tally).isRed) }
+
 // isRed reports whether the part fails, whatever else may happen.
 func (own *tally) isRed() bool {
 	return slices.ContainsFunc(own.failures, func(f *Failure) bool { return f.Evidence.FailsAnyway() })

@@ -155,7 +155,8 @@ func (s *search) explain(ctx context.Context, f *Failure) error {
 		err = s.show(ctx, f, shrunk)
 	}
 	if why != nil {
-		f.Report.Causes, f.Delay = append(f.Report.Causes, why.Lines(f.Report)...), why.Delay
+		f.Report.Causes, f.Delay = append(f.Report.Causes, why.Lines(f.Report)...), why.NeededDelay()
+		f.delayed = why.Delayed()
 	}
 	return err
 }
@@ -180,6 +181,7 @@ func (s *search) shrink(ctx context.Context, f *Failure) (*vary.Shrunk, *cause.C
 	if t.isAdHoc {
 		spec = *t.Repeat
 	}
+	spec.HangsAt = f.quickHang()
 	least, why := sim.Shrinker{
 		Failure: f.Failure,
 		Rerun: func(ctx context.Context, spec trial.Spec) (trial.Result, error) {
@@ -198,7 +200,7 @@ func (s *search) shrink(ctx context.Context, f *Failure) (*vary.Shrunk, *cause.C
 	switch {
 	case f.Evidence.IsSteady() && f.Evidence.Source == policy.Trial && !s.rules.IsReplay && !needsVariation:
 		report.Causes = append(report.Causes, "it fails with every seed")
-	case least.Plan.Vary != nil, why == nil || why.Dice == nil:
+	case least.Plan.Vary != nil, why == nil || why.Dice == nil && why.Moment == "":
 		report.Causes = append(report.Causes, output.Needs(least.Plan.Vary, least.Proven)...)
 	}
 	report.Causes = append(report.Causes, output.Yields(least.Plan.Vary, least.Yielded)...)
@@ -244,12 +246,15 @@ func (s *search) show(ctx context.Context, f *Failure, shrunk *vary.Shrunk) erro
 	diverged := "a second run did not have the failure"
 	for _, c := range recipes {
 		spec := c.spec()
-		spec.Discard = false
+		spec.Discard, spec.HangsAt = false, f.quickHang()
 		t, err := s.trySpec(ctx, c, spec)
 		if err != nil || t.Unsupported != nil && t.Unsupported.IsCutOff {
 			return err
 		}
-		if f.occursIn(t) {
+		if _, hangs := f.findIn(t.Result); hangs && spec.HangsAt > 0 { // it keeps the text of the run that has proved it
+			f.trial, diverged = t, t.Simulation.Diverged
+			break
+		} else if f.occursIn(t) {
 			f.moveTo(t)
 			s.meet(t, s.soundIn(f))
 			diverged = t.Simulation.Diverged

@@ -246,7 +246,7 @@ func (r *run) startVetting(ctx context.Context, packages []*Package) (*goTestRun
 	if c.packages == nil {
 		return nil, nil
 	}
-	if goflags.Value(append(goflags.Split(r.GoFlags), r.BuildFlags...), "toolexec") == "" && runtime.GOOS != "windows" {
+	if goflags.Value(r.allFlags(), "toolexec") == "" && runtime.GOOS != "windows" {
 		script := filepath.Join(r.TempDir, "skip-linker.sh")
 		if err := os.WriteFile(script, []byte(skipLinker), 0o600); err != nil {
 			return nil, trouble.Mark(fmt.Errorf("vet the packages: %w", err))

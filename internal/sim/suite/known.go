@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
@@ -64,7 +65,7 @@ func (p *Package) lacks(entry known.Entry) bool {
 // needsSimulation reports whether DIST_STRICT=all fails a part of a test unless it is simulated. go test itself applies that setting to
 // the tests that it simulates.
 func (r *run) needsSimulation(p *Package, t *Test, part *Part) bool {
-	if !r.IsStrict || r.rules.IsReplay || t.Name == "" || t.MustSimulate || t.IsSearch || strings.HasPrefix(t.Name, "Example") {
+	if !r.IsStrict || r.rules.IsReplay || r.Delays != nil || t.Name == "" || t.MustSimulate || t.IsSearch || strings.HasPrefix(t.Name, "Example") {
 		return false
 	}
 	isListed := func(entry known.Entry) bool { return entry.Signature == known.NotSimulated }
@@ -80,6 +81,9 @@ func (r *run) replayKnown(ctx context.Context, p *Package) error {
 		}
 		c := recipe{Selection: sim.Selection{Run: entry.Run, Skip: entry.Skip}, omit: entry.Omit, seed: entry.Seed, shuffle: entry.Shuffle}
 		c.with, c.without, c.before = entry.RareKinds(), entry.Without, p.before
+		if shrunk, err := vary.ParseShrunk(entry.Shrunk); err == nil {
+			c.shrunk, c.isAimed = &shrunk, true
+		}
 		c.date, _ = epoch.Parse(entry.Date)           // or else the usual one
 		if p.config == nil && p.plannedIn(c) != nil { // its tests have that error as their limit
 			continue
@@ -148,6 +152,9 @@ func (r *run) entryFor(p *Package, f *Failure) known.Entry {
 		entry.Seed, entry.Omit, entry.Shuffle, entry.With, entry.Without = c.seed, c.omit, c.shuffle, c.with, c.without
 		entry.Run, entry.Skip = c.patterns()
 		entry.Date = epoch.Format(r.dateOf(p, c))
+	}
+	if c.isAimed {
+		entry.Shrunk = c.shrunk.String()
 	}
 	return entry
 }

@@ -132,10 +132,13 @@ func (r *run) settle(ctx context.Context, p *Package) error {
 	if !p.IsCached && err == nil && r.goesOn(ctx) {
 		r.store(p)
 	}
-	err = cmp.Or(err, r.askAboutSteady(ctx, p), r.runSecond(ctx, p), r.repeatForCount(ctx, p))
+	err = cmp.Or(err, r.askAboutSteady(ctx, p), r.runSecond(ctx, p), r.repeatForCount(ctx, p), r.replayDelays(ctx, p))
 	r.decide(p)
 	for _, s := range p.withTogether() {
 		err = cmp.Or(err, s.explainRest(ctx))
+	}
+	if r.decide(p); err == nil {
+		r.proveSimulated(ctx, p)
 	}
 	return err
 }

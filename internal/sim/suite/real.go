@@ -136,7 +136,7 @@ func (r *run) addReal(p *Package, e *evidence, ran *transcript.Package) *attempt
 		p.Output += ran.Output
 	}
 	e.add(t, p.known)
-	if p.IsNotBuilt || !r.Accept && slices.ContainsFunc(e.failures, func(f *Failure) bool { return f.Evidence.FailsAnyway() }) {
+	if p.IsNotBuilt || !r.Accept && e.isRed() {
 		r.hasFailure.Store(true)
 	}
 	return t
@@ -147,7 +147,8 @@ func (e *evidence) realResult(name string) policy.Real {
 	switch own := e.tallies[name]; {
 	case own == nil:
 		return e.resultOfAbsent(name)
-	case own.failures != nil:
+	// A flake that only repetitions have had says nothing about a failure of every trial.
+	case own.failures != nil && (own.passes == nil || slices.ContainsFunc(own.failures, func(f *Failure) bool { return !f.isOfRepetition })):
 		return policy.Failed
 	case own.passes != nil:
 		return policy.Passed

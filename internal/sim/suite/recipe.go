@@ -40,6 +40,7 @@ type recipe struct {
 	date time.Time // zero for the usual one
 
 	isDrawn bool       // with follows from the seed
+	isAimed bool       // the seed alone does not have the stall in shrunk
 	before  job.Before // which a replay does not need, since it runs nothing on real Go
 }
 
@@ -55,7 +56,7 @@ func (c recipe) spec() trial.Spec {
 // withSeed returns the recipe of another seed.
 func (c recipe) withSeed(seed uint64) recipe {
 	if seed != c.seed {
-		c.seed, c.shrunk = seed, nil
+		c.seed, c.shrunk, c.isAimed = seed, nil, false
 	}
 	return c
 }
@@ -178,16 +179,12 @@ func (c recipe) patterns() (run, skip string) {
 
 // command returns the command that runs the trial of a recipe. If that has several tests, it first runs each of them alone.
 func (r *run) command(p *Package, c recipe) rerun.Command {
-	command := r.Command
 	run, skip := c.patterns()
-	command.Pattern, command.Flags, command.Env = run, nil, nil
+	command := r.commandFor(p, run, "")
+	command.Flags, command.Env = nil, nil
 	command = setting.Seed.Add(command, fmt.Sprint(c.shownSeed()))
 	if command.Simulate != "" { // go test has its date from the configuration
 		command.Flags = append(command.Flags, "-date="+epoch.Format(r.dateOf(p, c)))
-		command.Package = p.Path
-		if dir, err := filepath.Rel(r.Dir, p.Dir); err == nil && filepath.IsLocal(dir) {
-			command.Package = strings.TrimSuffix("./"+dir, "/.")
-		}
 	}
 	command.Flags = append(command.Flags, r.Command.Flags...)
 	command = addVariations(command, c.with, c.without)
@@ -205,6 +202,21 @@ func (r *run) command(p *Package, c recipe) rerun.Command {
 	return command
 }
 
+// commandFor returns the command that selects some tests of a package.
+func (r *run) commandFor(p *Package, run, skip string) rerun.Command {
+	command := r.Command
+	command.Pattern, command.Flags = run, slices.Clone(command.Flags)
+	if skip != "" {
+		command.Flags = append(command.Flags, "-skip="+skip)
+	}
+	if dir, err := filepath.Rel(r.Dir, p.Dir); command.Simulate != "" && err == nil && filepath.IsLocal(dir) {
+		command.Package = strings.TrimSuffix("./"+dir, "/.")
+	} else if command.Simulate != "" {
+		command.Package = p.Path
+	}
+	return command
+}
+
 // addVariations returns a command with the settings for the variations of a recipe.
 func addVariations(c rerun.Command, with, without []vary.Kind) rerun.Command {
 	others := slices.DeleteFunc(slices.Clone(without), func(kind vary.Kind) bool { return kind == vary.SplitWrite })
@@ -218,7 +230,11 @@ func addVariations(c rerun.Command, with, without []vary.Kind) rerun.Command {
 
 // seedWord returns the flag or the variable that selects a seed.
 func (r *run) seedWord(c recipe) string {
-	return fmt.Sprint(setting.Seed.Name(r.Command), "=", c.shownSeed())
+	word := fmt.Sprint(setting.Seed.Name(r.Command), "=", c.shownSeed())
+	if c.isAimed {
+		word += fmt.Sprint(" ", setting.Shrunk.Name(r.Command), "=", c.shrunk)
+	}
+	return word
 }
 
 // shownSeed returns the seed that repeats the trial, even without -with.

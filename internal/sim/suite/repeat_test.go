@@ -3,10 +3,12 @@ package suite
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/setting"
 	"github.com/distkit/dist/internal/sim/simbuild"
@@ -16,15 +18,13 @@ import (
 // repeated repeats some tests of one package for a virtual minute, on two cores. In a run, each takes its time and has its verdict.
 func repeated(t *testing.T, lengths map[string]time.Duration, passes func(name string, names []string) bool) *Package {
 	p, isRunning := &Package{built: &sim.Package{SuitePackage: new(simbuild.SuitePackage)}}, false
-	runner := func(_ context.Context, names []string) (*transcript.Package, error) {
+	runner := func(_ context.Context, o realOrder) (*transcript.Package, error) {
 		if isRunning {
 			t.Error("two processes of one package")
 		}
 		isRunning = true
 		ran := &transcript.Package{Verdict: transcript.Pass, HasEnded: true}
-		if names == nil {
-			names = []string{"TestA", "TestB"}
-		}
+		names := slices.DeleteFunc([]string{"TestA", "TestB"}, func(name string) bool { return o.run != "" && !strings.Contains(o.run, name) })
 		for _, name := range names {
 			time.Sleep(lengths[name])
 			log := &transcript.Test{Name: name, HasBegun: true, Verdict: transcript.Pass}
@@ -37,11 +37,13 @@ func repeated(t *testing.T, lengths map[string]time.Duration, passes func(name s
 	}
 	synctest.Test(t, func(t *testing.T) {
 		var all []*repeater
+		r := &run{Options: Options{Values: setting.Values{Parallel: 2, Without: []vary.Kind{vary.Pause}}, Progress: func(string) {}}}
+		builds := &realBuilds{of: r, pkg: p, plain: func() (realRunner, error) { return runner, nil }}
 		for _, name := range []string{"TestA", "TestB"} {
 			test := &Test{Name: name}
-			p.Tests, all = append(p.Tests, test), append(all, &repeater{pkg: p, test: test, run: runner, cost: lengths[name]})
+			p.Tests, all = append(p.Tests, test), append(all, r.newRepeater(builds, test, lengths[name]))
 		}
-		r, deadline := &run{Options: Options{Values: setting.Values{Parallel: 2}, Progress: func(string) {}}}, time.Now().Add(time.Minute)
+		deadline := time.Now().Add(time.Minute)
 		if err := r.repeat(t.Context(), all, deadline); err != nil || time.Now().After(deadline) {
 			t.Errorf("got %v, %v after the deadline", err, time.Since(deadline))
 		}
@@ -65,7 +67,7 @@ func TestRepetitionsKeepWhatATestNeeds(t *testing.T) {
 		}
 		return name == "TestA"
 	})
-	if got := p.real.failures; len(got) != 1 || got[0].Test != "TestB" || inCompany != 4 {
+	if got := p.real.failures; len(got) != 1 || got[0].Test != "TestB" || inCompany < 4 {
 		t.Errorf("got %+v, after %d runs with the other test", got, inCompany)
 	}
 }

@@ -7,8 +7,10 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/delay"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim"
+	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
@@ -61,6 +63,7 @@ type Package struct {
 	deferred     map[string]bool // the tests that go test has left to this run
 	realCoverage Profile
 	crashers     []string // the parts that further runs on real Go skip
+	proofs       int      // see mayExplain
 	hasRunReal   bool     // and go test has not had the result in its cache
 }
 
@@ -130,18 +133,23 @@ type Failure struct {
 
 	Report result.Text   // its Problem begins with the place, if there is one: "kv_test.go:12: lost"
 	Delay  time.Duration // that it needs; see cause.Cause
+	Patch  string        `json:"-"` // the file whose sleeps bring it about on real Go; may be ""
 
 	Outcome  policy.Outcome `json:"-"`
 	IsAdded  bool           `json:"-"` // its Entry is new, by -accept
 	IsRepeat bool           `json:"-"` // another failure stands for it in the output
 
-	trial       *attempt // that shows it best; nil if it comes from the cache
-	first       *attempt // that has had it first; nil on real Go
-	key         string   // tells it from the others of its part
-	lacked      []string // in that trial; see attempt.lackedBy
-	seeds       int      // that its search had tried by then
-	isCertain   bool     // its search has noticed that it fails anyway
-	isExplained bool
+	trial          *attempt      // that shows it best; nil if it comes from the cache
+	first          *attempt      // that has had it first; nil on real Go
+	key            string        // tells it from the others of its part
+	lacked         []string      // in that trial; see attempt.lackedBy
+	seeds          int           // that its search had tried by then
+	delayed        []cause.Yield // those that it needs in its trial, if they are few
+	delays         delay.Plan    // those that it has had on real Go
+	needsDelays    bool          // it repeats with those
+	isOfRepetition bool          // go test itself has not had it
+	isCertain      bool          // its search has noticed that it fails anyway
+	isExplained    bool
 }
 
 // isShown reports whether the failure is one of those with which the command fails.
@@ -155,7 +163,7 @@ func (f *Failure) isSameAs(real trial.Failure) bool {
 	return known.Entry{Signature: f.Signature, Code: f.Code}.Names(real)
 }
 
-// Replay returns the command that repeats the failure; "" if it has occurred on real Go.
+// Replay returns the command that repeats the failure; "" if it has occurred on real Go, without delays.
 func (f *Failure) Replay() string {
 	if len(f.Report.Next) == 0 {
 		return ""

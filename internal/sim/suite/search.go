@@ -67,11 +67,13 @@ type search struct {
 	isUnparked bool
 
 	// See seeds.go.
-	efforts      facts.Efforts                   // the sum for the usual seeds
-	isConcurrent bool                            // in some trial
-	allotted     int                             // seeds; 0 for only those that advance is asked for
-	cpuLimit     time.Duration                   // at which it forgoes the rest of those
-	services     [facts.NumServices]atomic.Int64 // how many trials have had each
+	efforts         facts.Efforts                   // the sum for the usual seeds
+	isConcurrent    bool                            // in some trial
+	allotted        int                             // seeds; 0 for only those that advance is asked for
+	cpuLimit        time.Duration                   // at which it forgoes the rest of those
+	aims, timerAims []vary.Single                   // see aims.go
+	longestPass     time.Duration                   // of virtual time
+	services        [facts.NumServices]atomic.Int64 // how many trials have had each
 
 	shown     *attempt // whose log is shown; nil before the first
 	details   []string // a line for each of the first trials
@@ -209,6 +211,9 @@ func (s *search) take(ctx context.Context, t *attempt) (err error) {
 		s.skipped++
 	}
 	s.cpu += t.CPU
+	if t.Unsupported == nil && t.crash() == nil && !slices.ContainsFunc(t.Failures, func(f trial.Failure) bool { return f.How.IsHang() }) {
+		s.longestPass = max(s.longestPass, t.Simulation.Length, 1)
+	}
 	s.addEfforts(t.Efforts)
 	s.isConcurrent = s.isConcurrent || !t.Simulation.Sequential
 	if err := s.follow(ctx, t); err != nil {
@@ -220,6 +225,7 @@ func (s *search) take(ctx context.Context, t *attempt) (err error) {
 	}
 	if s.seeds == usualSeeds {
 		s.allot()
+		return s.survey(ctx)
 	}
 	return nil
 }
@@ -227,11 +233,14 @@ func (s *search) take(ctx context.Context, t *attempt) (err error) {
 // confirm runs a trial again in a new process, as its replay would be, if a restored one has shown anything new. So no verdict rests
 // on restoring.
 func (s *search) confirm(ctx context.Context, t *attempt) (*attempt, error) {
+	if t.earlyHang() != nil {
+		return s.proveHang(ctx, t)
+	}
 	if !t.Service.IsRestored() || !s.hasNewFailure(t) && (t.Unsupported == nil || t.Unsupported.IsCutOff) {
 		return t, nil
 	}
 	spec := *t.Repeat
-	spec.MayRestore = false
+	spec.MayRestore, spec.HangsAt = false, 0
 	return s.trySpec(ctx, t.recipe, spec)
 }
 

@@ -81,7 +81,7 @@ func (s *search) allot() {
 	work := a.work + 2*each
 	s.allotted, s.drawsRare = min(s.seeds+int(work/(each+trialWork)), a.seeds), s.drawsRare || isNamed
 	s.cpuLimit = s.cpu + max(hiddenWork*(work+setUp), leastHidden)
-	if goflags.IsOn(append(goflags.Split(s.GoFlags), s.BuildFlags...), "race") {
+	if goflags.IsOn(s.allFlags(), "race") {
 		s.cpuLimit *= raceSlowdown
 	}
 }
@@ -109,7 +109,10 @@ type cursor struct {
 	n        int // the seeds so far
 	yielding int // how many of those were chosen for their yields
 	block    seedBlock
-	source   *seedList
+
+	aimed, aimedAtTimers int // how many of them have had an aimed stall
+
+	source *seedList
 }
 
 // A seedList is an endless list of seeds, which grows as it is read.
@@ -229,6 +232,7 @@ func (s *search) recipeAt(at cursor) (recipe, cursor) {
 	c.with = s.rareKinds(n, c.seed)
 	c.date = s.otherDate(n, c.seed)
 	c.isDrawn = s.With == nil || n == 0 && s.seedDrawsRare
+	c = s.aim(c, n, &at)
 	if isReplayed := n == 0 && (s.alone != nil || len(s.pkg.searches) == 1); isReplayed {
 		c.shrunk = s.Shrunk
 	}
@@ -258,13 +262,13 @@ func (s *search) otherDate(n int, seed uint64) time.Time {
 func (s *search) rareKinds(n int, seed uint64) []vary.Kind {
 	switch {
 	case n == 0 && s.seedDrawsRare && s.With == nil:
-		return vary.DrawRare(seed)
+		return sim.DrawRare(seed)
 	case n == 0 && s.Seed != 0:
 		return s.With
 	case n%2 == 0, s.rules.IsReplay:
 		return nil
 	case s.With == nil && s.drawsRare && n >= usualSeeds:
-		return vary.DrawRare(seed)
+		return sim.DrawRare(seed)
 	}
 	return s.With
 }

@@ -73,7 +73,7 @@ func TestSeedsGoByWork(t *testing.T) {
 		"a tiny test":                     {Options{}, 0, 0, false, everyTest.seeds, 0},
 		"a heavy one":                     {Options{}, 0, 100 * ms, false, 7, 0},
 		"one between":                     {Options{}, 0, 5 * ms, false, 14, 0},
-		"a named one":                     {named, 0, 18500 * time.Microsecond, false, 106, 0},
+		"a named one":                     {named, 0, 18500 * time.Microsecond, false, 107, 0}, // with its survey
 		"-count":                          {counted, 0, 10 * ms, false, 45, 0},
 		"a costly set-up":                 {counted, 100 * ms, 0, false, 45, 1},
 		"a costly set-up that varies":     {counted, 100 * ms, 10 * ms, true, 45, 5},
@@ -87,7 +87,7 @@ func TestSeedsGoByWork(t *testing.T) {
 			if seed := spec.Plan.Seed; sim.IsShared(seed) {
 				setUps[seed/sim.SeedsPerSetUp] = true
 			}
-			if isUsual := n < 5; isUsual && sim.IsShared(spec.Plan.Seed) || !isUsual && spec.Plan.Vary[vary.Yield] == 0 {
+			if isUsual := n < 5; isUsual && sim.IsShared(spec.Plan.Seed) || !isUsual && !spec.ListsAims && spec.Plan.Vary[vary.Yield] == 0 {
 				t.Errorf("%s: the trial %d is %+v", name, n, spec)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/delay"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
@@ -67,6 +68,10 @@ type Options struct {
 
 	DebugAddr string // see sim.Test
 
+	// Delays are to be taken during a top-level test, on real Go. With them, nothing is simulated.
+	Delays      delay.Plan
+	DelayedTest string
+
 	Dir string   // in which the run has begun
 	Env []string // of the go command and the tests
 
@@ -105,6 +110,7 @@ type run struct {
 	realSlots   chan struct{}                       // limits the go commands for single packages
 	realShuffle string                              // Shuffle, but the same for all runs on real Go
 	shuffleSalt uint64                              // makes the orders of trials other than in the last run
+	planSeed    uint64                              // for the delays on real Go
 	first       *goTestRun                          // which builds and vets the packages, and usually runs them
 	began       time.Time                           // nothing has run before
 	built       chan struct{}                       // is closed when the build has ended, and first is set
@@ -138,7 +144,7 @@ const serversPerSlot = 4
 
 func newRun(o Options) *run {
 	o.Parallel = cmp.Or(o.Parallel, runtime.GOMAXPROCS(0))
-	r := &run{Options: o, realShuffle: o.Shuffle, shuffleSalt: rand.Uint64(), built: make(chan struct{}), dotenv: make(dotenvFiles)}
+	r := &run{Options: o, realShuffle: o.Shuffle, shuffleSalt: rand.Uint64(), planSeed: rand.Uint64(), built: make(chan struct{}), dotenv: make(dotenvFiles)}
 	r.Seed, r.seedDrawsRare = sim.CutRareMark(o.Seed)
 	r.slots, r.searchSlots, r.realSlots = make(chan struct{}, o.Parallel), make(chan struct{}, o.Parallel), make(chan struct{}, o.Parallel)
 	r.rules = policy.Rules{RunsReal: o.Real && !o.Debug, HasDate: o.HasDate, WantsAnyOrder: o.Shuffle == "on"}
@@ -248,8 +254,11 @@ func (r *run) start(ctx context.Context, ready chan<- *Package) (packages []*Pac
 			p.Simulation, p.IsCached = *cached, true
 		}
 		packages, unsent[b] = append(packages, p), p
-		return p.IsCached
+		return p.IsCached || r.Delays != nil
 	})
+	if err == nil && r.Delays != nil {
+		fallBack(packages, errors.New("-delay asks for real Go"))
+	}
 	if errors.As(err, new(sim.Unavailable)) && r.rules.RunsReal && packages != nil {
 		fallBack(packages, err)
 		err = nil

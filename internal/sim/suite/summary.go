@@ -62,6 +62,7 @@ type Group struct {
 	Details string   `json:"details,omitempty"` // for its first test
 	Message string   `json:"message,omitempty"` // the first line of a failure on real Go
 	Command string   `json:"command,omitempty"` // likewise
+	Patch   string   `json:"patch,omitempty"`   // likewise: the file that makes go test fail
 	File    string   `json:"file,omitempty"`    // of a failure, if that is in the package's directory
 	Line    int      `json:"line,omitempty"`
 	Delay   float64  `json:"delay,omitempty"` // that a failure needs, in seconds
@@ -176,7 +177,9 @@ func (s *Summary) addPart(p *Package, part *Part) {
 		s.Failed++
 	}
 	for _, f := range part.Failures {
-		if m.Seed = f.Entry.Seed; f.trial != nil {
+		if m.Seed = f.Entry.Seed; f.trial != nil && f.trial.isAimed {
+			m.Seed = 0
+		} else if f.trial != nil {
 			m.Seed = f.trial.shownSeed()
 		}
 		if f.IsAdded {
@@ -199,8 +202,9 @@ func groupOf(p *Package, f *Failure) Group {
 		return Group{Text: excerpt.FirstLine(f.Text), key: f.Entry.Signature + excerpt.FirstLine(f.Text)}
 	}
 	g := Group{Text: excerpt.FirstLine(f.Report.Problem), Details: f.Report.String(), Command: f.Replay(), Delay: f.Delay.Seconds(), key: p.Path + " " + f.Test}
-	if f.IsReal {
-		g = Group{Text: strings.Join(append([]string{f.Report.Headline}, f.Report.Notes...), "; "), Message: excerpt.FirstLine(f.Text)}
+	g.Patch = f.Patch
+	if f.IsReal && f.delays == nil {
+		g = Group{Text: strings.Join(slices.Concat([]string{f.Report.Headline}, f.Report.Causes, f.Report.Notes), "; "), Message: excerpt.FirstLine(f.Text)}
 	}
 	if m := leadingPlace().FindStringSubmatch(cmp.Or(g.Message, g.Text)); m != nil {
 		g.key = p.Path + m[0]
@@ -209,7 +213,7 @@ func groupOf(p *Package, f *Failure) Group {
 			g.Line, _ = strconv.Atoi(m[2])
 		}
 	}
-	if f.IsReal {
+	if f.IsReal && f.delays == nil {
 		g.key = g.Text + cmp.Or(g.key, g.Message)
 	}
 	return g

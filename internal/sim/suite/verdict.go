@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/text/inert"
+	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -72,7 +73,7 @@ func (p *Package) realResult(part *Part) policy.Real {
 
 // markRepeats leaves those failures out of the output that add nothing: all but the first that a part always has, the checks that
 // follow another failure, all but the first on real Go, and that one too if a trial shows it, or if it may only be a line that a
-// parent has logged.
+// parent has logged. A failure on real Go whose delays are known stands for the others there.
 func (t *Test) markRepeats() {
 	hasFailedPart := make(map[string]bool)
 	for _, f := range t.failures() {
@@ -83,8 +84,9 @@ func (t *Test) markRepeats() {
 	}
 	for _, part := range t.Parts {
 		var shown []*Failure
+		hasDelays := slices.ContainsFunc(part.Failures, func(f *Failure) bool { return f.delays != nil && f.Outcome == policy.Fails })
 		for _, f := range part.Failures {
-			f.IsRepeat = f.IsReal && hasFailedPart[f.Test] || slices.ContainsFunc(shown, f.repeats)
+			f.IsRepeat = f.IsReal && f.delays == nil && (hasFailedPart[f.Test] || hasDelays) || slices.ContainsFunc(shown, f.repeats)
 			if f.isShown() {
 				shown = append(shown, f)
 			}
@@ -95,7 +97,7 @@ func (t *Test) markRepeats() {
 // repeats reports whether an earlier failure of the same part stands for this one.
 func (f *Failure) repeats(earlier *Failure) bool {
 	if f.IsReal {
-		return earlier.IsReal || earlier.isSameAs(f.Failure)
+		return f.delays == nil && (earlier.IsReal || earlier.isSameAs(f.Failure))
 	}
 	return f.Is(earlier.Failure) || f.follows(earlier) || !f.Evidence.HasPassed && !earlier.Evidence.HasPassed && f.Evidence.Source == policy.Trial
 }
@@ -133,7 +135,7 @@ func (r *run) end(ctx context.Context, p *Package) {
 			t.Ignored = r.ignoredBySearches()
 		}
 	}
-	p.Diverged = r.divergence(p)
+	p.Diverged = cmp.Or(p.Diverged, r.divergence(p))
 	p.IsCutOff = p.IsCutOff || p.Main.outcome() == policy.Open && !r.hasFailure.Load()
 	p.searches, p.together, p.real, p.second = nil, nil, evidence{}, evidence{} // the logs of a large suite would fill the memory
 }
@@ -231,6 +233,10 @@ func (f *Failure) log() *transcript.Test {
 // complete adds to the report of a failure what the other runs of its part say about it.
 func (p *Package) complete(f *Failure, part *Part) {
 	switch {
+	case f.needsDelays:
+		f.Report.Headline, f.Report.Problem = "the test fails on real Go, with "+plural.Of(len(f.delays), "delay"), f.Text
+	case f.delays != nil:
+		f.Report.Headline, f.Report.Problem = "the test is flaky on real Go, and has failed in a run with "+plural.Of(len(f.delays), "delay"), f.Text
 	case f.IsReal:
 		f.Report.Headline = p.realHeadline(f)
 	case f.Evidence.PassesWithOthers:

@@ -27,6 +27,7 @@ const (
 	Plan   = "plan"
 	Replay = "replay"
 	Report = "report"
+	Patch  = "patch"
 	More   = "to test more"
 )
 

@@ -53,6 +53,13 @@ var loggers = []string{"log.", "log/slog.", "testing.(*common).Log", "testing.(*
 // ownLibraries has the prefixes of the functions that Chooser.TrustsOwnLibraries makes conduits.
 var ownLibraries = []string{"github.com/fxamacker/cbor/", "golang.org/x/net/http2/hpack.init"}
 
+// concurrentLibrary has the prefixes of the functions that tell the user's code of one event in several steps, as net/http ends a body
+// and then cancels its context. They are correct, but their callers often expect more. None has a lock that all processes share.
+var concurrentLibrary = []string{
+	"net/http.", "net/http/", "net/rpc.", "net.(*pipe)", "database/sql.",
+	"github.com/stretchr/testify/assert.Eventually", "github.com/stretchr/testify/assert.Never",
+}
+
 // HookPackage is what instrumented code calls.
 const HookPackage = "distkit/preempt/hook"
 
@@ -78,10 +85,11 @@ func roleOf(f stack.Frame, isUser func(stack.Frame) bool) Role {
 	return user
 }
 
-// A call is a place in the user's code.
+// A call is a place in the user's code, or in concurrentLibrary.
 type call struct {
-	frame stack.Frame
-	sites []*site
+	frame       stack.Frame
+	isOfLibrary bool
+	sites       []*site
 }
 
 // A caller is what the frames at one return address amount to. If none is opaque or the user's, the next caller decides.
@@ -91,6 +99,8 @@ type caller struct {
 	isOpaque    bool
 	isOnlyForIO bool    // it has a conduit
 	next        *caller // in its bucket
+
+	library *call // the innermost in concurrentLibrary, unless a conduit is below that; nil without Chooser.InLibrary
 }
 
 // userCall returns the call in the user's code that has led to an offer, or nil.
@@ -110,6 +120,19 @@ func (c *Chooser) userCall(o *Offer) *call {
 	return nil
 }
 
+// libraryCall returns the call in concurrentLibrary that has led to an offer, or nil.
+func (c *Chooser) libraryCall(o *Offer) *call {
+	for _, pc := range o.Callers {
+		switch from := c.callerAt(pc); {
+		case from.library != nil:
+			return from.library
+		case from.isOpaque, from.isOnlyForIO && !o.IsIO:
+			return nil
+		}
+	}
+	return nil
+}
+
 const callerBits = 12
 
 func (c *Chooser) bucket(pc uintptr) **caller {
@@ -124,7 +147,7 @@ func (c *Chooser) callerAt(pc uintptr) *caller {
 		}
 	}
 	r := user
-	if c.RoleAt != nil && !c.InLoggers {
+	if c.RoleAt != nil && !c.InLoggers && !c.InLibrary {
 		r = c.RoleAt(pc)
 	}
 	added := &caller{pc: pc, isOpaque: r == opaque, isOnlyForIO: r == conduit}
@@ -142,6 +165,9 @@ func (c *Chooser) newCaller(pc uintptr) *caller {
 		isIn := func(prefix string) bool { return strings.HasPrefix(f.Function, prefix) }
 		if c.InLoggers && slices.ContainsFunc(loggers, isIn) {
 			continue
+		}
+		if c.InLibrary && !at.isOnlyForIO && slices.ContainsFunc(concurrentLibrary, isIn) {
+			at.library = &call{frame: f, isOfLibrary: true}
 		}
 		switch role := roleOf(f, stack.Frame.IsUser); {
 		case role == conduit, c.TrustsOwnLibraries && slices.ContainsFunc(ownLibraries, isIn):

@@ -35,6 +35,33 @@ func (c *Chooser) BeginStalls(sum time.Duration) {
 	c.stalls = &stalls{lottery: sched.NewLottery(r, stallScales), random: r, scales: scales, sum: sum, left: sum}
 }
 
+// A freeze stops each goroutine at its next offer, until the same moment. So it is when a process loses its processors.
+type freeze struct {
+	lottery *sched.Lottery
+	until   time.Duration // 0 until it has begun
+}
+
+// BeginFreeze has the Chooser begin one at some offer from now on. Further calls do nothing.
+func (c *Chooser) BeginFreeze() {
+	if c.freeze == nil && !c.NoPauses {
+		c.freeze = &freeze{lottery: sched.NewLottery(c.queue.Stream(string(vary.Freeze)), stallScales)}
+	}
+}
+
+// isPending reports whether the freeze is yet to come. Other pauses would leave it no room within vary.MostDelay. f may be nil.
+func (f *freeze) isPending() bool { return f != nil && f.until == 0 }
+
+// at returns what is left of the freeze, at the offer that a site has just had. f may be nil.
+func (f *freeze) at(s *site, now time.Duration) time.Duration {
+	if f == nil {
+		return 0
+	}
+	if f.isPending() && f.lottery.Picks(s.id, s.offers) {
+		f.until = now + vary.AimedStall
+	}
+	return max(f.until-now, 0)
+}
+
 // at returns the length of the stall for the offer that a site has just had; usually 0. all may be nil.
 func (all *stalls) at(s *site) time.Duration {
 	if all == nil || all.left == 0 || !all.lottery.Picks(s.id, s.offers) {

@@ -38,6 +38,12 @@ type Chooser struct {
 	// TrustsOwnLibraries leaves out what dist's libraries do in each node. Their pauses would use up its Budget, and so shorten those
 	// of the user's code. A search keeps them, since saved plans depend on that.
 	TrustsOwnLibraries bool
+	// InLibrary lets goroutines yield in the packages of concurrentLibrary too.
+	InLibrary bool
+	// AfterSleeps lets goroutines stall at the end of a sleep, so that they miss a freeze no more than others. Earlier seeds lack that.
+	AfterSleeps bool
+	// Oversleeps makes each sleep late, and HasOverslept says that there has been one.
+	Oversleeps, HasOverslept bool
 	// RoleAt is a shortcut, and may be nil. It returns what [Role.Within] makes of the frames at a return address.
 	RoleAt func(pc uintptr) Role
 	// Taken has all yields so far, if ListsYields is set, up to vary.MaxSingles.
@@ -48,6 +54,9 @@ type Chooser struct {
 	isExact bool
 
 	stalls *stalls // nil until BeginStalls
+	freeze *freeze // nil until BeginFreeze
+	survey *survey // nil until BeginSurvey
+	last   *site   // that has had the last offer
 	delays delays  // only with BoundsDelays
 
 	queue     *sched.Queue
@@ -71,6 +80,10 @@ type site struct {
 	random    *rand.Rand // nil if the plan leaves the site out. Its own, so that leaving others out changes none of its draws.
 	yields    int
 
+	library    *stack.Frame    // nil unless the call is one in concurrentLibrary
+	aimedAt    []time.Duration // the lengths of the waits that a survey has aimed a stall at
+	isSurveyed bool
+
 	id      uint32        // see siteID
 	offers  int           // so far
 	singles []vary.Single // those of TakeOnly that are yet to come
@@ -88,10 +101,19 @@ const (
 	maxPause                = vary.LongestPause
 )
 
+// These are operations of the runtime.
+const beforeSleep, afterSleep = "before Sleep", "after Sleep"
+
 // Choose answers an offer in a process with a budget. The goroutine is to give up its turn so many times, which takes no virtual
 // time, or to pause, which also lets messages and timers overtake it. Usually both results are 0.
 func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
+	if o.Operation == afterSleep && !c.AfterSleeps {
+		return 0, 0
+	}
 	at := c.userCall(o)
+	if at == nil && c.InLibrary {
+		at = c.libraryCall(o)
+	}
 	if at == nil {
 		return 0, 0
 	}
@@ -101,6 +123,8 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 	} else {
 		turns, pause = c.drawAt(s, b)
 	}
+	c.last = s
+	c.survey.noteOffer(s, c.queue.Now())
 	switch {
 	case pause > 0:
 		turns = 0
@@ -123,8 +147,12 @@ func (c *Chooser) Choose(o *Offer, b *Budget) (turns int, pause time.Duration) {
 
 // drawAt draws the answer to the offer that a site has just had.
 func (c *Chooser) drawAt(s *site, b *Budget) (turns int, pause time.Duration) {
-	if pause = c.stalls.at(s); pause == 0 && s.random != nil && s.random.IntN(c.odds+s.yields/fatigue) == 0 {
+	pause = max(c.stalls.at(s), c.freeze.at(s, c.queue.Now()))
+	if pause == 0 && s.random != nil && s.random.IntN(c.odds+s.yields/fatigue) == 0 {
 		turns, pause = c.draw(s, b)
+	}
+	if c.Oversleeps && pause == 0 && s.operation == beforeSleep {
+		pause, c.HasOverslept = vary.TimerSlack, true
 	}
 	if pause > 0 && c.BoundsDelays && !c.delays.admit(c.queue.Now(), pause) {
 		return turns, 0
@@ -136,11 +164,15 @@ func (c *Chooser) drawAt(s *site, b *Budget) (turns int, pause time.Duration) {
 func (c *Chooser) draw(s *site, b *Budget) (turns int, pause time.Duration) {
 	turns = 1 << s.random.IntN(turnScales)
 	length := maxPause >> s.random.IntN(pauseScales)
-	if wantsPause := s.random.IntN(2) == 0; wantsPause && !c.NoPauses {
+	if wantsPause := s.random.IntN(2) == 0; wantsPause && !c.NoPauses && !c.freeze.isPending() {
 		pause = b.grant(c.queue.Now(), length, s.yields < rareYields, s.random)
 	}
 	return turns, pause
 }
+
+// Last describes the offer that Choose has just answered with a yield: its number at its site, and the frame of the standard library
+// that has made it, which is nil for one of the user's code.
+func (c *Chooser) Last() (offer int, library *stack.Frame) { return c.last.offers, c.last.library }
 
 // IsOfUser reports whether an operation is one of the user's code.
 func (c *Chooser) IsOfUser(o *Offer) bool { return c.userCall(o) != nil }
@@ -155,11 +187,14 @@ func (c *Chooser) siteOf(at *call, operation string) *site {
 	if instrumented, ok := sitename.Parse(operation); ok {
 		s.Site = instrumented.Name
 	}
+	if at.isOfLibrary {
+		s.library = &at.frame
+	}
 	isSelected := len(c.only) == 0 || slices.Contains(c.only, s.Site) || slices.Contains(c.only, sitename.Function(s.Site))
 	c.namesakes[s.Site]++
 	s.id = siteID(s.Site, c.namesakes[s.Site])
 	s.singles = c.singlesAt(s.id)
-	if isSelected && c.odds > 0 {
+	if isSelected && c.odds > 0 && operation != afterSleep { // a pause before it does the same
 		s.random = c.queue.Stream(fmt.Sprint(s.Site, c.namesakes[s.Site]))
 	}
 	at.sites = append(at.sites, s)

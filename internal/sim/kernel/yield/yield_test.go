@@ -207,3 +207,21 @@ func TestListedYieldsCanBeTakenAlone(t *testing.T) {
 		t.Errorf("another site has yielded at the offers %v", got)
 	}
 }
+
+func TestYieldsInTheLibrary(t *testing.T) {
+	for callers, want := range map[string]bool{
+		"sync.(*Mutex).Lock net/http.(*http2pipe).closeWithError":   true,
+		"sync.(*Mutex).Lock database/sql.(*DB).putConn main.put":    true,
+		"sync.(*Pool).Put fmt.Fprintf net/http.(*response).Write":   false,
+		"sync.(*Mutex).Lock unique.Make net/http.(*Transport).dial": false,
+	} {
+		c, o := newOffer(callers)
+		if yields(c, o) {
+			t.Errorf("%s yields by default", callers)
+		}
+		c, _ = newOffer(callers)
+		if c.InLibrary = true; yields(c, o) != want {
+			t.Errorf("%s: yields: %t", callers, !want)
+		}
+	}
+}

@@ -29,6 +29,7 @@ type Entry struct {
 
 	// These are the flags of the trial that has had it. Without a Seed, it has occurred on real Go.
 	Seed    uint64      `toml:"seed,omitempty"`
+	Shrunk  string      `toml:"shrunk,omitempty"` // only if the seed alone does not have it
 	Date    string      `toml:"date,omitempty"`
 	Run     string      `toml:"run,omitempty"`
 	Skip    string      `toml:"skip,omitempty"`

@@ -15,6 +15,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
+	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sys/epoch"
 	"github.com/distkit/dist/internal/sys/goflags"
 )
@@ -61,6 +62,7 @@ func Read(name string) ([]Entry, error) {
 // must not accept more than before.
 func (e Entry) problem() string {
 	_, isDate := epoch.Parse(e.Date)
+	_, shrunkErr := vary.ParseShrunk(e.Shrunk)
 	switch isOfOneFailure := e.Code != nil || e.Detail != "" || e.Messages != nil || e.Seed != 0; {
 	case e.Package == "":
 		return "lacks its package: add that"
@@ -68,6 +70,8 @@ func (e Entry) problem() string {
 		return "lacks its signature: delete it, and add the failure with -accept; to accept all flakes of a test, give only package, test and reason"
 	case e.Date != "" && !isDate:
 		return "has a wrong date: it must be " + epoch.Allowed()
+	case e.Shrunk != "" && shrunkErr != nil:
+		return "has a wrong value for shrunk: delete the entry, and add the failure with -accept"
 	}
 	return ""
 }

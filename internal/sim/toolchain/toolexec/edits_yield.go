@@ -29,7 +29,7 @@ var runtimeYields = []edit{
 	yieldBefore("selectnbsend(c *hchan, elem unsafe.Pointer) (selected bool)", "select"),
 	after("if mainStarted {\n\t\t\twakep()\n\t\t}\n\t})", `; simOffer("after go")`),
 	// The simulator's own sleeps offer nothing, so they get the body of this function under another name.
-	after("\nfunc timeSleep(ns int64) {", ` simOffer("before Sleep"); simNoteWait(ns); simTimeSleep(ns) }; func simTimeSleep(ns int64) {`),
+	after("\nfunc timeSleep(ns int64) {", ` simOffer("before Sleep"); simNoteWait(ns); simTimeSleep(simStretch(ns)); simOfferAwake() }; func simTimeSleep(ns int64) {`),
 }
 
 var syncYields = []edit{
