@@ -32,6 +32,9 @@ func (c *Cause) Delayed() (yields []Yield) {
 		if e.Op != record.Yield || e.InBubble { // where a sleep would move the clock
 			continue
 		}
+		if len(yields) == maxYields {
+			return nil
+		}
 		y, operations := Yield{Event: e, Callers: l.Stacks[e.Stack], Root: l.Goroutines[e.Goroutine].Root}, 0
 		for _, other := range l.Events {
 			if other.Op != record.Yield && !other.Waits && l.Stacks[other.Stack][0] == y.Callers[0] {
@@ -41,9 +44,6 @@ func (c *Cause) Delayed() (yields []Yield) {
 		}
 		y.HasOtherOffers = operations > 1 || e.Offer > 1
 		yields = append(yields, y)
-	}
-	if len(yields) > maxYields {
-		return nil
 	}
 	return yields
 }

@@ -29,6 +29,14 @@ func (t *attempt) crash() *trial.Failure {
 	return nil
 }
 
+// hang returns the failure of a trial whose tests have not ended, or nil.
+func (t *attempt) hang() *trial.Failure {
+	if i := slices.IndexFunc(t.Failures, func(f trial.Failure) bool { return f.How.IsHang() }); i >= 0 {
+		return &t.Failures[i]
+	}
+	return nil
+}
+
 // logOf returns the log of a part; nil if that has not begun. A test that has run alone also gets what was printed before it.
 func (t *attempt) logOf(name string) *transcript.Test {
 	if t.logs == nil {

@@ -27,11 +27,10 @@ func (s *search) patience() time.Duration {
 
 // earlyHang returns the failure of a trial that has been stopped for that reason, or nil.
 func (t *attempt) earlyHang() *trial.Failure {
-	i := slices.IndexFunc(t.Failures, func(f trial.Failure) bool { return f.How.IsHang() })
-	if i < 0 || t.Repeat == nil || t.Repeat.HangsAt == 0 {
+	if t.Repeat == nil || t.Repeat.HangsAt == 0 {
 		return nil
 	}
-	return &t.Failures[i]
+	return t.hang()
 }
 
 // proveHang runs such a trial again, to its end and in a new process. The error is the machine's trouble, or context.Canceled.
@@ -48,11 +47,10 @@ func (s *search) proveHang(ctx context.Context, t *attempt) (*attempt, error) {
 	})
 	whole, err := s.trySpec(ctx, t.recipe, spec)
 	isTold := !slow.Stop() && !isMet
-	i := slices.IndexFunc(whole.Failures, func(f trial.Failure) bool { return f.How.IsHang() })
-	switch {
-	case i < 0 && isTold && err == nil:
+	switch proved := whole.hang(); {
+	case proved == nil && isTold && err == nil:
 		s.Progress(name + " does not hang after all")
-	case i >= 0 && slices.Equal(whole.Failures[i].Callers, early.Callers):
+	case proved != nil && slices.Equal(proved.Callers, early.Callers):
 		whole.hangsAt = t.Repeat.HangsAt
 	}
 	return whole, err

@@ -107,7 +107,7 @@ func (t *Test) fullLog(p *Package) *transcript.Test {
 			say(t.Name, inert.Text(t.prefix(part.Name)+item("note", dependsOnOthers)))
 		}
 	}
-	failures := slices.DeleteFunc(t.failures(), func(f *Failure) bool { return f.IsReal && f.delays == nil })
+	failures := slices.DeleteFunc(t.failures(), func(f *Failure) bool { return f.isPlainReal() })
 	for _, f := range failures {
 		if f.isKnown() {
 			say(t.Name, t.report(f))

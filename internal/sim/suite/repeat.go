@@ -224,7 +224,8 @@ func (x *repeater) judge(ctx context.Context, run *realRun) (*Failure, baseline)
 	x.expect(f.Failure, run.took)
 	x.deadline = time.Now().Add(longestExplaining)
 	b := x.firstBaseline(ctx, f.Is)
-	if run.took < 2*spacing+run.delays.Total() && x.isOfHaste(ctx, f.Is, b) || x.isOfSites(ctx, f.Is, run, b) {
+	isQuick := run.took < 2*spacing+run.delays.Total() // otherwise two runs cannot begin within one second
+	if isQuick && x.isOfHaste(ctx, f.Is, b) || x.isOfSites(ctx, f.Is, run, b) {
 		x.limit, x.deadline = 0, time.Time{}
 		return nil, baseline{}
 	}

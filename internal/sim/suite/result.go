@@ -155,6 +155,9 @@ type Failure struct {
 // isShown reports whether the failure is one of those with which the command fails.
 func (f *Failure) isShown() bool { return f.Outcome == policy.Fails && !f.IsRepeat }
 
+// isPlainReal reports whether the failure has occurred on real Go without delays. It then has a log, but no report and no replay.
+func (f *Failure) isPlainReal() bool { return f.IsReal && f.delays == nil }
+
 // isKnown reports whether an entry accepts the failure.
 func (f *Failure) isKnown() bool { return f.Evidence.Known != policy.New && f.Outcome == policy.Passes }
 

@@ -211,7 +211,7 @@ func (s *search) take(ctx context.Context, t *attempt) (err error) {
 		s.skipped++
 	}
 	s.cpu += t.CPU
-	if t.Unsupported == nil && t.crash() == nil && !slices.ContainsFunc(t.Failures, func(f trial.Failure) bool { return f.How.IsHang() }) {
+	if t.Unsupported == nil && t.crash() == nil && t.hang() == nil {
 		s.longestPass = max(s.longestPass, t.Simulation.Length, 1)
 	}
 	s.addEfforts(t.Efforts)

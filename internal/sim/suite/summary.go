@@ -203,7 +203,7 @@ func groupOf(p *Package, f *Failure) Group {
 	}
 	g := Group{Text: excerpt.FirstLine(f.Report.Problem), Details: f.Report.String(), Command: f.Replay(), Delay: f.Delay.Seconds(), key: p.Path + " " + f.Test}
 	g.Patch = f.Patch
-	if f.IsReal && f.delays == nil {
+	if f.isPlainReal() {
 		g = Group{Text: strings.Join(slices.Concat([]string{f.Report.Headline}, f.Report.Causes, f.Report.Notes), "; "), Message: excerpt.FirstLine(f.Text)}
 	}
 	if m := leadingPlace().FindStringSubmatch(cmp.Or(g.Message, g.Text)); m != nil {
@@ -213,7 +213,7 @@ func groupOf(p *Package, f *Failure) Group {
 			g.Line, _ = strconv.Atoi(m[2])
 		}
 	}
-	if f.IsReal && f.delays == nil {
+	if f.isPlainReal() {
 		g.key = g.Text + cmp.Or(g.key, g.Message)
 	}
 	return g

@@ -86,7 +86,7 @@ func (t *Test) markRepeats() {
 		var shown []*Failure
 		hasDelays := slices.ContainsFunc(part.Failures, func(f *Failure) bool { return f.delays != nil && f.Outcome == policy.Fails })
 		for _, f := range part.Failures {
-			f.IsRepeat = f.IsReal && f.delays == nil && (hasFailedPart[f.Test] || hasDelays) || slices.ContainsFunc(shown, f.repeats)
+			f.IsRepeat = f.isPlainReal() && (hasFailedPart[f.Test] || hasDelays) || slices.ContainsFunc(shown, f.repeats)
 			if f.isShown() {
 				shown = append(shown, f)
 			}
