@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // This file shares the cores and the time between the searches.
@@ -109,7 +111,7 @@ func (r *run) hunt(ctx context.Context, packages []*Package, deadline time.Time)
 	}
 	q := new(queue)
 	for _, p := range packages {
-		q.waiting = append(q.waiting, slices.DeleteFunc(slices.Clone(p.withTogether()), func(s *search) bool { return s.isOver })...)
+		q.waiting = append(q.waiting, p.worthHunting()...)
 	}
 	q.open = len(q.waiting)
 	kept = time.Duration(float64(time.Until(deadline)) * r.realShare(packages, q.open))
@@ -130,6 +132,26 @@ func (r *run) hunt(ctx context.Context, packages []*Package, deadline time.Time)
 	}
 	wg.Wait()
 	return kept + max(time.Until(deadline), 0)
+}
+
+// worthHunting returns the searches of a package that more seeds could help.
+func (p *Package) worthHunting() []*search {
+	if !slices.ContainsFunc(p.searches, func(s *search) bool { return !s.isLeftToReal() }) {
+		return nil // which the shared trials would only leave out
+	}
+	return slices.DeleteFunc(slices.Clone(p.withTogether()), func(s *search) bool { return s.isOver || s.alone == nil && s.isLeftToReal() })
+}
+
+// isLeftToReal reports whether a test cannot be simulated, or none of its subtests can. Its trials would run an empty shell, in the time
+// that real Go needs.
+func (s *search) isLeftToReal() bool {
+	hopeless := slices.DeleteFunc(slices.Clone(s.order), func(own *tally) bool { return !own.isHopeless() })
+	isSimulated := func(own *tally) bool {
+		return own.name != "" && !slices.ContainsFunc(hopeless, func(h *tally) bool {
+			return transcript.Contains(h.name, own.name) || transcript.Contains(own.name, h.name)
+		})
+	}
+	return len(hopeless) > 0 && !slices.ContainsFunc(s.order, isSimulated)
 }
 
 // A queue has the searches that want more seeds.

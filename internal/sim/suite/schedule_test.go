@@ -35,3 +35,26 @@ func TestHeavyTestLeavesTimeForTheOthers(t *testing.T) {
 		})
 	}
 }
+
+func TestSeedsAreNotSpentOnAnEmptyParent(t *testing.T) {
+	for name, c := range map[string]struct {
+		simulated []string
+		want      int
+	}{
+		"no subtest is simulated": {[]string{"TestA", "TestA/db"}, 0},
+		"one subtest is":          {[]string{"TestA", "TestA/db", "TestA/memory"}, 1},
+	} {
+		p := &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
+		r := newRun(Options{Real: true})
+		r.simulatorOf = func(*Package, recipe) simulator { return nil }
+		s := r.newSearch(p, p.Tests[0])
+		for _, part := range c.simulated {
+			s.tally(part)
+		}
+		s.tally("TestA/db/read").stopped = new(attempt)
+		p.searches = []*search{s}
+		if got := len(p.worthHunting()); got != c.want {
+			t.Errorf("%s: %d searches go on, want %d", name, got, c.want)
+		}
+	}
+}
