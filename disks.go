@@ -210,7 +210,7 @@ func (d *Disk) Heal() error {
 // Lost describes what a power failure rolled back. Its String method returns a one-line summary.
 // Its fields are:
 //
-//	Files    []volume.LostFile // the Name and lost Bytes of each file
+//	Files    []volume.LostFile // the Name and lost Bytes of each file, and the Torn bytes that were kept
 //	Names    []string          // directory changes that were undone: "rename a to b"
 //	Kept     []string          // unsynced changes that survived because the test edited those files
 //	Survived []string          // unsynced changes that survived because of Disk.Reorder

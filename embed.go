@@ -63,7 +63,9 @@ func (c *Cluster) embed(ctx context.Context, start func(context.Context, *Node) 
 	for _, n := range embedded {
 		nodes = append(nodes, n.reached())
 	}
-	err := call.EmbedAll(ctx, nodes, func(ctx context.Context, i int) error { return start(ctx, embedded[i]) })
+	err := call.EmbedAll(ctx, nodes, func(ctx context.Context, i int) error {
+		return embedded[i].startServer(func() error { return start(ctx, embedded[i]) })
+	})
 	if err != nil && c.tester != nil {
 		c.held.Fail(c.nodes[0].meaningOfStart(err).Text(err.Error()))
 		c.tester.stop()
@@ -123,7 +125,9 @@ func (n *Node) Embed(ctx context.Context, start func(context.Context) error) err
 	if err := n.checkEmbedded("Embed"); err != nil {
 		return err
 	}
-	err := call.Embed(ctx, n.reached(), start)
+	err := call.Embed(ctx, n.reached(), func(ctx context.Context) error {
+		return n.startServer(func() error { return start(ctx) })
+	})
 	if err == nil && !isUp {
 		err = n.Restart(ctx)
 	} else if err != nil && n.tester != nil {
@@ -132,6 +136,15 @@ func (n *Node) Embed(ctx context.Context, start func(context.Context) error) err
 	if err != nil {
 		n.tester.stop()
 	}
+	return err
+}
+
+// startServer calls start, and keeps roles and observations from asking the node until that has succeeded.
+func (n *Node) startServer(start func() error) error {
+	n.use.IsReady.Store(false)
+	n.use.HasBegun.Store(true)
+	err := start()
+	n.use.IsReady.Store(err == nil)
 	return err
 }
 

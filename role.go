@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/eventually"
+	"github.com/distkit/dist/internal/cluster/session/observe"
 	"github.com/distkit/dist/internal/cluster/session/role"
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/clock/realtime"
-	"github.com/distkit/dist/internal/sys/private"
 )
 
 // A Role is something that one node at a time is, such as the leader. It is safe for concurrent use.
@@ -28,7 +28,7 @@ type Role struct {
 }
 
 // Role returns a role among the nodes of the cluster or group. holds asks one node whether it has the role. It is called for several
-// nodes at once, but never for one that is down or paused, or an embedded one without a server. An error counts as no.
+// nodes at once, but never for one that is down or paused, or an embedded one whose server has not started. An error counts as no.
 //
 //	leader := c.Role("leader", func(ctx context.Context, n *dist.Node) (bool, error) { … })
 //	old := leader.Wait(ctx)
@@ -99,13 +99,8 @@ func (r *Role) await(ctx context.Context, nodes []*Node, once bool) (*Node, erro
 	candidates := make([]role.Candidate, len(nodes))
 	for i, n := range nodes {
 		candidates[i] = role.Candidate{Name: n.node.Name(), Ask: func(ctx context.Context) (bool, error) {
-			switch state := n.node.State(); {
-			case !state.Up:
-				return false, role.ErrDown
-			case state.Paused:
-				return false, role.ErrPaused
-			case slices.Contains(private.Get(r.cluster).Spares(), n.node.Name()):
-				return false, role.ErrSpare
+			if err := observe.PresenceOf(n.held.Tenant, n.node).Err; err != nil {
+				return false, err
 			}
 			return r.holds(ctx, n)
 		}}
@@ -119,15 +114,7 @@ func (r *Role) await(ctx context.Context, nodes []*Node, once bool) (*Node, erro
 	defer r.mu.Unlock()
 	if life := holder.node.State().Life; holder != r.holder || life != r.life {
 		r.holder, r.life = holder, life
-		holder.held.RecordRole(r.title(), holder.node.Name())
+		holder.held.RecordRole(r.cluster.qualify(r.name), holder.node.Name())
 	}
 	return holder, nil
-}
-
-// title tells the role from one of the same name in another group.
-func (r *Role) title() string {
-	if r.cluster.group == "" {
-		return r.name
-	}
-	return r.name + " of " + r.cluster.group
 }

@@ -101,6 +101,13 @@ func leaseError(d time.Duration) error {
 // If the nodes are instrumented, half of the trials preempt goroutines: see
 // docs/reference/explore.md#preemption. If the machine lacks one of the defaults, the search runs the others, and is
 // skipped unless it fails. A kind that [Only] or [Also] names has to hit something, and the search adds trials until it has.
+//
+// A step that waits for an event, such as an election, gives up after two seconds. A slow system gets up to ten times as long: if its
+// first successful request or a restart took three seconds, the factor is three. The kind clock-step moves a clock by between one second
+// and one hour, clock-rate runs it at between half and twice its speed, and failpoint panics at any failpoint of the program.
+//
+// The steps end as soon as the trial has failed. With [dist.Observation.Converges], some faults last that long, and Faults returns
+// only when the check has run on the healed cluster.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	o := collect(forFaults, opts)
 	if c == nil {

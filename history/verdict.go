@@ -44,7 +44,11 @@ func (h *History[In, Out]) fail(checker string, r check.Result[In, Out], starved
 		for _, o := range shown {
 			session.Current.Recording(scope.Named(h.t.Name())).Operation(h.t.Name(), o.Client, h.began.Add(o.Call), o.Return-o.Call, fmt.Sprintf("%+v", o.In), fmt.Sprintf("%+v", o.Out))
 		}
-		failf(h.t, finding.Anomaly(checker, anomalies[checker]), "history: %s%s", label(w.Key), text)
+		f := finding.Anomaly(checker, anomalies[checker])
+		for _, o := range shown {
+			f.ShownAt = max(f.ShownAt, finding.At(h.began.Add(max(o.Call, o.Return))))
+		}
+		failf(h.t, f, "history: %s%s", label(w.Key), text)
 	}
 	if r.More > 0 {
 		failf(h.t, finding.Anomaly(checker, anomalies[checker]), "history: and at least %s", plural.Of(r.More, "more key"))

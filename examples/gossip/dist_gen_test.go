@@ -19,13 +19,14 @@ func init() {
 		Package: "github.com/distkit/dist/examples/gossip",
 		Tests: []requirement.Test{
 			{Name: "TestExplore", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}, Faults: true, Disks: true},
+			{Name: "TestSides", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}, Simulate: true}, Faults: true, Disks: true},
 			{Name: "TestConverges", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}},
 			{Name: "TestPartition", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}, Faults: true},
 			{Name: "TestKill", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}},
 			{Name: "TestLoss", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}, Faults: true},
 			{Name: "TestSlowLink", Requirement: requirement.Requirement{Nodes: 5, Ports: []string{"gossip"}}, Faults: true},
 		},
-		Digest: "c53322aef0fd75ba",
+		Digest: "fb058715a0dd3585",
 	})
 	dist.RegisterFuncArg(hear)                                         // undefined? run: go generate
 	dist.RegisterFunc(join)                                            // undefined? run: go generate

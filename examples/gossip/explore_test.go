@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -43,6 +44,31 @@ func TestExplore(t *testing.T) {
 				}
 			}
 		})
+	})
+}
+
+// TestSides checks during the faults too: members that reach each other must know each other, and nobody else. It is simulated,
+// because each trial waits for that several times.
+//
+//dist:nodes=5 ports=gossip simulate
+func TestSides(t *testing.T) {
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		dist.Serve(t.Context(), c, startAndJoin, timing{probe, hasty})
+		known := dist.Observe(c, "members", func(ctx context.Context, n *dist.Node) ([]string, error) {
+			v, err := dist.Call(ctx, n, view, struct{}{})
+			return slices.Sorted(maps.Keys(v)), err
+		})
+		known.Converges("each side knows itself", 30*time.Second, func(seen map[*dist.Node][]string) error {
+			for n, members := range seen {
+				lacks := func(other *dist.Node) bool { return !slices.Contains(members, other.Name()) }
+				if len(members) != len(seen) || slices.ContainsFunc(slices.Collect(maps.Keys(seen)), lacks) {
+					return fmt.Errorf("%s knows %v", n.Name(), members)
+				}
+			}
+			return nil
+		})
+		t.Faults(c, explore.Also("partition"))
 	})
 }
 

@@ -51,6 +51,7 @@ func TestExplore(t *testing.T) {
 			with.Pipeline, options = 1, append(options, explore.Also("disk-fail"))
 		}
 		dist.Serve(t.Context(), c, start, with)
+		observe(c)
 		w := workload.Register(t, c, func(n *dist.Node) (workload.RegisterClient, error) { return client{n}, nil })
 		leader := election.Leader(c, func(ctx context.Context, n *dist.Node) (election.Status, error) {
 			return dist.Call(ctx, n, status, struct{}{})

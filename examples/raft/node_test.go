@@ -72,7 +72,12 @@ func get(_ context.Context, key string) (string, error) { return store().Get(key
 
 func status(context.Context, struct{}) (election.Status, error) {
 	r := store().raft
-	return election.Status{Term: r.CurrentTerm(), Leads: r.State() == raft.Leader}, nil
+	for {
+		s := election.Status{Term: r.CurrentTerm(), Leads: r.State() == raft.Leader}
+		if r.CurrentTerm() == s.Term { // or the two may be of different terms
+			return s, nil
+		}
+	}
 }
 
 type replica struct {

@@ -37,6 +37,9 @@ type state struct {
 	lastID  int
 	closed  bool
 	harms   map[string]Harm // by node
+	tainted map[string]bool // by node; see Tainted
+
+	audience audience
 
 	settling sync.Mutex // taken before mu
 	untold   []string   // lines about triggers that have yet to be logged
@@ -75,7 +78,7 @@ type record struct {
 
 // New returns an Injector that logs nothing.
 func New(c Cluster) *Injector {
-	s := &state{cluster: c, lanes: make(map[lane]*sync.Mutex), records: make(map[int]*record), harms: make(map[string]Harm)}
+	s := &state{cluster: c, lanes: make(map[lane]*sync.Mutex), records: make(map[int]*record), harms: make(map[string]Harm), tainted: make(map[string]bool)}
 	s.topology = sync.OnceValue(func() *topology {
 		names := make([]string, len(c.Nodes))
 		for i, n := range c.Nodes {
@@ -240,6 +243,7 @@ func (in *Injector) identify(a *attempt) (err error) {
 // execute hands an op to its executor, and enters it into the ledger and the recording.
 func (in *Injector) execute(ctx context.Context, a *attempt) {
 	c := Change{Entry: Entry{a.Op, a.kind, a.reach.targets}, Do: a.do, Tracked: a.tracked}
+	defer in.audience.announce(c.Entry)()
 	at := a.lane()
 	defer in.lock(at)()
 	if a.Err = in.cluster.Allow(a.do); a.Err != nil { // the test has ended meanwhile
@@ -270,6 +274,7 @@ func (in *Injector) execute(ctx context.Context, a *attempt) {
 		}
 		in.records[a.Op.ID], in.order = rec, append(in.order, rec)
 		in.noteHarm(a.Op)
+		in.noteTaint(a.Op)
 	}
 	a.Active = in.ledger
 	in.mu.Unlock()

@@ -134,7 +134,9 @@ func (s *h2Stream) describe() *Request {
 	case s.path == "":
 		return new(Request)
 	case s.isGRPC():
-		return named(s.path, "", nil)
+		r := named(s.path, "", nil)
+		r.isGRPC = true
+		return r
 	}
 	r := named(s.method, s.path, nil)
 	r.Access = httpAccess(s.method)

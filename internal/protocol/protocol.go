@@ -35,6 +35,7 @@ type Request struct {
 	Oversized bool
 
 	uncounted bool // see query
+	isGRPC    bool
 }
 
 // A Command is what a request asks for. Replay commands depend on Verb and Object; the other fields are only for labels.

@@ -214,3 +214,8 @@ func (f *Follower) Follow(d fault.Direction, b []byte) []Piece {
 	f.rests[d] = rest
 	return pieces
 }
+
+// IsHTTP reports whether the connection is known to speak any version of HTTP.
+func (f *Follower) IsHTTP() bool {
+	return f.splitter.protocol.name == HTTP1 || f.splitter.protocol.name == HTTP2
+}

@@ -711,7 +711,9 @@ func Describe(e *Event) string {
 		return "anomaly: " + e.What + suffix(firstLine(e.Text))
 	case "exchange":
 		return firstLine(e.Text) + suffix(e.What)
-	case "stuck", "role":
+	case "state":
+		return firstLine(e.StateLine())
+	case "stuck", "role", "check":
 		return firstLine(e.Text)
 	case "history":
 		return "the " + e.What + " history begins"

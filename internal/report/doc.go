@@ -56,6 +56,11 @@
 // sweep. If the file knows the operations of its messages, the excerpt follows those that prove the anomaly. The other messages are
 // folded, and the folds list a limited number, so the page does not grow with them.
 //
+// # States
+//
+// The states of an observation are drawn twice: as a lane for each node, and as stripes along the lifelines of the
+// diagram. Only the last changes get a bar of their own, and fields that change all the time make none.
+//
 // # JSON
 //
 // docs/reference/events.md lists the fields that distkit report -json prints.

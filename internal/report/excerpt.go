@@ -12,12 +12,14 @@ import (
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/failure/traffic"
+	"github.com/distkit/dist/internal/text/clip"
 )
 
 // This file chooses what the diagram of a test's messages shows. Each sort of row has a quota, so that the page does not grow with
 // the traffic. A quota goes to what is nearest to the moments that matter.
 //
-// If the record says which operations the messages belong to, those of the witness are shown, and those of other operations never.
+// If the record says which operations the messages belong to, those of the witness are shown. Those of other operations are shown only
+// if they reach one of its nodes in the middle of its operation.
 
 const (
 	maxDisturbed   = 6  // messages that were not on time
@@ -26,6 +28,10 @@ const (
 	maxBesideMark  = 3  // any messages, within besideMark of each mark
 	maxWitnessRows = 8
 	maxOfOperation = 24 // messages of one of those
+	maxArrivals    = 3  // of each sort, at the node of such an operation
+	maxStateRows   = 16
+	maxStateWidth  = 80 // characters; a row in the middle has no more room
+	maxStateFoci   = 3  // of those, the nearest count as moments that matter
 	maxFaultRows   = 8
 	maxLogRows     = 8 // besides the rare ones
 
@@ -43,6 +49,8 @@ type excerpt struct {
 	next     map[*traffic.Message]*traffic.Message // for a late or lost one, what is probably its retry
 	remarks  []remark
 
+	observations []observation
+
 	witness traffic.Witness    // nil unless it has been followed
 	nearby  []*traffic.Message // those of messages that may be chosen by their time
 }
@@ -51,6 +59,7 @@ type excerpt struct {
 type remark struct {
 	at                time.Duration
 	class, node, text string
+	title             string // if it says more than text
 }
 
 // moments are the times that matter.
@@ -89,6 +98,7 @@ func excerptOf(t *Test, all []Event, own []int, witness []witnessOp, messages []
 
 	if len(t.Failures) > 0 && anomalyOf(all, own, t.Failures[0].Event) >= 0 {
 		x.follow(witness, t.Zero, messages)
+		x.showArrivals(witness, t.Zero)
 	}
 	x.nearby = slices.DeleteFunc(slices.Clone(x.messages), func(m *traffic.Message) bool { return x.witness.Has(m) || x.witness.Excludes(m) })
 
@@ -97,6 +107,8 @@ func excerptOf(t *Test, all []Event, own []int, witness []witnessOp, messages []
 		focus = append(focus, mark.at)
 		x.showBeside(mark.at)
 	}
+	x.observations = observationsOf(all, own, until)
+	focus = append(focus, x.showStates(focus)...)
 	focus = append(focus, x.showDisturbed(focus, until)...)
 	rare := rareLines(all, own, since, until)
 	for _, i := range rare {
@@ -130,6 +142,10 @@ func marksOf(t *Test, all []Event, own []int, witness []witnessOp) (marks []rema
 		mark(e.End(), Describe(e))
 		return marks, e.At, e.End()
 	}
+	if i := failedCheck(all, own, root.Event); i >= 0 {
+		mark(all[i].At, Describe(&all[i]))
+		return marks, t.Begin, all[i].At
+	}
 	mark(root.At, root.Summary)
 	return marks, t.Begin, root.At
 }
@@ -147,6 +163,37 @@ func (x *excerpt) follow(ops []witnessOp, zero time.Duration, record []traffic.M
 		}
 	}
 	x.witness = witness.FollowedIn(record)
+}
+
+// showArrivals shows what has reached the node of each operation while that was waiting: the messages that were late, and the last
+// ones. Those may have ended the wait, although they belong to another operation or to none.
+func (x *excerpt) showArrivals(ops []witnessOp, zero time.Duration) {
+	for _, o := range ops[max(len(ops)-maxWitnessRows, 0):] {
+		during := func(m *traffic.Message) bool {
+			return m.From != "" && m.To == o.node && m.Arrives() && zero+o.call <= m.End() && m.End() <= zero+o.end
+		}
+		arrivals := moments{zero + o.end}.nearest(x.messages, during)
+		late := slices.DeleteFunc(slices.Clone(arrivals), func(m *traffic.Message) bool { return m.Fate != traffic.Late })
+		x.show(varied(late, maxArrivals, 2, routeOf)...)
+		named := slices.DeleteFunc(arrivals, func(m *traffic.Message) bool { return m.Name == "" }) // the others would all look alike
+		x.show(varied(named, maxArrivals, 1, routeOf)...)
+	}
+}
+
+// showStates shows the changes of state that are nearest to the moments, with the last messages that their nodes have had. It returns
+// the moments of the very nearest.
+func (x *excerpt) showStates(focus moments) (added moments) {
+	for i, c := range nearestChanges(x.observations, focus, maxStateRows) {
+		x.remarks = append(x.remarks, remark{at: c.at, class: "state", node: c.node, text: clip.Width(oneLine(c.node+": "+c.news), maxStateWidth), title: oneLine(c.text)})
+		if i < maxStateFoci {
+			before := moments{c.at}.nearest(x.nearby, func(m *traffic.Message) bool {
+				return m.From != "" && m.To == c.node && m.Arrives() && m.End() <= c.at && !m.IsPing
+			})
+			x.show(varied(before, maxArrivals, 1, routeOf)...)
+			added = append(added, c.at)
+		}
+	}
+	return added
 }
 
 // failedFirst sorts the messages that were late, lost or in vain before the others, in place.
@@ -167,6 +214,8 @@ func (x *excerpt) choice() string {
 	switch {
 	case x.witness == nil:
 		return "These messages are only nearby in time, and may have nothing to do with the failure."
+	case slices.ContainsFunc(x.messages, func(m *traffic.Message) bool { return x.shown[m] && x.witness.Excludes(m) }):
+		return followed + " The others have reached the node of such an operation while it ran, or are only nearby in time."
 	case slices.ContainsFunc(x.nearby, func(m *traffic.Message) bool { return x.shown[m] }):
 		return followed + " The others belong to no known operation, and are only nearby in time."
 	}

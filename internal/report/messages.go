@@ -60,14 +60,10 @@ func firstWitness(histories []pageHistory, test int) []witnessOp {
 func (s *sequence) drawExcerpt(x *excerpt, t *Test) {
 	s.Choice = x.choice()
 	lifelines := s.spread(x.nodes(), firstLifeline, lastLifeline)
-	end := t.End
-	if len(t.Failures) > 0 {
-		end = t.Failures[0].At
-	}
-	when := func(at time.Duration) string { return instant(at-t.Zero, end-t.Zero) }
+	when := t.clock()
 
 	for _, r := range x.remarks {
-		s.Rows = append(s.Rows, sequenceRow{at: r.at, Class: r.class, Text: r.text, Left: lifelines[r.node], HasDot: r.node != ""})
+		s.Rows = append(s.Rows, sequenceRow{at: r.at, Class: r.class, Text: r.text, Title: r.title, Left: lifelines[r.node], HasDot: r.node != ""})
 	}
 	var folded []*traffic.Message
 	for _, m := range x.messages {
@@ -95,6 +91,9 @@ func (s *sequence) drawExcerpt(x *excerpt, t *Test) {
 	}
 	s.Rows = x.withFolds(joinReplies(s.Rows), folded, when)
 	connectHalves(s.Rows)
+	if len(x.observations) > 0 {
+		s.addStripes(x.observations[0], lifelines)
+	}
 	for i := range s.Rows {
 		s.Rows[i].alignText()
 	}
@@ -102,7 +101,7 @@ func (s *sequence) drawExcerpt(x *excerpt, t *Test) {
 
 // rowsOf returns the row of a message. A late one has a second row, where it arrives. overtaker may be nil.
 func rowsOf(m, overtaker *traffic.Message, way arrow, when func(time.Duration) string) []sequenceRow {
-	label := oneLine(m.Label)
+	label := oneLine(m.Title())
 	at := max(m.At, m.Op.Call) // a simulated clock is ahead of the network's by a nanosecond for each reading
 	sent := sequenceRow{at: at, message: m, Text: label, Title: oneLine(m.String()), Left: min(way.From, way.To)}
 	if m.IsInVain() {
@@ -164,7 +163,7 @@ func isPromptReply(reply, request *traffic.Message) bool {
 	}
 	areOnTime := request.Fate == traffic.OnTime && reply.Fate == traffic.OnTime
 	matches := reply.IsReply && routeOf(reply) == [3]string{request.To, request.From, point.ReplyTo + request.Label}
-	return areOnTime && matches && reply.Op == request.Op && !request.IsUnanswered && reply.At-request.At <= besideMark
+	return areOnTime && matches && reply.Op == request.Op && !request.IsUnanswered && reply.Name == "" && reply.At-request.At <= besideMark
 }
 
 // withFolds inserts a row wherever messages are left out, except before a message of the witness, whose rows would be hard to follow.

@@ -55,9 +55,14 @@ var (
 	sequenceHTML string
 	//go:embed assets/sequence.css
 	sequenceCSS string
+
+	//go:embed assets/states.html
+	statesHTML string
+	//go:embed assets/states.css
+	statesCSS string
 )
 
-var page = template.Must(template.New("page").Parse(pageHTML + storyHTML + historyHTML + sequenceHTML))
+var page = template.Must(template.New("page").Parse(pageHTML + storyHTML + historyHTML + sequenceHTML + statesHTML))
 
 // pageData is what there is of a run for the page's script: events as columns
 // and texts as numbers in a table, for runs of hundreds of thousands.
@@ -116,8 +121,12 @@ func Write(w io.Writer, run *Run, dir string) error {
 	script := strings.Join([]string{modelJS, timelineJS, listJS, panelJS, mainJS}, "\n")
 	css, histories, sequences := pageCSS, historiesOf(run, a, dir), sequencesOf(run, a)
 	diagrams := diagramsOf(run, a, histories, traffic.Load(dir))
-	if len(histories)+len(sequences)+len(diagrams) > 0 {
+	states := stateChartsOf(run, a)
+	if len(histories)+len(sequences)+len(diagrams)+len(states) > 0 {
 		css += historyCSS + sequenceCSS
+	}
+	if len(states) > 0 {
+		css += statesCSS
 	}
 	if slices.ContainsFunc(histories, func(h pageHistory) bool { return h.Chart != nil }) {
 		css += uplotCSS
@@ -134,6 +143,7 @@ func Write(w io.Writer, run *Run, dir string) error {
 		"Histories": histories,
 		"Sequences": sequences,
 		"Diagrams":  diagrams,
+		"States":    states,
 		"Script":    template.JS(script),
 		"Data":      template.JS(data),
 		// Nothing but these two may run or be fetched, whatever the events say.

@@ -114,6 +114,7 @@ func (r *Run) read(in io.Reader, limit load) error {
 	r.trim(limit)
 	r.markUnrecorded()
 	r.settleClusters()
+	r.nameAddresses()
 	return nil
 }
 
@@ -241,6 +242,18 @@ func (r *Run) trim(limit load) (held load) {
 		r.Events = slices.Delete(r.Events, kept, len(r.Events))
 	}
 	return held
+}
+
+// nameAddresses puts the names of nodes in the place of their addresses, as the merged log does.
+func (r *Run) nameAddresses() {
+	names := make(events.Addresses)
+	for i := range r.Events {
+		e := &r.Events[i]
+		names.Learn(e)
+		for _, s := range [...]*string{&e.Text, &e.Error, &e.Reason} {
+			*s = names.Replace(*s)
+		}
+	}
 }
 
 // markUnrecorded marks the calls whose end may be among the events that the recorder has dropped.

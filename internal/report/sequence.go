@@ -50,6 +50,7 @@ type sequenceRow struct {
 	HasDot         bool // on the lifeline at Left
 	IsRightAligned bool // the text ends at Left
 	Waits          []wait
+	Stripes        []stripe
 	Folded         []string // the lines that a fold has when it is open
 }
 

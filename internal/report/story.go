@@ -55,6 +55,7 @@ const (
 	mostLosses = 4 // among those steps, power failures that are preferred to later faults
 	mostAlike  = 3 // steps that differ by numbers only
 
+	mostStates      = 6 // changes of the nodes' states
 	mostUnexplained = 4 // operations of clients
 )
 
@@ -103,6 +104,10 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 	since, until, anomaly := root.At, root.At, anomalyOf(all, own, root.Event)
 	if anomaly >= 0 {
 		since, until = all[anomaly].At, all[anomaly].End()
+	}
+	check := failedCheck(all, own, root.Event)
+	if check >= 0 {
+		since, until = all[check].At, all[check].At
 	}
 	swept := anomaly >= 0 && all[anomaly].File == "" // found by explore.Exchanges, whose other runs explain nothing
 	// A workload's witness explains its verdict. The verdict's words, such as how many anomalies
@@ -160,6 +165,9 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 		case events.Call, events.CallDone:
 			if e.Outcome != events.OK && i != root.Event {
 				step.score *= 1.5
+			}
+			if e.Kind == events.CallDone && e.Outcome != events.OK { // or its error would come before its cause
+				step.At = min(e.End(), until)
 			}
 		case events.Fault:
 			if i != root.Event {
@@ -223,6 +231,12 @@ func (t *Test) tell(all []Event, own []int, source *sources) {
 	s.Steps = append(s.Steps, inForce(all, faults, s.Steps, since)...)
 	if anomaly >= 0 {
 		s.Steps = append(s.Steps, Step{Events: []int{anomaly}, At: until, Kind: string(events.Anomaly), Bad: true, Text: Describe(&all[anomaly])})
+	}
+	for _, c := range nearestChanges(observationsOf(all, own, until), moments{since, until}, mostStates) {
+		s.Steps = append(s.Steps, Step{Events: []int{c.event}, At: c.at, Nodes: c.node, Kind: string(events.State), Text: firstLine(c.news)})
+	}
+	if check >= 0 {
+		s.Steps = append(s.Steps, Step{Events: []int{check}, At: until, Kind: string(events.Check), Bad: true, Text: Describe(&all[check])})
 	}
 	for _, i := range own {
 		if e := &all[i]; e.IsInevitable() {

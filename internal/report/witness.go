@@ -41,7 +41,8 @@ type witnessFault struct {
 type witnessOp struct {
 	bar
 	client           int
-	call             time.Duration
+	node             string
+	call, end        time.Duration
 	Label, Who, When string
 	Text, Error      string
 	Outcome          string
@@ -113,7 +114,7 @@ func witnessOf(log *oplog.Log, a oplog.Anomaly) witness {
 // witnessOpOf returns an operation without its place in the drawing.
 func witnessOpOf(log *oplog.Log, o *oplog.Op, name string) witnessOp {
 	op := witnessOp{
-		Label: name + ".", Who: fmt.Sprint("client ", o.Client), client: o.Client, call: o.Call,
+		Label: name + ".", Who: fmt.Sprint("client ", o.Client), client: o.Client, node: o.Node, call: o.Call, end: endOf(o),
 		When: seconds(o.Call) + " + " + brief(endOf(o)-o.Call), Text: oneLine(log.Describe(o)), Outcome: o.Outcome.String(), Error: oneLine(o.Error),
 	}
 	if o.Node != "" {

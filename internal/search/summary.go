@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/excuse"
+	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -32,7 +33,8 @@ func (t *Tally) Details() string {
 
 // Doubt says why the pass of a search may mean little, although it has no gap; "" if there is no such reason.
 func (t *Tally) Doubt() string {
-	if t.Operations == 0 && t.goal.For > 0 && t.With(judge.Passed) > 0 && len(t.Hits) > 0 {
+	hasChecks := slices.ContainsFunc(t.Owed, func(i owed.Item) bool { return i.Kind == owed.Check.Name && i.Met })
+	if t.Operations == 0 && !hasChecks && t.goal.For > 0 && t.With(judge.Passed) > 0 && len(t.Hits) > 0 {
 		return "without a workload or a history, only the test's own checks can show that the faults met any work"
 	}
 	return ""
@@ -54,6 +56,9 @@ func (t *Tally) excuseLines(e *excuse.Excuse) string {
 			label += " of " + subject
 		}
 		lines += line(label, excerpt.FirstLine(used.examples[subject]))
+	}
+	if e == excuse.SilentNode && t.goal.Tries == 0 { // it may have a bug, and the other excuses have their evidence
+		lines += line("  to see the last such trial, run the test with", fmt.Sprint("DIST_ARTIFACTS_KEEP=always DIST_SEED=", used.seed))
 	}
 	return lines
 }

@@ -33,6 +33,7 @@ type Tally struct {
 type excused struct {
 	first    Outcome           // the first trial, if the excuse applies to whole trials
 	examples map[string]string // by subject: the latest example
+	seed     uint64            // of the trial with the latest example
 }
 
 // NewTally returns an empty Tally.
@@ -70,6 +71,7 @@ func (t *Tally) add(o Outcome) {
 		t.Excused[use.Name] += use.Count
 		if use.Example != "" {
 			t.excuses[use.Name].examples[use.Subject] = use.Example
+			t.excuses[use.Name].seed = o.Plan.Seed
 		}
 	}
 	switch {

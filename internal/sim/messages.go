@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/traffic"
-	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/message"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
+	"github.com/distkit/dist/internal/sim/labeler"
 )
 
 // This file finds the messages in a trace. It runs outside the simulation, so a trial without artifacts pays nothing for it.
@@ -21,11 +21,19 @@ const lateAfter = 5 * time.Millisecond
 
 // saveMessages adds the messages of a trial to its artifacts. As with all artifacts, an error must not change the verdict.
 func saveMessages(dir string, epoch time.Time, report job.Report) {
-	traffic.Save(dir, epoch, messagesOf(report.Trace, report.Operations))
+	traffic.Save(dir, epoch, messagesOf(report.Trace, report.Operations, namerOf(report.Names)))
+}
+
+// namerOf returns a function that looks up the names of a report; nil if there are none.
+func namerOf(names map[uint64]string) message.Namer {
+	if len(names) == 0 {
+		return nil
+	}
+	return func(data []byte) string { return names[labeler.Hash(data)] }
 }
 
 // messagesOf returns the messages between the hosts of a trace. operations is nil unless the trial has followed them.
-func messagesOf(trace []sched.Effect, operations []job.Operation) (r traffic.Record) {
+func messagesOf(trace []sched.Effect, operations []job.Operation, name message.Namer) (r traffic.Record) {
 	note := func(text string) {
 		if !slices.Contains(r.Notes, text) {
 			r.Notes = append(r.Notes, text)
@@ -38,7 +46,7 @@ func messagesOf(trace []sched.Effect, operations []job.Operation) (r traffic.Rec
 		operations = nil
 		note("Operations share connections, as in HTTP/2, so their messages cannot be told apart.")
 	}
-	labels := make(labeler)
+	labels := labeler.New(name)
 	awaiting := make(map[uint32]int) // by connection: the index of a message after which the server has sent nothing
 	for _, e := range trace {
 		isSent := e.Conn != 0 || e.Verb == sched.SendsDatagram || isFailedDial(e)
@@ -58,13 +66,13 @@ func messagesOf(trace []sched.Effect, operations []job.Operation) (r traffic.Rec
 		if e.IsReply {
 			delete(awaiting, e.Conn)
 		}
-		for _, m := range labels.read(e) {
+		for _, m := range labels.Read(e) {
 			if e.Conn != 0 && !m.IsReply {
 				awaiting[e.Conn] = len(r.Messages)
 			}
 			r.Messages = append(r.Messages, traffic.Message{
 				At: e.At, Dur: max(e.Arrived-e.At, 0), From: nodeOf(e.Who), To: nodeOf(e.Object),
-				Label: m.Label, IsReply: m.IsReply, IsPing: m.IsPing, Fate: fateOf(e), IsRefused: e.Refused, Op: op,
+				Label: m.Label, Name: m.Name, IsReply: m.IsReply, IsPing: m.IsPing, Fate: fateOf(e), IsRefused: e.Refused, Op: op,
 			})
 		}
 	}
@@ -115,30 +123,6 @@ func nodeOf(host string) string {
 		return ""
 	}
 	return job.NodeOf(host)
-}
-
-// A labeler has a reader for each connection; nil once some of its bytes are missing.
-type labeler map[uint32]*message.Reader
-
-func (l labeler) read(e sched.Effect) []message.Message {
-	switch e.Verb {
-	case sched.SendsDatagram:
-		return []message.Message{{Label: "a datagram"}}
-	case sched.Dials:
-		return []message.Message{{Label: traffic.Dial}}
-	}
-	if _, isKnown := l[e.Conn]; !isKnown {
-		l[e.Conn] = new(message.Reader)
-	}
-	sent := time.Time{}.Add(e.At)
-	switch {
-	case e.Data == nil, l[e.Conn] == nil:
-		l[e.Conn] = nil
-		return []message.Message{{Label: message.Unnamed, IsReply: e.IsReply}}
-	case e.IsReply:
-		return l[e.Conn].Read(fault.Replies, e.Data, sent)
-	}
-	return l[e.Conn].Read(fault.Requests, e.Data, sent)
 }
 
 func fateOf(e sched.Effect) traffic.Fate {

@@ -25,7 +25,7 @@ func TestMessagesOfTrace(t *testing.T) {
 		{At: 300 * ms, Who: "a", Verb: sched.Dials, Object: "b", Arrived: 350 * ms},
 		{At: 400 * ms, Who: "a", Verb: sched.Dials, Object: "b", Arrived: 401 * ms, Refused: true},
 		{At: 500 * ms, Who: "a", Verb: sched.Dials, Object: "b"},
-	}, nil)
+	}, nil, nil)
 	var got []string
 	for _, m := range r.Messages {
 		got = append(got, m.String())
@@ -63,7 +63,7 @@ func TestSharedConnectionsHaveNoOperations(t *testing.T) {
 		"one writer":      {[]sched.Effect{write(1, false, "?"), write(1, true, "!"), write(2, false, "?"), write(1, true, "!")}, false},
 		"HTTP/2":          {[]sched.Effect{write(1, false, "?"), write(1, false, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")}, false},
 	} {
-		r := messagesOf(c.trace, operations)
+		r := messagesOf(c.trace, operations, nil)
 		if isFollowed := r.Messages[0].Op.Client == 7; isFollowed != c.isFollowed || isFollowed != (r.Notes == nil) {
 			t.Errorf("%s: got %+v", name, r)
 		}
@@ -78,7 +78,7 @@ func TestUnansweredRequest(t *testing.T) {
 		write(1, false, "GET / HTTP/1.1"), write(1, true, "HTTP/1.1 204 No Content"),
 		write(2, false, "GET / HTTP/1.1"),
 		write(3, false, "POST /never HTTP/1.1"),
-	}, []job.Operation{{Call: 1}})
+	}, []job.Operation{{Call: 1}}, nil)
 	var got []string
 	for _, m := range r.Messages {
 		got = append(got, m.Outcome())
@@ -89,7 +89,7 @@ func TestUnansweredRequest(t *testing.T) {
 }
 
 func TestFullTraceIsNoted(t *testing.T) {
-	if notes := messagesOf(make([]sched.Effect, sched.MaxEffects), nil).Notes; len(notes) != 1 {
+	if notes := messagesOf(make([]sched.Effect, sched.MaxEffects), nil, nil).Notes; len(notes) != 1 {
 		t.Errorf("a full trace has the notes %q", notes)
 	}
 }

@@ -1,8 +1,11 @@
 package diagnostics
 
 import (
+	"slices"
+
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/failure/crashlog"
+	"github.com/distkit/dist/internal/failure/stack"
 )
 
 // maxCalls is more than the identity of a crash needs, and keeps a stored diagnosis short.
@@ -16,6 +19,9 @@ func findOrigin(f *Failure, code Code, log *logTail) (o blame.Origin) {
 	if f.Exit != nil {
 		c := log.cause
 		o = blame.Origin{Message: c.Message, Calls: c.Calls[:min(len(c.Calls), maxCalls)], Status: f.Exit.String()}
+		if own := stack.InProject(c.Calls); own.Line != 0 && !slices.Contains(o.Calls, own) { // libraries may fill the limit
+			o.Calls = append(slices.Clip(o.Calls), own)
+		}
 	}
 	if (f.Exit != nil || f.Log != nil) && (o.Message == "" || log.cause.Doubtful) {
 		o.Doubtful, o.LastLine = true, crashlog.LastLine(log.own)

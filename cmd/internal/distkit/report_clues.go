@@ -36,7 +36,7 @@ func witnessOf(t *report.Test, run *report.Run, dir string) traffic.Witness {
 	return nil
 }
 
-// cluesOf returns a line for the last late or lost message of each label, and for the log lines in a test's story. They are in
+// cluesOf returns a line for the last late or lost message of each label, and for the log lines and states in a test's story. They are in
 // order of time, on the page's clock. It leaves out the messages of operations other than those of the witness, which may be nil.
 func cluesOf(t *report.Test, witness traffic.Witness, messages []traffic.Message) (lines []string) {
 	if len(t.Failures) == 0 || len(messages) == 0 {
@@ -50,9 +50,9 @@ func cluesOf(t *report.Test, witness traffic.Witness, messages []traffic.Message
 	until := t.Failures[0].At
 	for _, s := range t.Story.Steps {
 		switch events.Kind(s.Kind) {
-		case events.Log:
+		case events.Log, events.State:
 			clues = append(clues, clue{s.At, s.Nodes + ": " + s.Text})
-		case events.Anomaly:
+		case events.Anomaly, events.Check:
 			until = s.At
 		}
 	}

@@ -56,6 +56,11 @@ func (d *Driver) conclude(problems []error) (passed bool) {
 	}
 
 	f := meaning(d.Name, c, problems)
+	if c.Verdict == check.Invalid && len(c.Anomalies) > 0 {
+		for _, i := range c.Anomalies[0].Ops {
+			f.ShownAt = max(f.ShownAt, finding.At(d.began.Add(max(d.log.Ops[i].Call, d.log.Ops[i].Return))))
+		}
+	}
 	if onlyInconclusive && !c.Mistake && (starved || d.rec.Stunted()) {
 		f, c.Reason = Starved, c.Reason+Overloaded
 	}

@@ -98,8 +98,10 @@ func (h *Hub) Call(ctx context.Context, node int, op, method string, body []byte
 	if function, ok := strings.CutPrefix(method, nodeproto.MethodServe); ok {
 		return nil, h.serve(ctx, e, op, &service{function, bytes.Clone(body)})
 	}
-	h.activity.begin(hasDeadline(ctx))
-	defer h.activity.end(hasDeadline(ctx))
+	if !unattended.IsRoutine(ctx) {
+		h.activity.begin(hasDeadline(ctx))
+		defer h.activity.end(hasDeadline(ctx))
+	}
 	return h.call(ctx, e, op, method, body)
 }
 
@@ -133,7 +135,9 @@ func (h *Hub) call(ctx context.Context, e *endpoint, op, method string, body []b
 		}
 		h.barriers[e.group].review()
 	}
-	h.recordCall(e, c, id, result, err)
+	if id != 0 || !unattended.IsRoutine(ctx) { // a call whose beginning is recorded needs its end
+		h.recordCall(e, c, id, result, err)
+	}
 	return result, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/clustererr"
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/placement"
 	"github.com/distkit/dist/internal/cluster/runner"
 	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/failure/events"
@@ -107,6 +108,11 @@ func (r nodeRecorder) Started(s supervisor.Started, err error) {
 		e.Addrs = append(e.Addrs, port+"="+n.Site.Addr()[port])
 		if listen := n.Site.Listen()[port]; listen != n.Site.Addr()[port] {
 			e.Addrs = append(e.Addrs, port+"="+listen)
+		}
+	}
+	if host, ok := n.Site.Engine.(placement.Simulator); ok {
+		for _, ip := range host.Addresses() {
+			e.Addrs = append(e.Addrs, "="+ip)
 		}
 	}
 	r.Add(e)

@@ -21,6 +21,8 @@ type Simulator interface {
 	Disk(dir string) *volume.Volume
 	// Declare gives a node a port: the address at which others reach it, and the one that it binds.
 	Declare(addr, listen string)
+	// Addresses returns the IP addresses of a node.
+	Addresses() []string
 	// Retire keeps a node from binding any port again that it has had.
 	Retire()
 	// Network connects the results of Nodes.

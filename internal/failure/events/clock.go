@@ -1,6 +1,10 @@
 package events
 
-import "time"
+import (
+	"cmp"
+	"slices"
+	"time"
+)
 
 // This file has the clock of a test, which its output and its report share. own are the indexes of its events, in order of time.
 
@@ -35,4 +39,31 @@ func FirstAnomaly(all []Event, own []int) int {
 		}
 	}
 	return first
+}
+
+// zero returns the Zero of the one test that has failed, or else that has had a cluster. If there is no such test, it returns 0.
+func (r *Record) zero() time.Duration {
+	var leased, failed []string
+	for _, e := range r.Events {
+		switch {
+		case e.Kind == Lease:
+			leased = append(leased, e.Test)
+		case e.Kind == Test && e.Outcome == Failed:
+			failed = append(failed, e.Test)
+		}
+	}
+	if len(failed) != 1 {
+		failed = leased
+	}
+	if len(failed) != 1 {
+		return 0
+	}
+	var own []int
+	for i, e := range r.Events {
+		if e.Test == failed[0] {
+			own = append(own, i)
+		}
+	}
+	slices.SortStableFunc(own, func(i, j int) int { return cmp.Compare(r.Events[i].At, r.Events[j].At) })
+	return Zero(r.Events, own)
 }

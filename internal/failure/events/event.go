@@ -2,6 +2,7 @@ package events
 
 import (
 	"encoding/json"
+	"strings"
 	"time"
 )
 
@@ -29,6 +30,8 @@ const (
 	FaultDone Kind = "fault.done"
 	Schedule  Kind = "schedule"
 	Role      Kind = "role"
+	State     Kind = "state"
+	Check     Kind = "check"
 	Operation Kind = "operation"
 	History   Kind = "history"
 	Anomaly   Kind = "anomaly"
@@ -42,13 +45,13 @@ const (
 )
 
 // Kinds are all kinds of events.
-var Kinds = []Kind{Run, Test, Decision, Lease, Start, Retry, Exit, Call, CallDone, Barrier, Stuck, Fault, FaultDone, Schedule, Role, Operation, History, Anomaly, Exchange, Leak, Diagnose, Log, Print, Said, Dropped}
+var Kinds = []Kind{Run, Test, Decision, Lease, Start, Retry, Exit, Call, CallDone, Barrier, Stuck, Fault, FaultDone, Schedule, Role, State, Check, Operation, History, Anomaly, Exchange, Leak, Diagnose, Log, Print, Said, Dropped}
 
 // frequent are the kinds of which there may be any number: where they do not
 // fit any more, the oldest of them make room for the newest.
 func (k Kind) frequent() bool {
 	switch k {
-	case Call, CallDone, Barrier, Log, Print:
+	case Call, CallDone, Barrier, State, Log, Print:
 		return true
 	}
 	return false
@@ -78,7 +81,7 @@ type Event struct {
 	File    string        `json:"file,omitempty"`
 	Reused  bool          `json:"reused,omitempty"`
 	Nodes   []string      `json:"nodes,omitempty"`
-	Addrs   []string      `json:"addrs,omitempty"` // "raft=127.3.4.5:7000"
+	Addrs   []string      `json:"addrs,omitempty"` // "raft=127.3.4.5:7000", or "=127.0.4.0" for all ports
 	// Pairs are the directed pairs of nodes that are cut from now on. In a Fault
 	// of the network it is empty where none is, and nil if there are too many.
 	Pairs [][2]string `json:"pairs,omitzero"`
@@ -131,4 +134,12 @@ type Header struct {
 	Within string `json:"within,omitempty"`
 
 	Simulated bool `json:"simulated,omitempty"` // Start and all other times are virtual
+}
+
+// StateLine describes an event of the kind State in one line: "raft: Term=2 Role=Leader".
+func (e *Event) StateLine() string {
+	if e.Reason != "" {
+		return e.What + ": no answer: " + e.Reason
+	}
+	return e.What + ": " + strings.ReplaceAll(e.Text, "\n", " ")
 }

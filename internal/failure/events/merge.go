@@ -16,12 +16,16 @@ import (
 //
 //	[12.345ms node-1] listening on node-1:raft
 //
+// Times count from the date in the first line, which is the origin of the report's clock if the
+// recording is about one test.
+//
 // Addresses that dist gave to nodes are replaced by the node's name and the
 // port's. Characters that a terminal would act upon are left out.
 func (r *Record) Merge(w io.Writer) error {
 	b := bufio.NewWriter(w)
-	fmt.Fprintf(b, "%s, %s\n", r.Header.Package, r.Header.Start.Format(time.RFC3339Nano))
-	names := make(addresses)
+	zero := r.zero()
+	fmt.Fprintf(b, "%s, %s\n", r.Header.Package, r.Header.Start.Add(zero).Format(time.RFC3339Nano))
+	names := make(Addresses)
 	// A line is told of at its end, when what it says was known.
 	told := slices.Clone(r.Events)
 	for i, e := range told {
@@ -34,7 +38,7 @@ func (r *Record) Merge(w io.Writer) error {
 		who, text := e.Node, ""
 		switch e.Kind {
 		case Start:
-			names.learn(e.Node, e.Addrs)
+			names.Learn(&e)
 			process := Process(e.PID)
 			text = fmt.Sprintf("-- ready after %v%s", e.Dur.Round(10*time.Microsecond), process)
 			switch {
@@ -51,6 +55,10 @@ func (r *Record) Merge(w io.Writer) error {
 			text = strings.TrimPrefix(e.File+": ", ": ") + e.Text
 		case Anomaly:
 			text = "-- anomaly: " + e.What + ": " + e.Text
+		case State:
+			text = "-- " + e.StateLine()
+		case Check:
+			text = "-- failed: " + e.What
 		case Stuck:
 			text = "-- " + e.Text
 		case Exit:
@@ -80,7 +88,7 @@ func (r *Record) Merge(w io.Writer) error {
 			}
 		}
 		for line := range strings.Lines(text) {
-			fmt.Fprintf(b, "[%.3fms %s] %s\n", float64(e.At)/1e6, who, names.replace(printable(strings.TrimRight(line, "\r\n"))))
+			fmt.Fprintf(b, "[%.3fms %s] %s\n", float64(e.At-zero)/1e6, who, names.Replace(printable(strings.TrimRight(line, "\r\n"))))
 		}
 	}
 	return b.Flush()
@@ -95,50 +103,6 @@ func printable(s string) string {
 		}
 		return r
 	}, s)
-}
-
-// addresses are the names of those that nodes have.
-type addresses map[string]string // "127.3.4.5:7000" → "node-2:raft"
-
-// learn notes the addresses of a node: "raft=127.3.4.5:7000".
-func (a addresses) learn(node string, addrs []string) {
-	for _, s := range addrs {
-		if port, addr, ok := strings.Cut(s, "="); ok {
-			a[addr] = node + ":" + port
-		}
-	}
-}
-
-// replace puts names in the place of addresses of digits, dots and a port.
-func (a addresses) replace(line string) string {
-	if len(a) == 0 || strings.IndexByte(line, ':') < 0 {
-		return line
-	}
-	isPart := func(c byte) bool { return c >= '0' && c <= '9' || c == '.' || c == ':' }
-	var b strings.Builder
-	for i := 0; i < len(line); {
-		j := i
-		for j < len(line) && isPart(line[j]) {
-			j++
-		}
-		if j == i {
-			for j < len(line) && !isPart(line[j]) {
-				j++
-			}
-			b.WriteString(line[i:j])
-			i = j
-			continue
-		}
-		token := line[i:j]
-		addr := strings.TrimRight(token, ".:")
-		if name, ok := a[addr]; ok {
-			b.WriteString(name + token[len(addr):])
-		} else {
-			b.WriteString(token)
-		}
-		i = j
-	}
-	return b.String()
 }
 
 // Process names a process behind the name of its node: " (pid 7)". It is "" for 0, the id of what

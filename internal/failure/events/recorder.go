@@ -25,6 +25,7 @@ type Recorder struct {
 	mu      sync.Mutex
 	latest  time.Duration // of the times of all events
 	ids     uint64
+	names   Addresses
 	event   Event    // the one that is being recorded
 	line    *line    // of the latest
 	early   []byte   // lines from before there was a file
@@ -46,7 +47,7 @@ func New(h Header) *Recorder { return newRecorder(h, MaxBytes) }
 var IsSimulated bool
 
 func newRecorder(h Header, most int64) *Recorder {
-	r := &Recorder{start: time.Now(), layout: newLayout(most), line: newLine()}
+	r := &Recorder{start: time.Now(), layout: newLayout(most), line: newLine(), names: make(Addresses)}
 	h.Schema, h.Start, h.PID = Schema, r.start, os.Getpid()
 	h.Go, h.OS, h.Arch, h.CPUs = runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU()
 	h.Simulated = IsSimulated
@@ -103,6 +104,13 @@ func (r *Recorder) Add(e Event) {
 	r.add(e)
 }
 
+// NameAddresses is [Addresses.Replace] for the nodes that have been started so far.
+func (r *Recorder) NameAddresses(text string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.names.Replace(text)
+}
+
 // add makes a line of an event and puts it where lines are. r.mu is held.
 func (r *Recorder) add(e Event) {
 	if r.closed {
@@ -112,6 +120,7 @@ func (r *Recorder) add(e Event) {
 		e.At = max(time.Since(r.start), r.latest, 1)
 	}
 	r.latest = max(r.latest, e.At)
+	r.names.Learn(&e)
 	e.mask()
 	r.event = e.cut()
 	switch line := r.line.event(&r.event); {

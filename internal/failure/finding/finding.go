@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/failure/catch"
@@ -43,6 +44,8 @@ type Finding struct {
 	// Unanswered is set if the failure says only that the system did not answer during this span. A crash during the span
 	// explains it.
 	Unanswered Span
+	// ShownAt is when the evidence was complete, on the clock of Now, if that was before it was checked.
+	ShownAt time.Duration
 	// Quote is set if the test has also received the failure as an error. A later message that contains this text is a repeat.
 	Quote string
 

@@ -16,6 +16,9 @@ var began = time.Now()
 // Now returns the age of this process. Unlike a time.Time, that stays monotonic in JSON.
 func Now() time.Duration { return time.Since(began) + 1 } // never the zero of an unset Span
 
+// At returns what Now returned at some time.
+func At(t time.Time) time.Duration { return t.Sub(began) + 1 }
+
 // Since returns the span from a value of Now until now.
 func Since(from time.Duration) Span { return Span{from, Now()} }
 

@@ -41,6 +41,11 @@ var (
 		Missed: "An [embedded node](../embedded.md#what-a-fault-cannot-reach) gets past a fault: through a channel, a client that it shares, a server that the test has constructed, or a file outside its directory.",
 		Remedy: "docs/embedded.md says what a fault cannot reach",
 	}
+	Check = &Kind{
+		Name:   "check",
+		Missed: "An [`Always` or `Converges`](../searching.md#observations) never runs, or never with two nodes.",
+		Remedy: "make the nodes answer the observation; for Converges, leave them without a fault for that long",
+	}
 	Load = &Kind{
 		Name:   "load",
 		Missed: "One of dist's timeouts expires again and again on an [overloaded](tests.md#overload) machine, or most trials are lost to the machine.",
@@ -201,7 +206,7 @@ var (
 
 // Table has all kinds, in the order of docs/reference/gaps.md, whose table is generated from it.
 var Table = []*Kind{
-	Fault, Faultless, Idle, Unstarted, Hit, Bypass, Load,
+	Fault, Faultless, Idle, Unstarted, Hit, Bypass, Check, Load,
 	Search, Plan, Known, Action, Outage, Disk, Link, Assertion,
 	Request, Size, Dial, Lease,
 	Server, Opaque, Worker, Redelivery, Commit, Rows, Conflict, ID, Order, Late,

@@ -68,6 +68,17 @@ func OfUser(frames []Frame) []Frame {
 	return slices.DeleteFunc(slices.Clone(frames), func(f Frame) bool { return !f.IsUser() })
 }
 
+// InProject returns the first of the user's frames that is not in a dependency, or the zero Frame. The files of a dependency have a
+// version in their path, or are vendored.
+func InProject(frames []Frame) Frame {
+	for _, f := range OfUser(frames) {
+		if !f.IsStandard() && !strings.Contains(f.File, "@v") && !strings.Contains(f.File, "/vendor/") {
+			return f
+		}
+	}
+	return Frame{}
+}
+
 // A Symbol names a package or a function of dist without its directory, so it survives a move of the package:
 // "wire", "teardown.Run", "node.(*nodeSide).call".
 //

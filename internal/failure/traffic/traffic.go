@@ -1,4 +1,4 @@
-// Package traffic stores the messages of a run beside its events, for the report. It keeps their labels, and never their contents.
+// Package traffic stores the messages of a run beside its events, for the report. It keeps their labels and names, and never their contents.
 // docs/reference/events.md has the format.
 package traffic
 
@@ -21,6 +21,7 @@ type Message struct {
 	From    string        `json:"from,omitempty"` // "": the test process
 	To      string        `json:"to,omitempty"`
 	Label   string        `json:"label"`
+	Name    string        `json:"name,omitempty"` // from the test's NameMessages; Label is its first word
 	IsReply bool          `json:"reply,omitempty"`
 	IsPing  bool          `json:"ping,omitempty"`
 	Fate    Fate          `json:"fate,omitempty"`
@@ -43,6 +44,9 @@ const (
 	Lost    Fate = "lost"
 	Pending Fate = "pending" // it had not arrived when the record ended, and may have been on its way
 )
+
+// Title returns the name of the message, or else its label.
+func (m *Message) Title() string { return cmp.Or(m.Name, m.Label) }
 
 // End returns when the message arrived, or else when it was sent.
 func (m *Message) End() time.Duration { return m.At + m.Dur }
@@ -77,5 +81,5 @@ func (m *Message) Outcome() string {
 
 // String returns "POST /install from ctl-1 to store-2 is lost".
 func (m *Message) String() string {
-	return fmt.Sprintf("%s from %s to %s %s", m.Label, cmp.Or(m.From, "the test"), cmp.Or(m.To, "the test"), m.Outcome())
+	return fmt.Sprintf("%s from %s to %s %s", m.Title(), cmp.Or(m.From, "the test"), cmp.Or(m.To, "the test"), m.Outcome())
 }

@@ -43,3 +43,11 @@ func Of(ctx context.Context) Reporter {
 	}
 	return nil
 }
+
+type routineKey struct{}
+
+// Routine returns a context for calls that dist repeats in the background. They are left out of the recording, which they would flood.
+func Routine(ctx context.Context) context.Context { return context.WithValue(ctx, routineKey{}, true) }
+
+// IsRoutine reports whether a context comes from [Routine].
+func IsRoutine(ctx context.Context) bool { return ctx.Value(routineKey{}) != nil }

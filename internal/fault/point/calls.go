@@ -80,6 +80,14 @@ func split(point string) (operation, calls string) {
 	return operation, calls
 }
 
+// Brief returns a point with only its innermost and its outermost call, for people. The plan has them all.
+func Brief(point string) string {
+	if first, last := strings.Index(point, calledBy), strings.LastIndex(point, calledBy); first < last {
+		return point[:first] + ", …" + point[last:]
+	}
+	return point
+}
+
 // HasCode reports whether any of some points, joined by Or, names a call.
 func HasCode(points string) bool {
 	return slices.ContainsFunc(strings.Split(points, Or), func(p string) bool {

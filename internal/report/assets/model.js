@@ -16,9 +16,10 @@ const GROUPS = [
   ["call", "Calls", ["call", "call.done", "stuck", "operation", "exchange"]],
   ["fault", "Faults", ["fault", "fault.done", "schedule"]],
   ["process", "Processes", ["start", "retry", "exit", "leak", "role"]],
+  ["state", "States", ["state"]],
   ["barrier", "Barriers", ["barrier"]],
   ["lease", "Leases", ["lease", "decision"]],
-  ["test", "Verdicts", ["test", "run", "diagnosis", "dropped", "history", "anomaly"]],
+  ["test", "Verdicts", ["test", "run", "diagnosis", "dropped", "history", "anomaly", "check"]],
   ["log", "Node logs", ["log"]],
   ["print", "Test log", ["print", "said"]],
 ];
@@ -283,7 +284,8 @@ function describe(i) {
     }
     case "test": return field("name", i) + " " + ({ ok: "passed", "": "ended" }[outcome] || outcome) + took + why;
     case "run": return "the run ended" + (outcome ? ": " + outcome : "");
-    case "role": return text;
+    case "role": case "check": return text;
+    case "state": return what + ": " + (field("reason", i) ? "no answer: " + field("reason", i) : field("text", i).replaceAll("\n", " "));
     case "schedule": return "schedule" + why;
     case "dropped": return (more(i).size || "some") + " events were dropped" + (what ? ": " + what : "");
     case "operation": return what + ": " + field("in", i) + " → " + field("out", i) + " cannot be explained";
@@ -325,7 +327,7 @@ function instant(ns) {
 }
 
 // GLYPHS stand for groups where there is no colour.
-const GLYPHS = { call: "→", fault: "⚡", process: "●", barrier: "‖", lease: "▬", test: "■", log: "·", print: "›" };
+const GLYPHS = { call: "→", fault: "⚡", process: "●", state: "◐", barrier: "‖", lease: "▬", test: "■", log: "·", print: "›" };
 function glyph(i) {
   const kind = kindOf(i);
   if (kind === "exit") return "✕";

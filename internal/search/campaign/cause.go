@@ -2,6 +2,7 @@ package campaign
 
 import (
 	"context"
+	"slices"
 
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
@@ -12,7 +13,7 @@ import (
 func (c *Campaign) findCause(ctx context.Context, f *Failure) {
 	failure := f.Trial
 	repeatsExactly := failure.IsSimulated() && failure.Simulation.Diverged == "" && failure.Repeat != nil
-	needsYield := f.Plan.Vary[vary.Yield] > 0 && failure.Plan.Vary[vary.Yield] > 0
+	needsYield := slices.Contains(f.Needs, vary.Yield) && failure.Plan.Vary[vary.Yield] > 0
 	if !repeatsExactly || c.test.Shrink == 0 || !needsYield {
 		return
 	}

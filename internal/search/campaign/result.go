@@ -79,6 +79,7 @@ type Failure struct {
 	Trial       search.Outcome // a run that has it; of Plan, if one was recorded
 	Plan        faultplan.Plan // the best so far
 	ShrunkFrom  int            // the number of steps before shrinking
+	IsOutOfTime bool           // see shrink.Result
 	Unshrunk    bool           // shrinking has not finished
 	Needs       []vary.Kind    // the variations that shrinking has shown to matter
 	Cause       *cause.Cause   // nil if it is not known

@@ -85,7 +85,7 @@ func (c *Campaign) adopt(f *Failure, best shrink.Result) {
 	original := f.Trial
 	f.ShrunkFrom = len(original.Plan.Steps)
 	f.Other = best.Other
-	f.Unshrunk = !best.Finished
+	f.Unshrunk, f.IsOutOfTime = !best.Finished, best.IsOutOfTime
 	if best.Recorded != nil {
 		f.Trial = *best.Recorded
 		if id := original.Failure.Identity; f.Trial.Failure.Reports(id) { // keep the identity, even if the shrunk run lists another anomaly first

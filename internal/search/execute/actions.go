@@ -106,6 +106,7 @@ func (x *Executor) act(s *step, nodes []string) {
 		return
 	}
 	defer x.operator.unlock()
+	defer x.Lenient.Disturb()()
 	defer x.Clients.Refill()
 	s.inject() // let the next step overlap the action
 	until := x.expect(s.Until, slowPoll)

@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/faultplan"
+	"github.com/distkit/dist/internal/search/message"
 	"github.com/distkit/dist/internal/search/trial"
 )
 
@@ -26,6 +27,8 @@ type Config struct {
 	Points     point.Table    // see trial.Spec
 	Replies    bool           // replies to the test's clients may be lost
 	Lease      time.Duration  // see faultplan.Space
+	Settle     time.Duration  // see faultplan.Space
+	Namer      message.Namer  // may be nil
 	Virtual    bool           // see faultplan.Space
 	Halted     func() bool    // reports whether no more steps may begin; may be nil
 

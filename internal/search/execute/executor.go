@@ -68,6 +68,7 @@ func New(ctx context.Context, c Config) (*Executor, error) {
 	}
 	all := c.Lenient.Nodes()
 	x.messages.watcher = message.NewWatcher(all, !c.Virtual)
+	x.messages.watcher.Name = c.Namer
 	x.grouped = slices.ContainsFunc(all, func(n fault.Node) bool { return n.Group != all[0].Group })
 	if x.grouped {
 		x.servers = c.Lenient.Servers()
@@ -143,6 +144,9 @@ func (x *Executor) noteUntested(began time.Time) {
 		x.journal.owe(owed.Disk.Item("", slices.ContainsFunc(x.Targets, wrote), owed.Always, why))
 	}
 }
+
+// Stop ends the steps, and undoes their faults. It is safe for concurrent use.
+func (x *Executor) Stop() { x.stop() }
 
 // decided reports whether more steps cannot change the trial's verdict. After a crash they would mostly wait
 // for operations that never come, and lengthen the plan.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
 )
@@ -94,6 +95,7 @@ func (x *Executor) isHalted() bool { return x.Halted != nil && x.Halted() }
 
 // execute injects the fault of a step that has been triggered, and undoes it.
 func (x *Executor) execute(s *step) {
+	x.journal.update(func(r *Report) { r.Results[s.index].Began = finding.Now() })
 	x.Clients.Refill() // operations should be in flight during the fault
 	if s.Kind == faultplan.Wait {
 		x.Test.Logf("explore: step %d: %s", s.index+1, s.Text(s.index))

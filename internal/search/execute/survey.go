@@ -31,7 +31,7 @@ func (x *Executor) hasClients() bool {
 // space lacks cannot be injected.
 func (x *Executor) Survey(kinds []string) (s faultplan.Space, refused map[string]error) {
 	s = faultplan.Space{Cluster: x.cluster, Kinds: make(map[string][]string), Actions: slices.Sorted(maps.Keys(x.Actions)), Clients: x.hasClients()}
-	s.Groups, s.Lease, s.Virtual = x.grouped, x.Lease, x.Virtual
+	s.Groups, s.Lease, s.Settle, s.Virtual = x.grouped, x.Lease, x.Settle, x.Virtual
 	if x.Replies {
 		_, err := x.probe(faultplan.Step{Kind: fault.Sever, Peers: []faultplan.Target{faultplan.Client}})
 		s.Replies = err == nil

@@ -23,6 +23,7 @@ type Space struct {
 	Groups  bool          // the cluster has several groups, so nodes may have Dependencies
 	Replies bool          // replies to the Client may be lost
 	Lease   time.Duration // the expiry of the system's leases, which some outages have to outlast; 0: none
+	Settle  time.Duration // how long some faults have to last alone, so that a check of convergence runs during them; 0: none
 	Virtual bool          // the trial is simulated, so waiting is cheap
 
 	DefaultSites bool // the nodes are instrumented, although the user has not asked for that
@@ -39,7 +40,11 @@ const span = 1500 * time.Millisecond
 func Draw(seed uint64, space Space) []Step {
 	d := &drawer{Space: space, Rand: rand.New(rand.NewPCG(seed, 1)), shapes: ordinaryShapes}
 	d.harmless, d.harmful = space.faults()
-	ThemeOf(seed, space).draw(d)
+	theme := ThemeOf(seed, space)
+	theme.draw(d)
+	if space.Settle > 0 && (theme == Ordinary || theme.broad && d.flip()) {
+		d.episode((*drawer).settle)
+	}
 	return d.steps
 }
 

@@ -72,3 +72,13 @@ func (d *drawer) prolong() {
 	}
 	d.steps = slices.Insert(d.steps, oneOf(d, episodes...), Step{Healed: true, Kind: Wait, For: d.pastLease()})
 }
+
+// settle splits the cluster for longer than it may take to converge, with no other fault meanwhile.
+func (d *drawer) settle() {
+	least := d.Settle + d.Settle/10 + 100*time.Millisecond
+	s := Step{Kind: d.outage(), Nodes: d.someNodes(), For: Duration(least.Round(time.Millisecond))}
+	if d.Virtual { // what has converged may fall apart later
+		s.For = min(d.between(least, 3*least), MaxTime)
+	}
+	d.add(s)
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/fault/preempt/sitename"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -105,6 +106,11 @@ func (s Step) what() string {
 	case len(s.Peers) > 0:
 		return verb + " the links from " + nodes + " to " + peers
 	case s.Args.At != 0:
+		points := strings.Split(s.Args.Point, point.Or)
+		for i := range points {
+			points[i] = point.Brief(points[i])
+		}
+		s.Args.Point = strings.Join(points, point.Or)
 		return verb + " " + nodes + " at " + s.Args.Moment()
 	}
 	return verb + " " + nodes

@@ -10,7 +10,9 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/session/eventually"
+	"github.com/distkit/dist/internal/cluster/session/observe"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/execute"
@@ -42,6 +44,10 @@ func (t *Trial) newExecutor(tb testing.TB, c *dist.Cluster, o FaultOptions) (*ex
 		if o.Lease == 0 && gate.Lease <= faultplan.MaxLease {
 			config.Lease = max(config.Lease, gate.Lease)
 		}
+	}
+	config.Settle = observe.TimeToConverge(t.scope)
+	if h := tenant.Current.Get(t.scope); h != nil {
+		config.Namer = h.Namer()
 	}
 	if t.scope.Lean {
 		t.scope.Pace.Thin(faultplan.LeanInterval(config.Lease))

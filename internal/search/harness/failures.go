@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/session/recording"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/misuse"
@@ -68,7 +69,10 @@ func (t *Trial) fail(at, text string, f finding.Finding, misfit *trial.Misfit) {
 	if f.Signature == "" {
 		f.Identity = finding.OfChecks(finding.Message{Text: text}.Checks()).Identity
 	}
-	if t.transcript.fail(at, text, f, misfit) {
+	if f.Kind >= finding.Assertion && !t.spec.Known.Has(f.Identity) { // after a known failure, the trial may yet find another
+		defer t.faults.stop()
+	}
+	if t.transcript.fail(at, recording.LeaseOf(t.scope).NameAddresses(text), f, misfit) {
 		t.exits.reported(f.Diagnosis)
 	}
 	if f.Kind == finding.Timeout {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	"github.com/distkit/dist/internal/cluster/session/observe"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/stack"
@@ -20,6 +21,7 @@ import (
 	"github.com/distkit/dist/internal/search/execute"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sys/sleep"
 	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/nodeset"
 )
@@ -41,6 +43,7 @@ type faults struct {
 	space    faultplan.Space
 	adapted  []string
 	exposed  int
+	isOver   bool // see stop
 }
 
 // Faults is explore.T.Faults. tb is that T.
@@ -82,6 +85,25 @@ func (t *Trial) Faults(tb testing.TB, c *dist.Cluster, o FaultOptions) {
 	}
 	t.phases.enter(trial.Checking)
 	t.awaitRecovery(x)
+	t.awaitConvergence()
+}
+
+// awaitConvergence lets the checks of observations run on the healed cluster. A failure ends the trial.
+func (t *Trial) awaitConvergence() {
+	wait := observe.Remaining(t.scope)
+	if wait == 0 || t.Failed() {
+		return
+	}
+	const awake = 2 * time.Second // as during a long fault; their operations would only cost time
+	defer t.scope.Pace.Limit()()
+	defer t.scope.Pace.Doze(awake)()
+	t.scope.Pace.Refill()
+	for ; wait > 0 && sleep.For(t.ctx, wait) == nil; wait = observe.Remaining(t.scope) {
+		observe.Poll(t.scope)
+	}
+	if t.Failed() || t.ctx.Err() != nil {
+		t.FailNow()
+	}
 }
 
 // awaitRecovery fails the trial if some clients are not served again. The trial continues, because the clients' history may
@@ -205,12 +227,25 @@ func (t *Trial) beginSteps(x *execute.Executor, space faultplan.Space) (end func
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.executor, f.space = x, space
+	if f.isOver {
+		x.Stop()
+	}
 	return func() {
 		leave()
 		after, _ := x.Clients.Counts()
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.exposed = after - before
+	}
+}
+
+// stop ends the steps of a trial that has failed. Later steps would cost time, and shrinking would have to find out that they do
+// not matter.
+func (f *faults) stop() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.isOver = true; f.executor != nil {
+		f.executor.Stop()
 	}
 }
 

@@ -43,7 +43,7 @@ func recordOf(passages []message.Passage, nodes []fault.Node, began, ended time.
 		}
 		m := traffic.Message{
 			At: p.Sent.Sub(began), From: name(p.Link.From), To: name(p.Link.To),
-			Label: p.Label, IsReply: p.IsReply, IsPing: p.IsPing,
+			Label: p.Label, Name: p.Name, IsReply: p.IsReply, IsPing: p.IsPing,
 		}
 		switch {
 		case p.Sent.Add(p.Held).After(ended):

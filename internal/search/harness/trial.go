@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session"
+	"github.com/distkit/dist/internal/cluster/session/observe"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
@@ -117,6 +118,9 @@ func (t *Trial) conclude(r *trial.Result) {
 	t.transcript.close()
 	t.transcript.report(r)
 	r.Exits = t.exits.list()
+	if r.Failures != nil || r.Exits != nil {
+		r.States = observe.LastStates(t.scope)
+	}
 	if waits := t.waits.Load(); waits != nil {
 		r.Waits = *waits
 	}

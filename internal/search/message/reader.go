@@ -2,6 +2,8 @@ package message
 
 import (
 	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/distkit/dist/internal/fault"
@@ -13,6 +15,8 @@ import (
 // unknown protocol or TLS it is one write.
 type Message struct {
 	Label   string // one line without values: "POST /install", "reply to POST /install", or Unnamed
+	Name    string // from the Namer; if it is set, Label is its first word
+	Usual   string // the Label that it would have without a Namer, if that differs
 	IsReply bool   // it goes from the server to the dialer
 	IsPing  bool   // it only keeps the connection alive, or tidies it up
 }
@@ -28,9 +32,14 @@ type Passage struct {
 
 // A Reader follows one connection. The zero Reader is ready for use.
 type Reader struct {
+	Name Namer
+
 	follower protocol.Follower
 	labels   map[*protocol.Request]string // of the requests whose replies have not begun
 	recent   map[half]time.Time           // when the messages of the last streamGap began
+
+	bodies     protocol.Bodies // only with a Name
+	unfinished map[*protocol.Body]*unfinished
 }
 
 // A half is a request, or its reply.
@@ -52,17 +61,44 @@ func (r *Reader) Read(d fault.Direction, b []byte, sent time.Time) (messages []M
 		r.recent = make(map[half]time.Time)
 	}
 	maps.DeleteFunc(r.recent, func(_ half, began time.Time) bool { return sent.Sub(began) >= streamGap })
+	var bodies []*protocol.Body
 	for _, p := range r.follower.Follow(d, b) {
-		label := r.begins(d, p)
-		if label == "" && r.resumes(d, p) {
-			label = point.LaterIn + labelOf(p.Of)
+		m := r.messageOf(d, p, sent)
+		var body *protocol.Body
+		if r.Name != nil {
+			body = r.collect(d, p, m, sent)
 		}
-		if label != "" {
-			r.recent[half{p.Of, d}] = sent
-			messages = append(messages, Message{Label: label, IsReply: d == fault.Replies, IsPing: p.Of.Ping})
+		switch {
+		case body != nil && !slices.Contains(bodies, body):
+			bodies = append(bodies, body)
+		case body == nil && m.Label != "":
+			messages = append(messages, m)
 		}
 	}
+	for _, body := range bodies {
+		messages = append(messages, r.nameBody(body)...)
+	}
+	if r.Name != nil && !r.follower.IsHTTP() {
+		return r.nameWrite(d, b, messages)
+	}
 	return messages
+}
+
+// messageOf returns the message that begins with a piece. If there is none, it has no Label.
+func (r *Reader) messageOf(d fault.Direction, p protocol.Piece, sent time.Time) Message {
+	label := r.begins(d, p)
+	if label == "" && r.resumes(d, p) {
+		label = point.LaterIn + labelOf(p.Of)
+	}
+	if label == "" {
+		return Message{}
+	}
+	r.recent[half{p.Of, d}] = sent
+	m := Message{Label: label, IsReply: d == fault.Replies, IsPing: p.Of.Ping}
+	if r.Name != nil && strings.HasPrefix(label, point.ReplyTo) {
+		m.Usual = point.ReplyTo + labelOf(p.Of) // its request may have a name
+	}
+	return m
 }
 
 // resumes reports whether a piece begins a later message of a stream.

@@ -13,6 +13,8 @@ import (
 
 // A Watcher sees the connections that are passed to Open. It is safe for concurrent use.
 type Watcher struct {
+	Name Namer // must be set before the first Open
+
 	nodes     []fault.Node
 	remembers bool
 
@@ -63,7 +65,7 @@ func (w *Watcher) Passages() []Passage {
 
 // Open implements the Open function of a fault.Watch.
 func (w *Watcher) Open(link fault.Target, past []fault.Burst) fault.Gate {
-	c := &connection{watcher: w, links: [2]fault.Target{link, {From: link.To, To: link.From}}}
+	c := &connection{watcher: w, reader: Reader{Name: w.Name}, links: [2]fault.Target{link, {From: link.To, To: link.From}}}
 	for _, b := range past {
 		c.reader.Read(b.Direction, b.Bytes, time.Time{})
 	}
@@ -94,7 +96,10 @@ func (c *connection) gate(d fault.Direction, b []byte) (hold fault.Hold) {
 		if name == "" || p.Sent.Before(c.spared[d]) {
 			continue
 		}
-		if i := slices.IndexFunc(w.traps, func(t *Trap) bool { return t.offer(name, p.Link) }); i >= 0 {
+		catches := func(t *Trap) bool { // a plan may be older than the names
+			return t.offer(name, p.Link) || m.Usual != "" && t.offer(w.pointOf(m.Usual, p.Link), p.Link)
+		}
+		if i := slices.IndexFunc(w.traps, catches); i >= 0 {
 			hold = w.traps[i].hold(&p)
 			c.spared[d] = p.Sent.Add(p.Held + drainTime)
 		}
@@ -110,11 +115,15 @@ func (w *Watcher) pass(m Message, link fault.Target) string {
 	if m.IsPing || min(link.From, link.To) <= fault.Client || link.From == link.To {
 		return ""
 	}
-	name := point.Message(m.Label, w.nodes[link.From].Group, w.nodes[link.To].Group)
+	name := w.pointOf(m.Label, link)
 	if _, isKnown := w.points[name]; isKnown || len(w.points) < point.Max {
 		w.points[name] = time.Now()
 	}
 	return name
+}
+
+func (w *Watcher) pointOf(label string, link fault.Target) string {
+	return point.Message(label, w.nodes[link.From].Group, w.nodes[link.To].Group)
 }
 
 func (w *Watcher) remember(p Passage) {

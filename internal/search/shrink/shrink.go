@@ -33,6 +33,7 @@ type Result struct {
 	Failures, Runs int             // how often the plan failed again, in how many runs; Runs is 0 if there was no time to measure that
 	Tries          int             // the number of tries that a replay needs
 	Finished       bool            // more shrinking is unlikely to help
+	IsOutOfTime    bool            // the budget has ended before it was known which of several steps are needed
 	Exact          bool            // a simulation has failed with the plan's schedule, so the first try of a replay fails
 	Broad          bool            // the reruns did not repeat the Detail of the failure's identity
 	Needs          []vary.Kind     // those of the plan's variations without which it has not failed
@@ -62,7 +63,9 @@ func Run(ctx context.Context, s search.Stage, failure search.Outcome, budget tim
 	k := newShrinker(s, failure, progress)
 	c := k.shrink(ctx, budget)
 	k.recordWitness(ctx, c)
-	return k.result(c, ctx.Err() == nil && c.runs > 1)
+	r := k.result(c, ctx.Err() == nil && c.runs > 1)
+	r.IsOutOfTime = k.isInterrupted && len(c.plan.Steps) > 1 && len(c.plan.Steps) >= k.undecided
+	return r
 }
 
 // recordWitness repeats a simulated failure for its artifacts, if the candidate has none. Other schedules may fail too rarely.
@@ -110,6 +113,9 @@ type shrinker struct {
 	byKey      map[string]*candidate
 	other      *search.Outcome // the first failure that does not resemble the original
 	broad      bool            // see Result
+
+	isInterrupted bool // time has ended the latest deletion of steps
+	undecided     int  // the number of steps that it had left
 
 	budget time.Duration
 	now    func() time.Time // the clock of the budget
@@ -207,13 +213,14 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 	percent := k.schedule(began.Add(share))
 	try := func(r round) { k.try(ctx, r) }
 
+	k.dropLaterSteps(try, percent(15))
 	try(round{until: percent(15), next: func() *candidate {
-		if c := k.original; c.runs+c.running <= max(minRuns, k.searcher.Parallel) {
+		if c := k.start; c.runs+c.running <= max(minRuns, k.searcher.Parallel) {
 			return c
 		}
 		return nil
 	}})
-	k.settleDetail(k.original)
+	k.settleDetail(k.start)
 	if len(k.start.plan.Steps) > manySteps {
 		k.excerpt(try, percent(45))
 	}
@@ -230,6 +237,34 @@ func (k *shrinker) shrink(ctx context.Context, budget time.Duration) *candidate 
 	}
 	k.discardLosers(c)
 	return c
+}
+
+// dropLaterSteps starts from the steps that had begun when the failure showed, if they fail without the others. A history is checked
+// only at the end, but its anomaly may be much older.
+func (k *shrinker) dropLaterSteps(try trier, until time.Time) {
+	shown, steps := k.failure.Failure.ShownAt, k.start.plan.Steps
+	if shown == 0 || len(k.failure.Steps) != len(steps) {
+		return
+	}
+	needed := 0
+	for i, s := range k.failure.Steps {
+		if 0 < s.Began && s.Began <= shown {
+			needed = i + 1
+		}
+	}
+	if needed == len(steps) {
+		return
+	}
+	c := k.withSteps(k.start, steps[:needed])
+	try(round{until: until, next: func() *candidate {
+		if c.failures == 0 && c.runs+c.running < minRuns {
+			return c
+		}
+		return nil
+	}})
+	if c.failures > 0 {
+		k.start = c
+	}
 }
 
 // persist goes on deleting from the leader for as long as that is too long to read. An attempt ends once its evidence says that
@@ -344,7 +379,9 @@ func isCutShort(ctx context.Context, o search.Outcome) bool {
 // deleteSteps finds candidates with fewer steps. It goes on until latest if they still have many.
 func (k *shrinker) deleteSteps(try trier, from *candidate, until, latest time.Time) {
 	steps := from.plan.Steps
-	k.reduce(try, from, stepGrain, len(steps), until, latest, func(keep func(int) bool) *candidate { return k.withSteps(from, keepSteps(steps, keep)) })
+	with := func(keep func(int) bool) *candidate { return k.withSteps(from, keepSteps(steps, keep)) }
+	left, isDone := k.reduce(try, from, stepGrain, len(steps), until, latest, with)
+	k.isInterrupted, k.undecided = !isDone && !k.now().Before(until), left
 }
 
 // withSteps returns the candidate that differs from another in its steps.
@@ -358,8 +395,8 @@ func (k *shrinker) withSteps(from *candidate, steps []faultplan.Step) *candidate
 const maxParts = 64
 
 // reduce tries a candidate without some of its parts, which are numbered. It goes on until latest if more
-// than a few are left.
-func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until, latest time.Time, with func(keep func(part int) bool) *candidate) {
+// than a few are left. It returns how many are, and whether they are probably all needed.
+func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until, latest time.Time, with func(keep func(part int) bool) *candidate) (left int, isDone bool) {
 	groups := min(parts, maxParts)
 	d := newReducer(k.rand, g, groups, from.failures, from.runs)
 	proposed := make(map[*candidate][]subset) // several if the plan has equal steps
@@ -368,7 +405,7 @@ func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until,
 			return nil
 		}
 		kept, ok := d.propose()
-		if !ok {
+		if isDone = !ok; isDone {
 			return nil
 		}
 		c := with(func(i int) bool { return kept.has(i * groups / parts) })
@@ -378,6 +415,7 @@ func (k *shrinker) reduce(try trier, from *candidate, g grain, parts int, until,
 		d.record(proposed[c][0], failed)
 		proposed[c] = proposed[c][1:]
 	}})
+	return d.current.size(), isDone
 }
 
 // keepSteps returns the steps that keep accepts. A step that waited for a deleted step inherits that step's trigger: otherwise it

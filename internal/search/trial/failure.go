@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/blame"
+	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/sys/load"
@@ -21,6 +23,9 @@ type Failure struct {
 	Cause  string    // the cause in the diagnosis that the failure is about, if any
 	Number int       // its number among the trial's messages, from 1; 0 if it was not logged
 	Misfit *Misfit   // set if the failure says that the replayed plan does not fit
+
+	InProject stack.Frame   `json:",omitzero"`  // of a panic: see stack.InProject
+	ShownAt   time.Duration `json:",omitempty"` // see finding.Finding
 
 	// These describe the failure of a test function, in a trial or on real Go.
 	Test    string        `json:",omitempty"` // as testing.T.Name has it; "" stands for TestMain
@@ -112,12 +117,16 @@ func NewFailure(f finding.Finding, text string) Failure {
 		}
 		return Meaning{f.Kind, id, f.Unanswered, f.Load, f.Unserved, f.Refused}
 	}
-	failure := Failure{Meaning: meaning(f), Text: Text(text)}
+	failure := Failure{Meaning: meaning(f), Text: Text(text), ShownAt: f.ShownAt}
+	if strings.Contains(text, "panic") { // a hang has stacks too
+		failure.InProject = stack.InProject(crashlog.GoCalls(text))
+	}
 	for _, also := range f.Also {
 		failure.Also = append(failure.Also, meaning(also))
 	}
 	if f.Diagnosis != nil {
 		failure.Cause = Text(f.Diagnosis.Cause)
+		failure.InProject = stack.InProject(blame.OriginOf(f.Diagnosis).Calls)
 	}
 	return failure
 }

@@ -48,6 +48,7 @@ type Result struct {
 	Excuses   []excuse.Use // the excuses that workloads and steps have claimed
 	Diagnoses []Diagnosis  // the distinct diagnoses that the trial logged, whether or not they failed it
 	Unused    *Failure     // a part of the replayed plan that the test has not used
+	States    []string     // lines with the last states of its observations, unless a failure has them
 	Waits     []string     // what the nodes were waiting for at its first timeout
 	DiskFull  string       // why the temporary directory could not be written to at the first failure
 
@@ -123,6 +124,7 @@ type Step struct {
 	Missed string           // why it had no effect; "" if it had one, or has Failed
 	Failed string           // for an action whose calls have all failed: the last error
 	Armed  bool             // it waited for an operation on files that match a pattern
+	Began  time.Duration    // when it was triggered, on the clock of finding.Now; 0 if it was not
 	Parked []preempt.Parked // the last goroutine at each site
 }
 

@@ -39,6 +39,8 @@ func init() {
 	simulated.OwnTrial, simulated.CleanUp, simulated.EndPause = machine.OwnTrial, machine.CleanUp, machine.EndPause
 	simulated.ExpectBypasses, simulated.GoOn, simulated.NoteSender = machine.ExpectBypasses, machine.GoOn, machine.NoteSender
 	simulated.Replace, simulated.LookUp, simulated.AwaitOverdue = machine.Replace, machine.LookUp, machine.AwaitOverdue
+	simulated.Steady, simulated.Delegate, simulated.Effects = machine.Steady, machine.Delegate, machine.Effects
+	simulated.NameMessages = nameMessages
 	events.IsSimulated = true
 	events.LoggedAt = func(path string, offset int64) (at time.Time, ok bool) {
 		machine.InKernel(func() { at, ok = machine.Kernel.LoggedAt(path, offset) })

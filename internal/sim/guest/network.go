@@ -48,6 +48,13 @@ func (s *simulator) Declare(addr, listen string) {
 	machine.InKernel(func() { s.host.Net.Declare(netip.MustParseAddrPort(addr), netip.MustParseAddrPort(listen)) })
 }
 
+func (s *simulator) Addresses() (ips []string) {
+	for _, ip := range s.host.Net.Addresses() {
+		ips = append(ips, ip.String())
+	}
+	return ips
+}
+
 func (s *simulator) Retire() {
 	machine.InKernel(func() { s.host.Net.Retire(simulated.SendPort) })
 }

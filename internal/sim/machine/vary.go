@@ -35,6 +35,9 @@ func Vary(odds vary.Odds, sites []string) {
 	mayFreeze := odds[vary.Freeze] > 0
 	if odds[vary.Yield] > 0 || mayStall || mayFreeze || chooser.Oversleeps || Job.ListsAims || Job.Singles != nil && len(*Job.Singles) > 0 {
 		setYields(func(b *body, o *yield.Offer) (int, time.Duration) {
+			if isSteady() {
+				return 0, 0
+			}
 			if mayStall && currentTest() != "" { // the initialization of packages would use them up, where there is nobody to overtake
 				chooser.BeginStalls(stallTime)
 			}

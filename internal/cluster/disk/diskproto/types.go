@@ -107,6 +107,7 @@ type Lost struct {
 type LostFile struct {
 	Name  string // below the node's directory
 	Bytes int64  // the bytes that were appended or changed; changes count in whole blocks
+	Torn  int64  `json:",omitempty"` // if the last write was torn, how many of its first bytes have survived
 }
 
 // mostTold is the maximum number of files or names that a line lists.
@@ -121,7 +122,11 @@ func (l Lost) String() string {
 	if len(l.Files) > 0 {
 		var files []string
 		for _, f := range l.Files {
-			files = append(files, plural.Of(int(f.Bytes), "byte")+" of "+f.Name)
+			text := plural.Of(int(f.Bytes), "byte") + " of " + f.Name
+			if f.Torn > 0 {
+				text += " (a torn write: only its first " + plural.Of(int(f.Torn), "byte") + " survived)"
+			}
+			files = append(files, text)
 		}
 		parts = append(parts, "lost "+some(files))
 	}

@@ -30,7 +30,8 @@ func TestFaultMatches(t *testing.T) {
 func TestLostString(t *testing.T) {
 	for want, lost := range map[string]Lost{
 		"nothing was lost": {},
-		"lost 1 byte of a, 4096 bytes of b; undone: create c":                        {Files: []LostFile{{"a", 1}, {"b", 4096}}, Names: []string{"create c"}},
+		"lost 1 byte of a, 4096 bytes of b; undone: create c":                        {Files: []LostFile{{"a", 1, 0}, {"b", 4096, 0}}, Names: []string{"create c"}},
+		"lost 9 bytes of a (a torn write: only its first 512 bytes survived)":        {Files: []LostFile{{"a", 9, 512}}},
 		"undone: 1, 2, 3, 4, 5, 6, 7, 8":                                             {Names: strings.Fields("1 2 3 4 5 6 7 8")},
 		"undone: 1, 2, 3, 4, 5, 6, 7, 8 and 2 more":                                  {Names: strings.Fields("1 2 3 4 5 6 7 8 9 10")},
 		"nothing was lost; kept without a sync: size of a":                           {Survived: []string{"size of a"}},

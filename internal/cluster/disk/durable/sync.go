@@ -128,6 +128,17 @@ func (f *File) ChangedOutside(m Medium) (unsynced bool) {
 	return unsynced
 }
 
+// keeps reports whether Revert would keep a part of the last write.
+func (f *File) keeps(torn Span) bool { return f.dirty && torn.Off <= f.size && torn.End > torn.Off }
+
+// TornBytes returns how many bytes of a write Revert would keep, if that is neither none nor all of them.
+func (f *File) TornBytes(write, torn Span) int64 {
+	if !f.keeps(torn) || torn.End == write.End {
+		return 0
+	}
+	return torn.End - torn.Off
+}
+
 // Revert restores the file's durable contents, and returns the number of bytes lost. It keeps torn, the part of the last
 // write that has reached the disk. The caller then calls Clean.
 func (f *File) Revert(m Medium, torn Span) (lost int64, err error) {
@@ -139,7 +150,7 @@ func (f *File) Revert(m Medium, torn Span) (lost int64, err error) {
 		m.Reserve(f.reserved)
 	}
 	var piece []byte
-	if f.dirty && torn.Off <= f.size && torn.End > torn.Off {
+	if f.keeps(torn) {
 		piece = make([]byte, torn.End-torn.Off)
 		n, err := m.Read(piece, torn.Off)
 		if err != nil {

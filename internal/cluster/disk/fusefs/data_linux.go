@@ -86,18 +86,20 @@ func (d *Disk) keepUnsynced(n *inode, name string, o *durable.Reordering) (strin
 	return n.data.KeepSome(d.closed(n), name, o)
 }
 
-// revert restores a file's durable contents, and returns the number of bytes lost. It keeps a part of the last write.
-func (d *Disk) revert(n *inode, last lastWrite, seed uint64) (lost int64, err error) {
+// revert restores a file's durable contents, and returns the numbers of a LostFile. It keeps a part of the last write.
+func (d *Disk) revert(n *inode, last lastWrite, seed uint64) (lost, tornBytes int64, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	fd, err := n.forceOpen()
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	defer unix.Close(fd)
 	var torn span
 	if last.n == n {
 		torn = last.Tear(seed)
 	}
-	return n.data.Revert(medium{d, n, fd}, torn)
+	tornBytes = n.data.TornBytes(last.span, torn)
+	lost, err = n.data.Revert(medium{d, n, fd}, torn)
+	return lost, tornBytes, err
 }

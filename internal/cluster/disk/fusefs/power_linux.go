@@ -73,9 +73,9 @@ func (d *Disk) powerOff(seed uint64, reorder []int) (volume.Lost, error) {
 					survived = append(survived, kept)
 				}
 			}
-			bytes, err := d.revert(n, last, seed)
+			bytes, torn, err := d.revert(n, last, seed)
 			if bytes > 0 {
-				lost.Files = append(lost.Files, volume.LostFile{Name: name, Bytes: bytes})
+				lost.Files = append(lost.Files, volume.LostFile{Name: name, Bytes: bytes, Torn: torn})
 			} else if stampOf(n.fd).size != st.Size {
 				resized = append(resized, "size of "+name)
 			}

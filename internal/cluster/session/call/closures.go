@@ -21,6 +21,7 @@ type closure struct {
 	node   *manager.Node
 	fn     func(context.Context) error
 	values context.Context
+	adopt  func() (done func()) // for Run: see simulated.Delegate
 	result atomic.Pointer[error]
 	lease  atomic.Pointer[node.Lease] // of the latest start that has called it
 }
@@ -59,7 +60,7 @@ func EmbedAll(ctx context.Context, nodes []*manager.Node, start func(ctx context
 
 // Run has a node call fn, and returns its very error. If the node is down or dies first, the error is a *supervisor.LostError.
 func Run(ctx context.Context, n *manager.Node, fn func(context.Context) error) error {
-	c := &closure{node: n, fn: fn, values: ctx}
+	c := &closure{node: n, fn: fn, values: ctx, adopt: simulated.Delegate()}
 	number := add(c)
 	defer closures.Delete(number)
 	_, err := send(ctx, n, "run a closure on "+n.Name(), nodeproto.MethodFunc+nodeproto.FunctionRun, number)
@@ -117,6 +118,7 @@ func runClosure(ctx context.Context, number int64) (struct{}, error) {
 		err := errors.New("the closure has exited its goroutine, as FailNow does")
 		defer close(done)
 		defer c.result.Store(&err)
+		defer c.adopt()()
 		err = c.call(ctx, simulated.OfRun)
 	}()
 	<-done

@@ -47,8 +47,10 @@ func Send(ctx context.Context, from, to Node, name string, fn func(context.Conte
 	simulated.NoteSender(from.PID(), to.PID())
 	r, done := &request{ctx: ctx, fn: fn}, make(chan struct{})
 	var result atomic.Pointer[error]
+	adopt := simulated.Delegate()
 	ended := simulated.GoOn(from.PID(), func() {
 		defer close(done)
+		defer adopt()()
 		result.Store(new(r.send(to, name)))
 	})
 	if ended == nil {

@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -23,6 +24,7 @@ type Lease struct {
 
 	mu    sync.Mutex
 	saves []func() (string, error)
+	zero  time.Time // when its first history began
 }
 
 // Began registers a test's lease for LeaseOf, until Ended.
@@ -42,6 +44,21 @@ func (l *Lease) Faults() *fault.Injector { return l.tenant.Faults() }
 func (l *Lease) Record(at time.Time, e events.Event) {
 	e.At, e.Test, e.Cluster = l.r.events.Since(at), l.tenant.Test(), l.tenant.ID
 	l.r.events.Add(e)
+}
+
+// Clock returns a moment as the report shows it: see [events.Zero].
+func (l *Lease) Clock(at time.Time) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return at.Sub(cmp.Or(l.zero, l.tenant.Began))
+}
+
+// NameAddresses puts the names of nodes in the place of their addresses. A nil Lease changes nothing.
+func (l *Lease) NameAddresses(text string) string {
+	if l == nil {
+		return text
+	}
+	return l.r.events.NameAddresses(text)
 }
 
 // Mkdir creates a directory among the artifacts. Its name is the test's, a suffix and a number.
@@ -75,6 +92,9 @@ type History struct {
 func (l *Lease) Add(workload string, began time.Time, encode func() History) (save func() (string, error)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.zero.IsZero() {
+		l.zero = began
+	}
 	name := l.tenant.Test() + ".history"
 	if n := len(l.saves); n > 0 {
 		name += "-" + strconv.Itoa(n+1)

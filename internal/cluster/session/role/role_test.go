@@ -8,13 +8,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/distkit/dist/internal/cluster/session/poll"
 )
 
 type question = func(context.Context) (bool, error)
 
 func yes(context.Context) (bool, error)  { return true, nil }
 func no(context.Context) (bool, error)   { return false, nil }
-func down(context.Context) (bool, error) { return true, ErrDown }
+func down(context.Context) (bool, error) { return true, poll.ErrDown }
 
 func silent(ctx context.Context) (bool, error) {
 	<-ctx.Done()
@@ -50,7 +52,7 @@ func TestAwaitNoticesAHolderWithin30ms(t *testing.T) {
 		since time.Duration
 		make  func() []question
 	}{
-		"beside a silent node": {grace, func() []question { return []question{silent, yes, down} }},
+		"beside a silent node": {poll.Grace, func() []question { return []question{silent, yes, down} }},
 		"beside a dead node":   {0, func() []question { return []question{no, yes, down} }},
 		"after an election":    {at, func() []question { return []question{silent, changing(no, at, yes), no} }},
 		"after two have led":   {at, func() []question { return []question{changing(yes, at, no), yes, no} }},
@@ -111,7 +113,7 @@ func TestTimeoutAtTheDeadlineIsNotANo(t *testing.T) {
 			<-time.After(time.Until(deadline))
 			return false, errors.New("i/o timeout")
 		}
-		candidates := []Candidate{{"node-1", yes}, {"node-2", changing(yes, limit-interval, timesOut)}}
+		candidates := []Candidate{{"node-1", yes}, {"node-2", changing(yes, limit-poll.Interval, timesOut)}}
 		if _, err := Await(lagging{ctx, deadline}, candidates, false); err == nil || !strings.Contains(err.Error(), "node-2: yes") {
 			t.Errorf("Await = %v, want an error with both holders", err)
 		}

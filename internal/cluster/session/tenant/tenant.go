@@ -27,7 +27,8 @@ type Tenant struct {
 	// are then those of a later run, and would only push the result off the screen.
 	FailedInSweep atomic.Bool
 
-	uses sync.Map // of *Use, by the node's name
+	uses   sync.Map // of *Use, by the node's name
+	namers namers
 }
 
 // Current is the tenant of a scope. It is set in each scope that has a lease.

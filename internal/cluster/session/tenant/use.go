@@ -11,8 +11,10 @@ type Use struct {
 	Named atomic.Int64
 
 	// These are for an embedded node, and are here because all handles of a node share its Use.
-	Server  atomic.Pointer[any] // of its latest start
-	IsTaken atomic.Bool         // Cluster.Spare has returned it
+	Server   atomic.Pointer[any] // of its latest start
+	HasBegun atomic.Bool         // a closure of Embed has been called
+	IsReady  atomic.Bool         // the latest call has succeeded
+	IsTaken  atomic.Bool         // Cluster.Spare has returned it
 }
 
 // UseOf returns the counters of the node with a name.

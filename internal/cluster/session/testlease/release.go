@@ -9,6 +9,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/call"
 	"github.com/distkit/dist/internal/cluster/session/capture"
+	"github.com/distkit/dist/internal/cluster/session/observe"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/failure/events"
@@ -94,6 +95,15 @@ func (h *Held) release() {
 	}
 
 	failed = failed || t.Failed()
+	if states := observe.LastStates(h.Scope); failed && states != nil {
+		capture.Notef(t, "dist: %s", strings.Join(states, "\n"))
+	}
+	if !h.Scope.Isolated { // a trial reports them too
+		observe.Forget(h.Scope)
+	}
+	if name := h.Namer(); name != nil && !h.Scope.Discard && (failed || h.Request.Config.Artifacts.Keep == "always") {
+		simulated.NameMessages(name)
+	}
 	outcome := events.Passed
 	if failed {
 		outcome = events.Failed

@@ -12,6 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session"
 	"github.com/distkit/dist/internal/failure/finding"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/replay"
@@ -50,10 +51,10 @@ func (p *Printer) failure(f *campaign.Failure) (_ result.Text, details string) {
 
 	before := alsoWrong(f.Trial, excerpt.Lines(text.Problem, "  "))
 	needs, after := slices.Concat(race(f), variations(f)), slices.Concat(adaptations(f), doubts, saveError(f))
-	before = append(before, stepsHeader(f)...)
+	before = slices.Concat(before, lastStates(f.Trial.States), stepsHeader(f))
 	text.Causes = slices.Concat(before, needs, after)
 	steps := stepsOf(f)
-	if room := max(maxLines-text.Lines(), 2); len(steps) > max(room, fewSteps) && f.Saved != nil {
+	if room := max(maxLines-text.Lines()+len(f.Trial.States), 2); len(steps) > max(room, fewSteps) && f.Saved != nil {
 		more = append(append(more, "all steps:"), steps...)
 		steps = append(steps[:room-1:room-1], fmt.Sprintf("  … and %d more", len(steps)-room+1))
 	}
@@ -94,7 +95,7 @@ func withoutProof(text string) string {
 
 // alsoWrong returns what else has gone wrong in a trial. shown is the text of its failure.
 func alsoWrong(o search.Outcome, shown string) []string {
-	lines := slices.Concat(otherDiagnoses(o.Diagnoses, shown), otherChecks(o))
+	lines := slices.Concat(projectFrame(o.Failure, shown), otherDiagnoses(o.Diagnoses, shown), otherChecks(o))
 	if o.Failure.Kind == finding.Timeout && o.Waits != nil {
 		lines = append(lines, excerpt.Lines(strings.Join(o.Waits, "\n"), ""))
 	}
@@ -102,6 +103,22 @@ func alsoWrong(o search.Outcome, shown string) []string {
 		lines = append(lines, "It also timed out with no other trial running.")
 	}
 	return lines
+}
+
+// projectFrame says where the project has called the code that has panicked, unless shown has that line.
+func projectFrame(f trial.Failure, shown string) []string {
+	if f.InProject.Line == 0 || strings.Contains(shown, f.InProject.Place()) {
+		return nil
+	}
+	return []string{fmt.Sprintf("called from %s at %s", stack.ShortName(f.InProject.Function), f.InProject.Place())}
+}
+
+// lastStates returns the lines of trial.Result.States, as far as they fit.
+func lastStates(states []string) []string {
+	if states == nil {
+		return nil
+	}
+	return []string{excerpt.Lines(strings.Join(states, "\n"), "")}
 }
 
 // maxOthers is the maximum number of diagnoses, and of failed checks, shown in addition to the failure.

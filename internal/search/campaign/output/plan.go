@@ -5,11 +5,13 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/text/clip"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 )
@@ -33,6 +35,8 @@ func stepsHeader(f *campaign.Failure) (lines []string) {
 	switch {
 	case n == 0:
 		header += ": it fails even if Faults injects nothing"
+	case f.IsOutOfTime:
+		header += ", when shrinking ran out of time; a replay with " + campaign.EnvShrink + "=10m goes on:"
 	case n > 1 && canShrink(f):
 		header += ", which a replay with " + campaign.EnvShrink + "=5m may reduce:"
 	default:
@@ -61,19 +65,24 @@ func race(f *campaign.Failure) []string {
 	return nil
 }
 
+// maxStepWidth is two lines of a usual terminal, in characters.
+const maxStepWidth = 200
+
 // stepLines returns a numbered line for each step. nodes and results may be nil.
 func stepLines(nodes []string, steps []faultplan.Step, results []trial.Step) (lines []string) {
 	for i, step := range steps {
 		step = faultplan.Cluster{Nodes: nodes}.Plain(step) // the plan may have been saved by an earlier release
-		line := fmt.Sprintf("  %d. %s", i+1, step.Text(i))
+		var remark string
 		switch {
 		case i >= len(results):
 		case results[i].Note() != "":
-			line += "   [" + results[i].Note() + "]"
+			remark = "   [" + results[i].Note() + "]"
 		case results[i].Nodes != nil && slices.ContainsFunc(step.Nodes, faultplan.Target.HasOffset):
-			line += "   [" + strings.Join(results[i].Nodes, ", ") + "]"
+			remark = "   [" + strings.Join(results[i].Nodes, ", ") + "]"
 		}
-		lines = append(lines, line)
+		remark = clip.Width(remark, maxStepWidth/2)
+		line := fmt.Sprintf("  %d. %s", i+1, step.Text(i))
+		lines = append(lines, clip.Width(line, maxStepWidth-utf8.RuneCountInString(remark))+remark)
 	}
 	return lines
 }

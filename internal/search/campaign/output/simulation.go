@@ -26,7 +26,7 @@ func variations(f *campaign.Failure) (lines []string) {
 		return nil
 	}
 	var yielded []vary.Yielded
-	if f.Trial.Simulation.Fingerprint == f.Plan.Fingerprint {
+	if f.Trial.Simulation.Fingerprint == f.Plan.Fingerprint && f.Needs != nil { // otherwise the faults may be all that it takes
 		yielded = f.Trial.Simulation.Yielded
 	}
 	if f.Cause != nil {

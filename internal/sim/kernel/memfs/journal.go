@@ -143,8 +143,9 @@ func (d *Disk) powerOff(seed uint64) diskproto.Lost {
 		} else if last.inode == n {
 			torn = last.Tear(seed)
 		}
+		tornBytes := n.data.TornBytes(last.Span, torn)
 		if bytes, _ := n.data.Revert(medium{n}, torn); bytes > 0 {
-			lost.Files = append(lost.Files, diskproto.LostFile{Name: name, Bytes: bytes})
+			lost.Files = append(lost.Files, diskproto.LostFile{Name: name, Bytes: bytes, Torn: tornBytes})
 		} else if n.size != size {
 			resized = append(resized, "size of "+name)
 		}

@@ -81,6 +81,9 @@ func (h *Host) IsClient() bool { return h.isClient }
 // Private returns the address of the host's interface eth0.
 func (h *Host) Private() netip.Addr { return h.private }
 
+// Addresses returns the addresses that stand for the host, whatever their port.
+func (h *Host) Addresses() []netip.Addr { return []netip.Addr{h.v4, h.v6, h.private} }
+
 // isNamed reports whether the host's name resolves to an address, or that is its private one.
 func (h *Host) isNamed(ip netip.Addr) bool { return ip == h.v4 || ip == h.v6 || ip == h.private }
 

@@ -9,7 +9,8 @@ import (
 
 // A Trace sums up what the processes of a simulation have done to each other and to their disks.
 type Trace struct {
-	Sum uint64 // the fingerprint
+	Sum   uint64 // the fingerprint
+	Total int    // the number of effects, including those that are not kept
 
 	// The effects are in chunks, because a slice that grows leaves four times its size as garbage.
 	chunks [][]Effect
@@ -77,6 +78,7 @@ const (
 // Record adds an effect to the trace: "node-1", "sends to", "node-2". It copies data. The result is nil if the trace is full.
 func (q *Queue) Record(who, verb, object string, data []byte) *Effect {
 	t, checksum := &q.Trace, crc32.ChecksumIEEE(data)
+	t.Total++
 	t.mix(uint64(q.Now()))
 	t.mix(uint64(len(data))<<32 | uint64(checksum))
 	for _, word := range [...]string{who, verb, object} {

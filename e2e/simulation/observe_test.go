@@ -1,0 +1,72 @@
+//go:build linux && (amd64 || arm64)
+
+package simulation
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distkit/dist/internal/failure/traffic"
+	"github.com/distkit/dist/internal/testenv/e2e"
+)
+
+var states = e2e.Tests("testdata/states")
+
+func TestCorrectMembersPassTheirChecks(t *testing.T) {
+	p := newProject(t, states)
+	p.run("^Test(Processes|Embedded|SearchOf|Round|NodeThat)", "DIST_SIMULATE=all,twice DIST_STRICT=all", 0,
+		`--- PASS: TestProcesses `, `--- PASS: TestSearchOfEmbedded `, `--- PASS: TestSearchOfProcesses `, `--- PASS: TestRoundIsOneInstant `,
+		`!not covered`, `!without a workload`)
+	p.run("^Test(Processes|NodeThat)", "", 0, `--- (PASS|SKIP): TestProcesses `, `--- PASS: TestNodeThatIsDownIsNotAsked `)
+}
+
+func TestFlawsThatObservationsShow(t *testing.T) {
+	p := newProject(t, states)
+	for flaw, want := range map[string][]string{
+		"at-the-end":          {`after 1 seed:\s+rounds_test.go:\d+: dist: value: "zero" does not hold: it is 7 at node-1:80`, `node-1…3: 7`},
+		"only-before-a-fault": {`"zero" does not hold`},
+		"falls-apart":         {`"zero" does not hold for node-1…3, after \w+ without a disturbance`},
+		"silent":              {`node-2 has not answered for 50ms`, `node-2: not now`},
+		"one-answers":         {`rounds_test.go:\d+: not checked: .* never ran with two nodes, .* \[check:zero\]`},
+		"too-short":           {`not checked: .* never ran, since no two nodes stayed together and undisturbed for 1h`},
+		"panic":               {`the function of the observation panicked on node-\d: no server`},
+		"other-failure":       {`raft, as last observed:\s+node-1…2: Terms={vote=4}\s+node-3: Terms={vote=4}; then: it is down`},
+	} {
+		p.run("^TestFlawed$", "DIST_SIMULATE=all DIST_EXPLORE_SHRINK=0 FLAW="+flaw, 1, want...)
+	}
+}
+
+// The members drop each other only during a fault, so a check after healing would pass.
+func TestSearchChecksDuringFaults(t *testing.T) {
+	p := newProject(t, states)
+	const failure = `"they know each other" does not hold for node-\d\S+, after`
+	out := p.run("^TestSearchOfEmbedded$", "FLAW=one-sender DIST_SEED=1 DIST_EXPLORE=5m DIST_EXPLORE_SHRINK=1m", 1, failure, `\b1 step\b`, `active fault: `)
+	dir := regexp.MustCompile(`report: .* report (\S+)`).FindStringSubmatch(out)[1]
+	isNamed := func(m traffic.Message) bool { return m.Label == "Beat" && strings.HasPrefix(m.Name, "Beat n=") }
+	if messages := traffic.Load(dir).Messages; !slices.ContainsFunc(messages, isNamed) {
+		t.Errorf("none of the %d messages has a name", len(messages))
+	}
+	if log, _ := os.ReadFile(filepath.Join(dir, "merged.log")); !strings.Contains(string(log), "node-1] -- members: Members=[node-1") {
+		t.Errorf("the merged log lacks the states:\n%s", log)
+	}
+	p.run("^TestSearchOfEmbedded$", "FLAW=one-sender", 1, `the saved plan fails, after 1 try`, failure)
+
+	plan := p.plans()[0]
+	text, _ := os.ReadFile(plan)
+	if err := os.WriteFile(plan, []byte(strings.Replace(string(text), "{", `{"known": "one sender",`, 1)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.run("^TestSearchOfEmbedded$", "FLAW=one-sender", 0, `known`)
+}
+
+func TestTrialEndsAtItsFailure(t *testing.T) {
+	p := newProject(t, states)
+	p.run("^TestFailureEndsTheSteps$", "FLAW=any-kill", 1, `"all are up" does not hold`)
+	if steps := p.takePlan().Steps; len(steps) > 2 { // the first episode kills twice at once
+		t.Errorf("the plan has steps from after the failure: %v", steps)
+	}
+}

@@ -1,0 +1,39 @@
+package observe
+
+import (
+	"errors"
+	"testing"
+	"time"
+)
+
+type named struct{ secret *named }
+
+func (*named) Name() string { return "node-2" }
+
+func TestDescribe(t *testing.T) {
+	type cycle struct{ Next *cycle }
+	loop := new(cycle)
+	loop.Next = loop
+	for _, c := range []struct {
+		state any
+		want  string
+	}{
+		{nil, "nil"},
+		{7, "7"},
+		{"", `""`},
+		{"a\nb", `"a\nb"`},
+		{map[string]*int{"b": new(2), "a": nil}, "{a=nil b=2}"},
+		{[]any{[]byte("k"), []byte{0xff}, errors.New("no")}, `["k" ff no]`},
+		{&struct {
+			Term   int
+			lease  time.Duration
+			Leader *named
+			Err    error
+		}{2, time.Second, &named{secret: new(named)}, nil}, "Term=2\nlease=1s\nLeader=node-2\nErr=nil"},
+		{loop, "Next={Next={Next={Next=…}}}"},
+	} {
+		if got := describe(c.state); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
