@@ -8,6 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/delay"
 	"github.com/distkit/dist/internal/search/vary"
+	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/result"
 )
@@ -49,6 +50,7 @@ func (x *repeater) explainFirst(ctx context.Context, f *Failure) {
 	if x.Accept || x.bound == 0 || !x.pkg.mayExplain() {
 		return
 	}
+	x.Progress(fmt.Sprintf("%s of %s fails under go test: %s", x.top, x.pkg.Path, excerpt.FirstLine(f.Text)))
 	x.account(func() {
 		if !f.How.IsHang() {
 			x.expect(f.Failure, x.usual)
@@ -79,6 +81,9 @@ func (x *repeater) explain(ctx context.Context, f *Failure, run *realRun, b base
 		f.Report.Causes = append(f.Report.Causes, fmt.Sprintf("without delays, it has failed so in %d of %s", b.failed, plural.Of(b.runs, "run")))
 	}
 	if shrunk.Plan == nil {
+		if b.failed == 0 && b.runs > 0 {
+			f.Report.Causes = append(f.Report.Causes, "it is flaky: without delays it has passed "+plural.Of(b.runs, "more run")+", and no delay has repeated it steadily")
+		}
 		return
 	}
 	x.describe(f, shrunk)

@@ -102,6 +102,7 @@ func (x *realTest) runOnce(ctx context.Context, binary realRunner, env ...string
 	if x.err = err; err != nil {
 		return nil
 	}
+	x.realRuns.Add(1)
 	x.runs, x.ended, x.last = x.runs+1, time.Now(), time.Since(began)
 	run := &realRun{Package: ran, failures: sim.RealFailures(ran, x.pkg.Dir), took: x.last}
 	// A check for leaks has seen the delay itself. A panic prints only its own goroutine, and a timeout all that happen to be there.

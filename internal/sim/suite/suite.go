@@ -129,6 +129,7 @@ type run struct {
 	hasFailure    atomic.Bool
 	tests, judged atomic.Int64 // that may be simulated, and those that have had their first seeds
 	trials        atomic.Int64
+	realRuns      atomic.Int64 // of single tests
 	searching     atomic.Int64 // the searches that are trying seeds
 }
 
@@ -334,7 +335,10 @@ func (r *run) showProgress(ctx context.Context) (done func()) {
 			if isStopping || !pacer.Due() {
 				continue
 			}
-			line := fmt.Sprintf("elapsed: %v, %d of %d tests simulated, %d trials", time.Since(r.began).Round(time.Second), r.judged.Load(), r.tests.Load(), r.trials.Load())
+			line := fmt.Sprintf("elapsed: %v, %d of %d tests tried, %d trials", time.Since(r.began).Round(time.Second), r.judged.Load(), r.tests.Load(), r.trials.Load())
+			if n := r.realRuns.Load(); n > 0 {
+				line += fmt.Sprintf(", %d runs on real Go", n)
+			}
 			if r.testsAllAtOnce() && r.first.isRunning() {
 				line += "; go test is still running"
 			}
