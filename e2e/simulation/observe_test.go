@@ -5,12 +5,13 @@ package simulation
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/distkit/dist/internal/failure/traffic"
+	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/testenv/e2e"
 )
 
@@ -18,9 +19,9 @@ var states = e2e.Tests("testdata/states")
 
 func TestCorrectMembersPassTheirChecks(t *testing.T) {
 	p := newProject(t, states)
-	p.run("^Test(Processes|Embedded|SearchOf|Round|NodeThat)", "DIST_SIMULATE=all,twice DIST_STRICT=all", 0,
+	p.run("^Test(Processes|Embedded|SearchOf|Round|NodeThat|Torn)", "DIST_SIMULATE=all,twice DIST_STRICT=all", 0,
 		`--- PASS: TestProcesses `, `--- PASS: TestSearchOfEmbedded `, `--- PASS: TestSearchOfProcesses `, `--- PASS: TestRoundIsOneInstant `,
-		`!not covered`, `!without a workload`)
+		`--- PASS: TestTornWriteIsCalledOne `, `a torn write`, `!not covered`, `!without a workload`)
 	p.run("^Test(Processes|NodeThat)", "", 0, `--- (PASS|SKIP): TestProcesses `, `--- PASS: TestNodeThatIsDownIsNotAsked `)
 }
 
@@ -45,7 +46,7 @@ func TestSearchChecksDuringFaults(t *testing.T) {
 	p := newProject(t, states)
 	const failure = `"they know each other" does not hold for node-\d\S+, after`
 	out := p.run("^TestSearchOfEmbedded$", "FLAW=one-sender DIST_SEED=1 DIST_EXPLORE=5m DIST_EXPLORE_SHRINK=1m", 1, failure, `\b1 step\b`, `active fault: `)
-	dir := regexp.MustCompile(`report: .* report (\S+)`).FindStringSubmatch(out)[1]
+	dir := artifactsOf(out)
 	isNamed := func(m traffic.Message) bool { return m.Label == "Beat" && strings.HasPrefix(m.Name, "Beat n=") }
 	if messages := traffic.Load(dir).Messages; !slices.ContainsFunc(messages, isNamed) {
 		t.Errorf("none of the %d messages has a name", len(messages))
@@ -68,5 +69,18 @@ func TestTrialEndsAtItsFailure(t *testing.T) {
 	p.run("^TestFailureEndsTheSteps$", "FLAW=any-kill", 1, `"all are up" does not hold`)
 	if steps := p.takePlan().Steps; len(steps) > 2 { // the first episode kills twice at once
 		t.Errorf("the plan has steps from after the failure: %v", steps)
+	}
+}
+
+func TestOperationsAreFollowedThroughRunAndSend(t *testing.T) {
+	out := newProject(t, states).run("^TestOperationsThrough", "FLAW=on-purpose DIST_EXPLORE_SHRINK=0", 1, `on purpose`, `!not repeat`)
+	messages := traffic.Load(artifactsOf(out)).Messages
+	isWrong := func(m traffic.Message) bool {
+		return !m.HasOperation() || m.Label != traffic.Dial && point.RequestOf(m.Label) != strconv.Itoa(m.Op.Client)
+	}
+	if i := slices.IndexFunc(messages, isWrong); i >= 0 {
+		t.Errorf("%v belongs to %+v", &messages[i], messages[i].Op)
+	} else if len(messages) < 30 {
+		t.Errorf("the record has only %d messages", len(messages))
 	}
 }

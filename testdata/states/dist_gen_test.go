@@ -25,12 +25,14 @@ func init() {
 			{Name: "TestSixteen", Requirement: requirement.Requirement{Nodes: 16, Embedded: true}, Faults: true, Simulated: true},
 			{Name: "TestSearchOfEmbedded", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true},
 			{Name: "TestSearchOfProcesses", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"http"}}, Faults: true, Disks: true},
+			{Name: "TestOperationsThroughRunAndSend", Requirement: requirement.Requirement{Nodes: 2, Embedded: true, Simulate: true}, Simulated: true},
+			{Name: "TestTornWriteIsCalledOne", Requirement: requirement.Requirement{Nodes: 1, Embedded: true}, Disks: true, Simulated: true},
 			{Name: "TestRoundIsOneInstant", Requirement: requirement.Requirement{Nodes: 3, Embedded: true, Simulate: true}, Simulated: true},
 			{Name: "TestNodeThatIsDownIsNotAsked", Requirement: requirement.Requirement{Nodes: 3}},
 			{Name: "TestFlawed", Requirement: requirement.Requirement{Nodes: 3}},
 			{Name: "TestFailureEndsTheSteps", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true},
 		},
-		Digest: "46dafb5c12c1db38",
+		Digest: "a40972ec09d19380",
 	})
 	dist.RegisterFunc(start)                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/states.view", view) // undefined? run: go generate

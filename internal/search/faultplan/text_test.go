@@ -3,6 +3,8 @@ package faultplan
 import (
 	"encoding/json"
 	"testing"
+
+	"github.com/distkit/dist/internal/fault"
 )
 
 func TestText(t *testing.T) {
@@ -38,5 +40,12 @@ func TestText(t *testing.T) {
 		if got := s.Text(test.index); got != test.want {
 			t.Errorf("%s:\ngot  %s\nwant %s", test.step, got, test.want)
 		}
+	}
+}
+
+func TestCrashPointShowsOnlyTheEndsOfItsCalls(t *testing.T) {
+	s := Step{Kind: fault.KillAt, Nodes: []Target{All}, Args: fault.Args{At: 1, Point: "sync wal, in a #1, called by b #1, called by c #1, called by d #2"}}
+	if got, want := s.String(), `at 0s: kill all nodes at the 1st "sync wal, in a #1, …, called by d #2"`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -266,3 +266,21 @@ func hasSteps(p faultplan.Plan, numbers ...int) bool {
 	}
 	return true
 }
+
+func TestStepsAfterTheFailureAreNeverRun(t *testing.T) {
+	const steps, needed = 19, 3
+	m := &searchtest.System{Behave: atRate(func(p faultplan.Plan) float64 {
+		if hasSteps(p, needed-1) {
+			return 1
+		}
+		return 0
+	})}
+	failure := searchtest.Failure(finding.Finding{Kind: finding.Violation, Identity: searchtest.LostWrite.Failures[0].Identity, ShownAt: needed}, "")
+	for i := range steps {
+		failure.Steps = append(failure.Steps, trial.Step{Began: time.Duration(i + 1)})
+	}
+	c, _, _ := shrinkSteps(t, m, 1, steps, failure)
+	if slices.ContainsFunc(m.Specs, func(s trial.Spec) bool { return len(s.Plan.Steps) > needed }) || len(c.plan.Steps) != 1 {
+		t.Errorf("some trial has had a step from after the failure, or %d steps are left", len(c.plan.Steps))
+	}
+}

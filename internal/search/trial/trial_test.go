@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"testing"
+
+	"github.com/distkit/dist/internal/failure/finding"
 )
 
 // fill gives v a random value. It fails for whatever is not plain data.
@@ -68,5 +70,19 @@ func TestRoundTrip(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(sent, received) {
 			t.Fatalf("seed %d: %v\nsent     %+v\nreceived %+v", seed, err, sent, received)
 		}
+	}
+}
+
+func TestPanicKnowsTheFrameOfTheProject(t *testing.T) {
+	const text = `panic: nil logger
+
+goroutine 7 [running]:
+go.etcd.io/raft/v3.(*raft).step(0x0)
+	/home/u/go/pkg/mod/go.etcd.io/raft/v3@v3.6.0/raft.go:10 +0x1
+example.com/kv.(*Store).Open(0x0)
+	/src/kv/store.go:42 +0x1
+`
+	if got := NewFailure(finding.Finding{}, text).InProject; got.Place() != "store.go:42" {
+		t.Errorf("got %+v, want the line of Open", got)
 	}
 }

@@ -43,6 +43,15 @@ func (o *Observer) note(node int, at time.Time, text string, err error) {
 	o.recording.Record(at, e)
 }
 
+// noteAbsences enters why nodes cannot be asked.
+func (o *Observer) noteAbsences(at time.Time, presences []Presence) {
+	for i, p := range presences {
+		if p.Err != nil {
+			o.note(i, at, "", p.Err)
+		}
+	}
+}
+
 // isNewReason reports whether an error is worth an event. Those of the test's function tend to differ each time, as in a port.
 func isNewReason(before, now error) bool {
 	isOwn := func(err error) bool {

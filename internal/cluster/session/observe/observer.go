@@ -98,7 +98,10 @@ func Start(t testing.TB, c Config) *Observer {
 	stopListening := c.Faults.Listen(&fault.Listener{
 		Before:  func() { o.await(request{isOptional: true}) },
 		Changed: o.review,
-		After:   o.wake,
+		After: func() {
+			o.noteAbsences(time.Now(), o.presences()) // a search may leave out the round, and the test may fail before it
+			o.wake()
+		},
 	})
 	account.Open(t)
 	t.Cleanup(func() {
@@ -236,11 +239,7 @@ func (o *Observer) round(ctx context.Context, isLast bool) {
 			}
 		}
 	}
-	for i, p := range after {
-		if p.Err != nil {
-			o.note(i, began, "", p.Err)
-		}
-	}
+	o.noteAbsences(began, after)
 	o.noteRound(began, states, hasFailed)
 	o.review()
 	o.runChecks(round{began, states, isLast})
