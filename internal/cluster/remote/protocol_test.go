@@ -43,6 +43,7 @@ var protocols = map[int]string{
 	19: "fdeb2144dc2cd7ca", // noticed problems, recovered panics in every lease, pass_env as a plain list, and secrets to mask
 	20: "5590afdef978b668", // starts with settings, moves, signals, and a number of late nodes
 	21: "fa3fe53418ca8341", // the life of a node
+	22: "9adea284263de5fa", // torn writes
 }
 
 func TestProtocol(t *testing.T) {
