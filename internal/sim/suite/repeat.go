@@ -26,7 +26,7 @@ const maxRealShare = 0.25
 // realShare returns the part of the time that is kept for real Go, beside so many searches.
 func (r *run) realShare(packages []*Package, searches int) float64 {
 	needsReal := func(own *tally) bool {
-		return own.isHopeless() && (own.stopped == nil || !own.stopped.Unsupported.IsSearch)
+		return own.isLimited() && (own.stopped == nil || !own.stopped.Unsupported.IsSearch)
 	}
 	limited := 0
 	for _, p := range packages {

@@ -145,13 +145,19 @@ func (p *Package) worthHunting() []*search {
 // isLeftToReal reports whether a test cannot be simulated, or none of its subtests can. Its trials would run an empty shell, in the time
 // that real Go needs.
 func (s *search) isLeftToReal() bool {
-	hopeless := slices.DeleteFunc(slices.Clone(s.order), func(own *tally) bool { return !own.isHopeless() })
+	limited := slices.DeleteFunc(slices.Clone(s.order), func(own *tally) bool { return !own.isLimited() })
 	isSimulated := func(own *tally) bool {
-		return own.name != "" && !slices.ContainsFunc(hopeless, func(h *tally) bool {
-			return transcript.Contains(h.name, own.name) || transcript.Contains(own.name, h.name)
+		return own.name != "" && !slices.ContainsFunc(limited, func(other *tally) bool {
+			return transcript.Contains(other.name, own.name) || transcript.Contains(own.name, other.name)
 		})
 	}
-	return len(hopeless) > 0 && !slices.ContainsFunc(s.order, isSimulated)
+	return len(limited) > 0 && !slices.ContainsFunc(s.order, isSimulated)
+}
+
+// isLimited reports whether a part is going to count as not simulated. One that is denied something in a calm trial does, even if other
+// seeds let it pass without asking for that.
+func (own *tally) isLimited() bool {
+	return own.isHopeless() || slices.ContainsFunc(own.failures, func(f *Failure) bool { return f.Evidence.Denial != "" && f.Evidence.InCalm })
 }
 
 // A queue has the searches that want more seeds.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sim/policy"
 	"github.com/distkit/dist/internal/sim/setting"
 )
 
@@ -52,6 +53,7 @@ func TestSeedsAreNotSpentOnAnEmptyParent(t *testing.T) {
 			s.tally(part)
 		}
 		s.tally("TestA/db/read").stopped = new(attempt)
+		s.tally("TestA/db/timeout").failures = []*Failure{{Evidence: policy.Failure{Denial: "the address", InCalm: true, HasPassed: true}}}
 		p.searches = []*search{s}
 		if got := len(p.worthHunting()); got != c.want {
 			t.Errorf("%s: %d searches go on, want %d", name, got, c.want)
