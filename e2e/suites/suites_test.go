@@ -249,7 +249,7 @@ func TestHuntUntilInterrupt(t *testing.T) {
 	if wrong := e2e.Wrong(out, `replay: `, `found a failure in 1 test`); wrong != nil || cmd.ProcessState.ExitCode() != 1 {
 		t.Errorf("%v, %v\n%s", cmd.ProcessState, wrong, out)
 	}
-	s.run(simulate+"-for=1h -run=Opens", 0, `no failure found: 1 test simulated in 1 trial\n`)
+	s.run(simulate+"-for=1h -run=Opens", 0, `no failure found: 1 test simulated in 1 trial\n`, `to test more: .* -for=300m .*-race `)
 }
 
 func TestNothingOutlivesAKill(t *testing.T) {

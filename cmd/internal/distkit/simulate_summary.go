@@ -58,10 +58,14 @@ func (r *simulateRun) notes() io.Writer {
 	return r.err
 }
 
-// moreCommand returns the command that hunts clearly longer, in the same tests.
+// moreCommand returns the command that hunts clearly longer, in the same tests. After a search it adds the race detector, since no
+// number of seeds shows a data race that leaves the results right.
 func (r *simulateRun) moreCommand() string {
 	words := []string{r.Command.Simulate, "-for=" + output.Longer(r.For).String()}
 	args := slices.Concat(r.Command.Flags, r.RealFlags)
+	if hasSanitizer := r.line.value("race")+r.line.value("msan")+r.line.value("asan") != ""; r.For > 0 && !hasSanitizer {
+		args = append(args, "-race")
+	}
 	if r.HasDate {
 		args = append(args, "-date="+epoch.Format(r.Date))
 	}
