@@ -135,7 +135,7 @@ func (s *search) explain(ctx context.Context, f *Failure) error {
 	if len(s.explained) == maxExplained || slices.Contains(s.explained, f.Origin()) {
 		return nil
 	}
-	s.explained = append(s.explained, f.Origin())
+	s.explained, f.isShrunk = append(s.explained, f.Origin()), true
 	if f.Detail == finding.Bypass { // it has its line and its remedy, whatever the schedule
 		return nil
 	}

@@ -150,6 +150,7 @@ type Failure struct {
 	isOfRepetition bool          // go test itself has not had it
 	isCertain      bool          // its search has noticed that it fails anyway
 	isExplained    bool
+	isShrunk       bool // explaining it has included a search for its causes
 }
 
 // isShown reports whether the failure is one of those with which the command fails.

@@ -79,6 +79,17 @@ func TestFailuresWithoutADelayComeFirst(t *testing.T) {
 	}
 }
 
+func TestGroupShowsTheFailureThatHasACause(t *testing.T) {
+	flake := policy.Failure{HasPassed: true}
+	bare, shrunk := &Failure{Evidence: flake}, &Failure{Evidence: flake, isShrunk: true}
+	first, second := simulated("TestFirst", bare), simulated("TestSecond", shrunk)
+	bare.Report.Problem, shrunk.Report.Problem, shrunk.Report.Causes = "a_test.go:7: wrong", "a_test.go:7: wrong", []string{"it needs a stall"}
+	text := judged(Options{}, first, second).Text("")
+	if !strings.HasPrefix(text, "TestSecond") || !strings.Contains(text, "it needs a stall") || !strings.Contains(text, "the same line fails TestFirst") {
+		t.Errorf("got\n%s", text)
+	}
+}
+
 func TestCommandsSelectTheirParts(t *testing.T) {
 	r, p := newRun(Options{Date: config.Default().Simulation.Date, Selection: sim.Selection{Skip: "Slow"}, Command: rerun.Command{Simulate: "simulate"}}), &Package{}
 	shared := recipe{Selection: r.Selection, seed: 7, without: r.Without}.omitting("TestA//orders", "TestC")

@@ -69,6 +69,7 @@ type Group struct {
 	Tests   []Member `json:"tests"`
 
 	key          string
+	isShrunk     bool // see Failure
 	isAcceptable bool // it has no Command, but the summary has to say that -accept accepts it
 }
 
@@ -79,13 +80,17 @@ type Member struct {
 	Seed    uint64 `json:"seed,omitempty"` // with which it fails
 }
 
-// join adds a test to the group that is like another, which is added if there is none.
+// join adds a test to the group that is like another, which is added if there is none. A search shrinks only one failure of each line, so
+// that one has to speak for the group.
 func join(groups *[]*Group, like Group, m Member) {
 	i := slices.IndexFunc(*groups, func(g *Group) bool { return g.key == like.key })
 	if i < 0 {
 		i, *groups = len(*groups), append(*groups, &like)
 	}
-	if g := (*groups)[i]; len(g.Tests) == 0 || g.Tests[len(g.Tests)-1] != m {
+	if g := (*groups)[i]; like.isShrunk && !g.isShrunk {
+		like.Tests = slices.Insert(slices.DeleteFunc(g.Tests, func(other Member) bool { return other == m }), 0, m)
+		*g = like
+	} else if len(g.Tests) == 0 || g.Tests[len(g.Tests)-1] != m {
 		g.Tests = append(g.Tests, m)
 	}
 }
@@ -202,7 +207,7 @@ func groupOf(p *Package, f *Failure) Group {
 		return Group{Text: excerpt.FirstLine(f.Text), key: f.Entry.Signature + excerpt.FirstLine(f.Text)}
 	}
 	g := Group{Text: excerpt.FirstLine(f.Report.Problem), Details: f.Report.String(), Command: f.Replay(), Delay: f.Delay.Seconds(), key: p.Path + " " + f.Test}
-	g.Patch = f.Patch
+	g.Patch, g.isShrunk = f.Patch, f.isShrunk
 	if f.isPlainReal() {
 		g = Group{Text: strings.Join(slices.Concat([]string{f.Report.Headline}, f.Report.Causes, f.Report.Notes), "; "), Message: excerpt.FirstLine(f.Text)}
 	}
