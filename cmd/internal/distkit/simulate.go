@@ -46,7 +46,8 @@ does, and for each flake. Passes are cached. Where nothing can be simulated, as 
 it runs only go test.
 
   -for DURATION   for that long in all, try new seeds and rare variations, and repeat
-                  on real Go, with delays, what cannot be simulated
+                  on real Go, with delays, what cannot be simulated; explaining a
+                  failure takes extra time
   -real=false     leave go test and vet out, except for the tests that fail every trial
   -seed N         run only this seed, and nothing on real Go
   -from GO/ARCH   with -seed: where it has failed; if it passes, the replay has diverged

@@ -20,8 +20,8 @@ import (
 // This file gives -count, and a part of -for, to the tests that are not simulated. They run on real Go again and again, and under -for
 // with delays. Each error is the machine's trouble, or context.Canceled.
 
-// maxRealShare is the largest part of -for that they get while searches could use it. A seed finds more than a real run, and replays.
-const maxRealShare = 0.25
+// maxRealShare is the largest part of -for that they get while searches could use it. Up to that, each test has an equal share.
+const maxRealShare = 0.75
 
 // realShare returns the part of the time that is kept for real Go, beside so many searches.
 func (r *run) realShare(packages []*Package, searches int) float64 {

@@ -73,8 +73,8 @@ func TestRepetitionsKeepWhatATestNeeds(t *testing.T) {
 }
 
 func TestRealGoGetsALimitedShare(t *testing.T) {
-	p := &Package{Simulation: Simulation{Tests: make([]*Test, 2)}} // without a search
-	for searches, want := range map[int]float64{18: 0.1, 1: maxRealShare} {
+	p := &Package{Simulation: Simulation{Tests: make([]*Test, 4)}} // without a search
+	for searches, want := range map[int]float64{36: 0.1, 4: 0.5, 1: maxRealShare} {
 		if got := newRun(Options{Real: true}).realShare([]*Package{p}, searches); got != want {
 			t.Errorf("beside %d searches: got %v, want %v", searches, got, want)
 		}
