@@ -26,7 +26,8 @@ func variations(f *campaign.Failure) (lines []string) {
 		return nil
 	}
 	var yielded []vary.Yielded
-	if f.Trial.Simulation.Fingerprint == f.Plan.Fingerprint && f.Needs != nil { // otherwise the faults may be all that it takes
+	matters := func(row vary.Row) bool { return f.DependsOn(row.Kind) } // otherwise the faults may be all that it takes
+	if f.Trial.Simulation.Fingerprint == f.Plan.Fingerprint && slices.ContainsFunc(f.Plan.Vary.Rows(), matters) {
 		yielded = f.Trial.Simulation.Yielded
 	}
 	if f.Cause != nil {
