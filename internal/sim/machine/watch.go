@@ -2,9 +2,7 @@
 
 package machine
 
-import (
-	"slices"
-)
+import "slices"
 
 // This file serves the code that watches nodes. Package simulated documents its functions.
 

@@ -71,6 +71,9 @@ func (f Failure) IsFlake() bool {
 	return f.HasPassed && (f.Denial == "" || !f.InCalm && f.CalmPasses >= calmEvidence)
 }
 
+// IsLimit reports whether the failure may be the work of a denial, which no variation has led to. Its test is then not simulated.
+func (f Failure) IsLimit() bool { return f.Denial != "" && (f.InCalm || !f.HasPassed) }
+
 // IsSteady reports whether enough trials have failed, and none has passed.
 func (f Failure) IsSteady() bool {
 	return !f.HasPassed && (f.FailedTrials >= SteadyTrials || f.IsUnvaried)

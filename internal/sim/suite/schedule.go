@@ -154,10 +154,9 @@ func (s *search) isLeftToReal() bool {
 	return len(limited) > 0 && !slices.ContainsFunc(s.order, isSimulated)
 }
 
-// isLimited reports whether a part is going to count as not simulated. One that is denied something in a calm trial does, even if other
-// seeds let it pass without asking for that.
+// isLimited reports whether a part is going to count as not simulated, so that its further trials are no evidence.
 func (own *tally) isLimited() bool {
-	return own.isHopeless() || slices.ContainsFunc(own.failures, func(f *Failure) bool { return f.Evidence.Denial != "" && f.Evidence.InCalm })
+	return own.stopped != nil || slices.ContainsFunc(own.failures, func(f *Failure) bool { return f.Evidence.IsLimit() })
 }
 
 // A queue has the searches that want more seeds.

@@ -23,7 +23,7 @@ func (r *run) newTogether(p *Package) *search {
 	for _, own := range p.searches {
 		name := own.test.Name
 		// go test gives a test that it simulates a process of its own.
-		if own.isCostly || own.test.MustSimulate || !own.test.IsSearched || own.parked != nil || own.tally(name).isHopeless() {
+		if own.isCostly || own.test.MustSimulate || !own.test.IsSearched || own.parked != nil || own.tally(name).isLimited() {
 			continue
 		}
 		s.alone[name] = make(map[string][]Failure)
@@ -31,7 +31,7 @@ func (r *run) newTogether(p *Package) *search {
 			s.alone[name][f.Test] = append(s.alone[name][f.Test], *f) // a copy, since under -for both searches go on at once
 		}
 		for _, part := range own.order {
-			if part.name != "" && part.isHopeless() {
+			if part.name != "" && part.isLimited() {
 				left = append(left, part.name)
 			}
 		}
@@ -42,11 +42,6 @@ func (r *run) newTogether(p *Package) *search {
 	left = append(left, slices.DeleteFunc(slices.Clone(p.listed), func(name string) bool { return s.alone[name] != nil || !r.Selection.Selects(name) })...)
 	s.base = s.base.omitting(left...)
 	return s
-}
-
-// isHopeless reports whether a part has met a limit that has ended its trial, or that may be why it always fails.
-func (own *tally) isHopeless() bool {
-	return own.stopped != nil || slices.ContainsFunc(own.failures, func(f *Failure) bool { return f.Evidence.Denial != "" && !f.Evidence.HasPassed })
 }
 
 // spoilers returns the parts of a shared trial that have failed as they do alone, and leaves them out from now on. They may have left

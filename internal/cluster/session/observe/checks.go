@@ -232,27 +232,29 @@ func (o *Observer) conclude() {
 
 // itemOf says whether a check has been exercised.
 func (o *Observer) itemOf(c *check) owed.Item {
-	enough, cause := min(len(o.Places), 2), owed.Always
+	enough := min(len(o.Places), 2)
 	if c.most >= enough {
 		return owed.Check.Met(c.name)
 	}
-	why := "never ran"
+	why, cause := "never ran", owed.Always
 	if c.most > 0 {
 		why = "never ran with two nodes"
 	}
-	switch {
-	case o.most < enough:
-		why += ", since they did not answer: " + strings.TrimSpace(strings.Join(o.lines(o.lanes), ";"))
-	case o.scope.Isolated && c.within > longestWait():
-		why, cause = fmt.Sprintf("%s, since a search waits for at most %v here; a simulated one waits longer", why, longestWait()), owed.Machine
-	case o.scope.Isolated:
+	if o.most < enough {
+		if slices.ContainsFunc(o.lanes, lane.isSlow) && o.load() == load.Starved {
+			cause = owed.Chance
+		}
+		return owed.Check.Unmet(c.name, cause, why+", since they did not answer: "+strings.TrimSpace(strings.Join(o.lines(o.lanes), ";")))
+	}
+	if o.scope.Isolated && c.within > longestWait() {
+		why += fmt.Sprintf(", since a search waits for at most %v here; a simulated one waits longer", longestWait())
+		return owed.Check.Unmet(c.name, owed.Machine, why)
+	}
+	if o.scope.Isolated {
 		cause = owed.Chance
 	}
-	if c.within > 0 && o.most >= enough && cause != owed.Machine {
+	if c.within > 0 {
 		why += fmt.Sprintf(", since no two nodes stayed together and undisturbed for %v", c.within)
-	}
-	if o.most < enough && slices.ContainsFunc(o.lanes, lane.isSlow) && o.load() == load.Starved {
-		cause = owed.Chance
 	}
 	return owed.Check.Unmet(c.name, cause, why)
 }

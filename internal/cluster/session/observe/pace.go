@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"math"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/poll"
@@ -66,7 +67,7 @@ func (p *pace) begin() (done func() time.Duration) {
 func (o *Observer) untilDue() time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	pause := time.Duration(1<<63 - 1)
+	pause := time.Duration(math.MaxInt64)
 	for _, c := range o.checks {
 		if !c.converges() {
 			continue
