@@ -95,7 +95,9 @@ func busyFields(all []Event, byNode map[string][]int) map[int]bool {
 	busy, nodes := make(map[int]bool), len(byNode)
 	for k, n := range counts {
 		isAmongMost := n > oftenChanges*nodes && 3*n >= most
-		if isAmongMost && !isText[k] || n > alwaysChanges*nodes && (isAmongMost || !isText[k]) {
+		isCounter := !isText[k] && (isAmongMost || n > alwaysChanges*nodes)
+		isRestlessText := isText[k] && isAmongMost && n > alwaysChanges*nodes
+		if isCounter || isRestlessText {
 			busy[k] = true
 		}
 	}
@@ -157,7 +159,7 @@ func withFormer(field string, before []string, k int, isBusy bool) string {
 	if i := strings.IndexByte(field, '='); i > 0 && !strings.ContainsAny(field[:i], "{[ ") && strings.HasPrefix(old, field[:i+1]) {
 		name, old, value = field[:i+1], old[i+1:], field[i+1:]
 	}
-	if isList := strings.HasPrefix(value, "[") || strings.HasPrefix(value, "{"); isList && len(old)+len(value) > maxListChange {
+	if isFlatList(old) && isFlatList(value) && len(old)+len(value) > maxListChange {
 		gone, come := without(old, value), without(value, old)
 		if len(gone)+len(come) > 0 { // and not only their order
 			return name + "…" + signed(" −", gone) + signed(" +", come)
@@ -165,6 +167,9 @@ func withFormer(field string, before []string, k int, isBusy bool) string {
 	}
 	return name + old + "→" + value
 }
+
+// isFlatList reports whether a value is a list or a map whose elements are single words.
+func isFlatList(value string) bool { return strings.LastIndexAny(value, "[{") == 0 }
 
 // without returns the elements of a list that another lacks.
 func without(list, other string) []string {
@@ -192,16 +197,21 @@ func (l *stateLane) at(t time.Duration) *stateChange {
 type nodeChange struct {
 	*stateChange
 	node string
+	news string // that of the change, after the name of its observation if there are several
 }
 
 // nearestChanges returns up to limit changes, those first that are nearest to the moments. It leaves out the silences that a fault
 // explains anyway.
 func nearestChanges(observations []observation, focus moments, limit int) (all []nodeChange) {
 	for _, o := range observations {
+		name := ""
+		if len(observations) > 1 {
+			name = o.name + ": "
+		}
 		for _, l := range o.lanes {
 			for i := range l.changes {
 				if !l.changes[i].isSilent {
-					all = append(all, nodeChange{&l.changes[i], l.node})
+					all = append(all, nodeChange{&l.changes[i], l.node, name + l.changes[i].news})
 				}
 			}
 		}

@@ -42,6 +42,7 @@ func messagesOf(trace []sched.Effect, operations []job.Operation, name message.N
 	if len(trace) >= sched.MaxEffects {
 		note("The record is cut off: the simulation's trace was full, so later messages are missing.")
 	}
+	trace = withoutObserver(trace, operations)
 	if operations != nil && isMultiplexed(trace) {
 		operations = nil
 		note("Operations share connections, as in HTTP/2, so their messages cannot be told apart.")
@@ -78,6 +79,25 @@ func messagesOf(trace []sched.Effect, operations []job.Operation, name message.N
 	}
 	markUnanswered(r.Messages, awaiting)
 	return r
+}
+
+// withoutObserver returns a trace without the requests by which observations ask the nodes, their replies, and their labels.
+func withoutObserver(trace []sched.Effect, operations []job.Operation) (rest []sched.Effect) {
+	isAsked := make(map[uint32]bool) // by connection: its latest request is of an observation
+	for _, e := range trace {
+		isOwn := e.Label != 0 && operations != nil && operations[e.Label-1].Client == traffic.Observer
+		if isOwn {
+			e.Label = 0
+		}
+		isQuestion := isOwn && e.Who == job.TestHost
+		if e.Conn != 0 && !e.IsReply {
+			isAsked[e.Conn] = isQuestion
+		}
+		if !isQuestion && !isAsked[e.Conn] {
+			rest = append(rest, e)
+		}
+	}
+	return rest
 }
 
 // markUnanswered marks the requests of operations that were the last on their connections, as after a reset or a crash. Some kinds

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/traffic"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
@@ -67,6 +68,17 @@ func TestSharedConnectionsHaveNoOperations(t *testing.T) {
 		if isFollowed := r.Messages[0].Op.Client == 7; isFollowed != c.isFollowed || isFollowed != (r.Notes == nil) {
 			t.Errorf("%s: got %+v", name, r)
 		}
+	}
+}
+
+func TestRequestsOfObservationsAreLeftOut(t *testing.T) {
+	request := func(label uint32) sched.Effect {
+		return sched.Effect{Who: job.TestHost, Object: "a", Conn: 1, Label: label, Data: []byte("?")}
+	}
+	reply := sched.Effect{Who: "a", Object: job.TestHost, Conn: 1, Label: 1, IsReply: true, Data: []byte("!")}
+	r := messagesOf([]sched.Effect{request(1), reply, request(2), reply}, []job.Operation{{Client: traffic.Observer}, {Client: 7, Call: 1}}, nil)
+	if len(r.Messages) != 2 || r.Messages[0].Op.Client != 7 || r.Messages[1].HasOperation() || r.Notes != nil {
+		t.Errorf("got %+v, want the client's request, and a reply without an operation", r)
 	}
 }
 

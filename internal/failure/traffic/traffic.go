@@ -31,6 +31,9 @@ type Message struct {
 	Op           Operation `json:"op,omitzero"`          // the one that has caused it, if that is known
 }
 
+// Observer is the client of the operations by which an observation asks the nodes. Their messages are dist's own, and are left out.
+const Observer = -1
+
 // Dial is the label of an attempt to connect. It arrives when the dialer has the answer.
 const Dial = "a dial"
 

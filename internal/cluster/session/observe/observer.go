@@ -18,11 +18,13 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/poll"
 	"github.com/distkit/dist/internal/cluster/session/recording"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/internal/failure/traffic"
 	"github.com/distkit/dist/internal/failure/unattended"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/load"
@@ -195,6 +197,7 @@ func (o *Observer) wake() {
 
 func (o *Observer) ask(ctx context.Context, node int) (r reply, err error) {
 	defer simulated.Steady()()
+	defer simulation.BeginOperation(traffic.Observer, time.Now())()
 	if r.state, err = o.Ask(ctx, node); err == nil {
 		r.text = describe(r.state)
 	}

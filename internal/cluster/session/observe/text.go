@@ -2,6 +2,7 @@ package observe
 
 import (
 	"fmt"
+	"iter"
 	"reflect"
 	"slices"
 	"strconv"
@@ -24,7 +25,7 @@ func describe(state any) string {
 	v := reflect.ValueOf(state)
 	if _, ok := ownText(v); !ok {
 		if s := reflect.Indirect(v); s.Kind() == reflect.Struct && s.NumField() > 0 {
-			return strings.Join(fieldsOf(s, 0), "\n")
+			return strings.Join(flatFieldsOf(s, ""), "\n")
 		}
 	}
 	return textOf(v, 0)
@@ -81,13 +82,39 @@ func textOf(v reflect.Value, depth int) string {
 	return clip.Bytes(text, maxField)
 }
 
-func fieldsOf(v reflect.Value, depth int) (fields []string) {
-	copied := reflect.New(v.Type()).Elem()
-	copied.Set(v)
-	for i := range v.NumField() {
-		f := copied.Field(i)
-		exported := reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem()
-		fields = append(fields, v.Type().Field(i).Name+"="+textOf(exported, depth+1))
+// fields yields the fields of a struct, as if all were exported.
+func fields(v reflect.Value) iter.Seq2[reflect.StructField, reflect.Value] {
+	return func(yield func(reflect.StructField, reflect.Value) bool) {
+		copied := reflect.New(v.Type()).Elem()
+		copied.Set(v)
+		for field, f := range copied.Fields() {
+			if !yield(field, reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem()) {
+				return
+			}
+		}
 	}
-	return fields
+}
+
+func fieldsOf(v reflect.Value, depth int) (texts []string) {
+	for field, value := range fields(v) {
+		texts = append(texts, field.Name+"="+textOf(value, depth+1))
+	}
+	return texts
+}
+
+// flatFieldsOf is like fieldsOf, but lists the fields of nested structs too: "Log.Last=7". A pointer stays one field, since the report
+// needs the same fields in each state.
+func flatFieldsOf(v reflect.Value, prefix string) (texts []string) {
+	for field, value := range fields(v) {
+		_, hasText := ownText(value)
+		switch {
+		case hasText || value.Kind() != reflect.Struct || value.NumField() == 0:
+			texts = append(texts, prefix+field.Name+"="+textOf(value, 1))
+		case field.Anonymous:
+			texts = append(texts, flatFieldsOf(value, prefix)...)
+		default:
+			texts = append(texts, flatFieldsOf(value, prefix+field.Name+".")...)
+		}
+	}
+	return texts
 }

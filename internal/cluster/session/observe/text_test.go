@@ -8,6 +8,8 @@ import (
 
 type named struct{ secret *named }
 
+type position struct{ Term, Index int }
+
 func (*named) Name() string { return "node-2" }
 
 func TestDescribe(t *testing.T) {
@@ -30,6 +32,11 @@ func TestDescribe(t *testing.T) {
 			Leader *named
 			Err    error
 		}{2, time.Second, &named{secret: new(named)}, nil}, "Term=2\nlease=1s\nLeader=node-2\nErr=nil"},
+		{struct {
+			position
+			Log   position
+			Since time.Time
+		}{position{1, 2}, position{3, 4}, time.Time{}}, "Term=1\nIndex=2\nLog.Term=3\nLog.Index=4\nSince=0001-01-01 00:00:00 +0000 UTC"},
 		{loop, "Next={Next={Next={Next=…}}}"},
 	} {
 		if got := describe(c.state); got != c.want {
