@@ -3,8 +3,6 @@ package sim
 import (
 	"context"
 	"errors"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/search/judge"
@@ -17,8 +15,6 @@ import (
 const (
 	// Continuations is how many continuations from a moment have to fail before the failure counts as inevitable.
 	Continuations = 10
-	// batch is how many of them run at once. It is fixed, so that every machine finds the same moment.
-	batch = 2
 	// resolution is about the latency of a message, whose arrival is decided when it is sent.
 	resolution = time.Millisecond
 )
@@ -30,36 +26,25 @@ func (s *Simulator) Inevitable(ctx context.Context, failed trial.Result, as judg
 	base.Discard, base.Verbose = true, false
 	seed := base.Seed
 	at, err := bisect(failed.Simulation.Length, func(at time.Duration) (bool, error) {
-		var wg sync.WaitGroup
-		var failures atomic.Int32
-		errs := make([]error, batch)
-		for i := range batch {
-			seed++
-			j := base
-			j.Fork = &job.Fork{At: at, Seed: seed}
-			wg.Go(func() {
-				var r trial.Result
-				r, _, errs[i] = s.result(ctx, &j)
-				if again := judge.Trial(r, failed.Repeat.Known); again.Verdict == judge.Failed && again.Resembles(as) {
-					failures.Add(1)
-				}
-			})
-		}
-		wg.Wait()
-		return failures.Load() == batch, errors.Join(errs...)
+		seed++
+		j := base
+		j.Fork = &job.Fork{At: at, Seed: seed}
+		r, _, err := s.result(ctx, &j)
+		again := judge.Trial(r, failed.Repeat.Known)
+		return again.Verdict == judge.Failed && again.Resembles(as), err
 	})
 	return base.Epoch.Add(at), err
 }
 
-// bisect returns a time up to end at which enough batches fail, within the resolution after one at which a batch does not. It
-// trusts single batches until one turns out to have failed by chance.
-func bisect(end time.Duration, batchFails func(at time.Duration) (bool, error)) (time.Duration, error) {
+// bisect returns a time up to end from which enough continuations fail, within the resolution after one from which a continuation does
+// not. At first it trusts single failures. Each time that some turn out to be chance, it asks for more.
+func bisect(end time.Duration, continuationFails func(at time.Duration) (bool, error)) (time.Duration, error) {
 	type candidate struct {
 		at       time.Duration
 		failures int
 	}
 	refuted := time.Duration(0)
-	trusted := batch
+	trusted := 1
 	candidates := []candidate{{at: end}} // the earliest last
 	for len(candidates) > 0 {
 		c := &candidates[len(candidates)-1]
@@ -70,14 +55,14 @@ func bisect(end time.Duration, batchFails func(at time.Duration) (bool, error)) 
 		case c.failures >= Continuations:
 			return c.at, nil
 		}
-		switch fails, err := batchFails(c.at); {
+		switch fails, err := continuationFails(c.at); {
 		case err != nil:
 			return 0, err
 		case fails:
-			c.failures += batch
+			c.failures++
 		default:
 			if c.failures > 0 {
-				trusted = Continuations
+				trusted = min(max(trusted, 2*c.failures+1), Continuations)
 			}
 			refuted, candidates = c.at, candidates[:len(candidates)-1]
 		}

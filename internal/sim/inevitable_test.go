@@ -10,12 +10,13 @@ import (
 func TestBisect(t *testing.T) {
 	const end, runs = 5 * time.Second, 200
 	for chance, wantExact := range map[float64]int{0: runs, 0.5: runs * 95 / 100} {
-		r, exact, batches := rand.New(rand.NewPCG(1, 1)), 0, 0
+		mostTrials := 23 + int(130*chance)
+		r, exact, trials := rand.New(rand.NewPCG(1, 1)), 0, 0
 		for range runs {
 			cause := time.Duration(r.Int64N(int64(end)))
 			got, err := bisect(end, func(at time.Duration) (bool, error) {
-				batches++
-				return at >= cause || r.Float64() < chance*chance, nil
+				trials++
+				return at >= cause || r.Float64() < chance, nil
 			})
 			if err != nil || got > cause+resolution {
 				t.Fatalf("got %v, %v; want at most %v", got, err, cause)
@@ -24,8 +25,8 @@ func TestBisect(t *testing.T) {
 				exact++
 			}
 		}
-		if exact < wantExact || batches > 60*runs {
-			t.Errorf("with a chance of %v, %d of %d moments were right, in %d batches each", chance, exact, runs, batches/runs)
+		if exact < wantExact || trials > mostTrials*runs {
+			t.Errorf("with a chance of %v, %d of %d moments were right, in %d trials each", chance, exact, runs, trials/runs)
 		}
 	}
 }

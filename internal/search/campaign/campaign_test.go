@@ -159,9 +159,9 @@ func TestWhatRealProcessesMakeOfASimulatedFailure(t *testing.T) {
 		want        string // suspect, failures on real processes, saved
 	}{
 		"only the model is broken": {always, noBug, false, "[true 0 []]"},
-		"both are broken":          {always, always, false, "[false 3 [broken]]"},
+		"both are broken":          {always, always, false, "[false 1 [broken]]"},
 		"a rare bug":               {after(fault.Kill), noBug, false, "[false 0 [lost after kill]]"},
-		"a bug of both":            {after(fault.Kill), after(fault.Kill), false, "[false 5 [lost after kill]]"},
+		"a bug of both":            {after(fault.Kill), after(fault.Kill), false, "[false 1 [lost after kill]]"},
 		"simulate=only":            {always, always, true, "[false 0 [broken]]"},
 	} {
 		t.Run(name, func(t *testing.T) {

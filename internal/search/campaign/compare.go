@@ -21,9 +21,8 @@ const (
 	// calmTime bounds them. Meanwhile no plan is saved, and a trial that hangs can take minutes.
 	calmTime = time.Minute
 
-	// The tries on real processes: of such a failure, and of a shrunk plan.
-	suspectTries = 3
-	planTries    = 5
+	// realTries is how often real processes try a failure, unless they repeat it earlier.
+	realTries = 3
 
 	// realTime is the longest virtual time that real processes sit out. No try starts later than that, either.
 	realTime = time.Minute
@@ -60,7 +59,7 @@ func (c *Campaign) suspectModel(ctx context.Context, f *Failure) (calm search.Ou
 	calm, always = c.stageOf(f).WithoutFaults(briefly, f.Trial, calmSchedules, func(o search.Outcome) bool { return repeats(o, f.Trial) })
 	if always {
 		c.test.Observe(NeedsNoFault{f})
-		f.OnReal = c.tryOnReal(ctx, f, calm.Plan, calm, suspectTries)
+		f.OnReal = c.tryOnReal(ctx, f, calm.Plan, calm)
 		unconfirmed := f.OnReal.Tries() == 0 && calm.Simulation.Denials(inert.Line) != nil && calm.Simulation.Stuck == nil
 		f.Suspect = f.OnReal.AllPassed() || unconfirmed
 	}
@@ -70,12 +69,12 @@ func (c *Campaign) suspectModel(ctx context.Context, f *Failure) (calm search.Ou
 // confirm tries the shrunk plan of a simulated failure on real processes, unless they have had their turn.
 func (c *Campaign) confirm(ctx context.Context, f *Failure) {
 	if f.Trial.IsSimulated() && f.OnReal == nil && ctx.Err() == nil {
-		f.OnReal = c.tryOnReal(ctx, f, f.Plan, f.Trial, planTries)
+		f.OnReal = c.tryOnReal(ctx, f, f.Plan, f.Trial)
 	}
 }
 
 // tryOnReal runs a plan on real processes, for a bounded time. simulated is a run of that plan that has had the failure.
-func (c *Campaign) tryOnReal(ctx context.Context, f *Failure, plan faultplan.Plan, simulated search.Outcome, tries int) *Comparison {
+func (c *Campaign) tryOnReal(ctx context.Context, f *Failure, plan faultplan.Plan, simulated search.Outcome) *Comparison {
 	length := simulated.Simulation.Length
 	if c.backend.NoComparison != "" {
 		return &Comparison{Obstacle: c.backend.NoComparison}
@@ -92,7 +91,7 @@ func (c *Campaign) tryOnReal(ctx context.Context, f *Failure, plan faultplan.Pla
 	defer cancel()
 
 	result := &Comparison{Obstacle: "there was no time", Begun: true}
-	began := time.Now()
+	began, tries := time.Now(), realTries
 	search.Stage{Searcher: c.real, Known: f.known}.Each(ctx, false, func() (trial.Spec, bool) {
 		tries--
 		return trial.Spec{Plan: plan, Replay: true, Discard: true, Limit: limit}, tries >= 0 && time.Since(began) < realTime
@@ -102,6 +101,7 @@ func (c *Campaign) tryOnReal(ctx context.Context, f *Failure, plan faultplan.Pla
 			result.Passes++
 		case repeats(o, simulated):
 			result.Failures++
+			return false // which shows that the model is not to blame
 		case o.Took >= limit:
 			result.Obstacle = fmt.Sprintf("a try was cut off after %v", o.Took.Round(time.Second))
 			return false

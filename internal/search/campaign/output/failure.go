@@ -32,7 +32,7 @@ const (
 	// maxLines is how long a failure may get before the steps of a saved plan are left to its file.
 	maxLines = 12
 	// fewSteps is the length of a plan that is shown whole in any case.
-	fewSteps = 3
+	fewSteps = 6
 )
 
 // failure returns the short result of a failure, and its details.

@@ -148,7 +148,7 @@ func TestFailureFitsOnHalfAScreen(t *testing.T) {
 func TestDetailsHaveWhatTheResultLeavesOut(t *testing.T) {
 	out := scene{search: time.Minute, needs: 1, shrink: time.Second, simulated: true, verbose: true}.run(t)
 	wantText(t, out.short, "… and 16 more", "20 steps, when shrinking ran out of time")
-	wantText(t, out.details, "  20. ", "fingerprint abc", "on real processes it failed 5 of 5", "shrink: DIST_EXPLORE_SHRINK=5m go test", "debug:  DIST_DEBUG=all go test -v -timeout=0")
+	wantText(t, out.details, "  20. ", "fingerprint abc", "on real processes it failed 1 of 1", "shrink: DIST_EXPLORE_SHRINK=5m go test", "debug:  DIST_DEBUG=all go test -v -timeout=0")
 	wantText(t, strings.Join(out.progress, "\n"), "hits: kill", "trying it on real processes")
 }
 
