@@ -61,7 +61,8 @@ func Embedded() Option { return option(nil, func(r *requirement.Requirement) { r
 // Args adds arguments to those of the nodes' [program.NAME], for this test. They are templates as the
 // args in distributed.toml. The test gets a cluster that was started with the same ones. Where the test
 // has groups, all programs get them, or those of one [Group] alone. Flags go before the operands of a package or a command in Go, as
-// in "server [flags] DIR". For other commands and for images they go last, or before a final "{{.Dir}}" that follows "-flag=value".
+// in "server [flags] DIR". A bare word counts as a subcommand, unless -h lists the flag.
+// For other commands and for images they go last, or before a final "{{.Dir}}" that follows "-flag=value".
 // [Node.Start] takes Args too.
 func Args(args ...string) Option {
 	return option(nil, func(r *requirement.Requirement) { r.Args = append(r.Args, args...) })

@@ -15,6 +15,13 @@ func (p *Program) With(args, env []string, isGo func(*Program) bool) *Program {
 	with := *p
 	at := p.placeOf(args, isGo)
 	with.Args = slices.Concat(p.Args[:at], args, p.Args[at:])
+	if p.IfGlobal != nil {
+		other := *p
+		other.Args, other.IfGlobal = p.IfGlobal.Args, nil
+		with.IfGlobal = &Alternative{p.IfGlobal.Flag, other.With(args, nil, isGo).globalArgs()}
+	} else if len(args) > 0 && isFlag(args[0]) && at > 0 && isWord(p.Args[at-1]) && isGo(p) {
+		with.IfGlobal = p.beforeWords(args, at)
+	}
 	with.Env = make(map[string]string)
 	maps.Copy(with.Env, p.Env)
 	for _, v := range env {
@@ -22,6 +29,32 @@ func (p *Program) With(args, env []string, isGo func(*Program) bool) *Program {
 		with.Env[name] = value
 	}
 	return &with
+}
+
+// An Alternative has the arguments for a program in Go whose own flags include one that a test has added.
+type Alternative struct {
+	Flag string // its name, without dashes
+	Args []string
+}
+
+// globalArgs returns the arguments for the case that no word is a subcommand.
+func (p *Program) globalArgs() []string {
+	if p.IfGlobal != nil {
+		return p.IfGlobal.Args
+	}
+	return p.Args
+}
+
+// isWord reports whether an argument may be a subcommand.
+func isWord(arg string) bool {
+	return !isFlag(arg) && !strings.Contains(arg, "{{") && !strings.ContainsAny(arg, `/\.`)
+}
+
+// beforeWords returns the arguments for the case that the words before an index are operands. Only the program can tell.
+func (p *Program) beforeWords(added []string, index int) *Alternative {
+	at := placeOfFlags(p.Args[:index], added, func(string) bool { return false })
+	name, _, _ := strings.Cut(strings.TrimLeft(added[0], "-"), "=")
+	return &Alternative{name, slices.Concat(p.Args[:at], added, p.Args[at:])}
 }
 
 // placeOf returns the index in p.Args at which more arguments go.
@@ -37,11 +70,11 @@ func (p *Program) placeOf(added []string, isGo func(*Program) bool) int {
 		return last
 	}
 	if p.Package != "" {
-		return placeOfFlags(p.Args, added)
+		return placeOfFlags(p.Args, added, isWord)
 	}
 	fixed := p.Command[1:]
 	all := slices.Concat(fixed, p.Args)
-	at := placeOfFlags(all, added) - len(fixed)
+	at := placeOfFlags(all, added, isWord) - len(fixed)
 	if at < 0 || slices.Contains(all, "--") { // after that, a command runs another program, which the flags are for
 		return last
 	}
@@ -58,8 +91,8 @@ func endsWithDirectory(args []string) bool {
 }
 
 // placeOfFlags returns where more flags go among the arguments of a Go program. That is as late as possible, so that they override earlier
-// ones, but before the operands, at which many programs stop reading flags: server [flags] DIR.
-func placeOfFlags(args, added []string) int {
+// ones, but before the operands, at which many programs stop reading flags: server [flags] DIR. A subcommand has its flags after it.
+func placeOfFlags(args, added []string, isSubcommand func(string) bool) int {
 	if end := slices.Index(args, "--"); end >= 0 {
 		args = args[:end]
 	}
@@ -67,14 +100,12 @@ func placeOfFlags(args, added []string) int {
 	for words > 0 && !isFlag(args[words-1]) {
 		words--
 	}
-	// A bare word may be a subcommand, whose flags follow it.
-	isOperand := func(arg string) bool { return strings.Contains(arg, "{{") || strings.ContainsAny(arg, `/\.`) }
 	operands := len(args)
-	for operands > words && isOperand(args[operands-1]) {
+	for operands > words && !isSubcommand(args[operands-1]) {
 		operands--
 	}
 	switch {
-	case operands == len(args), operands == 0 && !strings.Contains(args[0], ".Dir}}"): // a script or a configuration file comes first
+	case operands == len(args), operands == 0 && !isWord(args[0]) && !strings.Contains(args[0], ".Dir}}"): // a script or a configuration file comes first
 		return len(args)
 	case operands == words && words > 0 && !strings.Contains(args[words-1], "="):
 		if givesValue(added, args[words-1]) {

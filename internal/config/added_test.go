@@ -77,3 +77,17 @@ func TestAddedFlagsOfACommandInGo(t *testing.T) {
 		}
 	}
 }
+
+func TestBareWordMayBeAnOperand(t *testing.T) {
+	for _, want := range []string{"-new data", "-a=1 -new data", "-a 1 -new data {{.Dir}}", "-new -v data"} {
+		args := slices.DeleteFunc(strings.Fields(want), func(arg string) bool { return arg == "-new" })
+		p := (&Program{Package: "./server", Args: args}).With([]string{"-new"}, nil, isInGo)
+		if other := p.IfGlobal; other == nil || other.Flag != "new" || strings.Join(other.Args, " ") != want {
+			t.Errorf("With(-new) of %q has the alternative %+v, want %q", args, other, want)
+		}
+	}
+	p := (&Program{Package: "./server", Args: []string{"data"}}).With([]string{"-a=1"}, nil, isInGo).With([]string{"-b"}, nil, isInGo)
+	if want := []string{"-a=1", "-b", "data"}; !slices.Equal(p.IfGlobal.Args, want) {
+		t.Errorf("after two calls, the alternative is %q, want %q", p.IfGlobal.Args, want)
+	}
+}

@@ -51,6 +51,9 @@ type Program struct {
 	URL     string   `toml:"url" json:",omitempty"`     // a template for what clients connect to
 	InTurn  bool     `toml:"in_turn" json:",omitempty"` // each node starts when the one before it is ready
 
+	// IfGlobal is set if a test has added flags after a word that may be a subcommand or an operand.
+	IfGlobal *Alternative `toml:"-" json:",omitempty"`
+
 	// Only containers have these.
 	Dockerfile string            `toml:"dockerfile" json:",omitempty"` // that Image is built from; absolute
 	Context    string            `toml:"context" json:",omitempty"`    // the directory of that build; absolute

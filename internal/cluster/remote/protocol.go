@@ -26,7 +26,7 @@ import (
 
 // protocol is the version of the protocol between a Client and a Server, which may be from different releases. Any change to
 // the transmitted types requires a new version; TestProtocol detects such changes.
-const protocol = 22
+const protocol = 23
 
 // Before the wire.Conn begins, each side sends one message; see wire.Greet.
 type (

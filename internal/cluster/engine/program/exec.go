@@ -25,6 +25,12 @@ type Output struct {
 // exited. argv is not expanded. A non-zero exit status is not an error. If ctx ends, Exec kills the command, and returns the
 // output so far and ctx's error. It also kills a command whose output exceeds 256 MiB, and returns an error.
 func Exec(ctx context.Context, e engine.Engine, s Spec, argv []string) (Output, error) {
+	const stderrLines = 20
+	return runBeside(ctx, e, s, argv, stderrLines)
+}
+
+// runBeside is Exec, with so many lines of standard error.
+func runBeside(ctx context.Context, e engine.Engine, s Spec, argv []string, stderrLines int) (Output, error) {
 	if len(argv) == 0 || argv[0] == "" {
 		return Output{}, errors.New("the command has no name")
 	}
@@ -71,6 +77,5 @@ func Exec(ctx context.Context, e engine.Engine, s Spec, argv []string) (Output, 
 	if err == nil {
 		err = readErr
 	}
-	const stderrLines = 20
 	return Output{Stdout: stdout, Stderr: engine.Tail(c.Stderr, stderrLines), Exit: r.exit}, err
 }

@@ -188,6 +188,7 @@ func (s *Spec) beside(x *config.Expanded, argv []string) (engine.Command, error)
 // Start kills it and returns an *engine.Error, or ctx's error if ctx was cancelled. The
 // working directory is the node's own (View.Dir).
 func Start(ctx context.Context, e engine.Engine, s Spec) (engine.Node, error) {
+	s.Program = s.withFlagsInPlace(ctx, e)
 	x, err := s.expand()
 	if err != nil {
 		return nil, err
