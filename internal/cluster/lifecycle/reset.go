@@ -22,6 +22,9 @@ func ResetsByRestart(r *lease.Request) bool {
 	return !slices.ContainsFunc(r.Groups, func(g lease.Group) bool { return !resetsByRestart(g) })
 }
 
+// RestartsAny is like ResetsByRestart, for at least one group.
+func RestartsAny(r *lease.Request) bool { return slices.ContainsFunc(r.Groups, resetsByRestart) }
+
 // Reset gives the nodes fresh data, according to each program's reset setting:
 //
 //   - "restart": all nodes stop, within half a second, and start over on empty directories.

@@ -150,6 +150,9 @@ func TestUp(t *testing.T) {
 		if l = clustertest.Acquire(t, o, a); l.Info.Nodes[0].PID == i.Nodes[0].PID {
 			t.Error("the second lease has used nodes")
 		}
+		clustertest.Release(t, l)
+		a.Shared = true // or its data would not outlast it
+		l = clustertest.Acquire(t, o, a)
 		clustertest.MustTalk(t, l.Info.Nodes[0], "put kept")
 		clustertest.Release(t, l)
 		if again, err := p.Up(t.Context(), clustertest.Request(t, 2)); err != nil || again.ID != i.ID {
@@ -161,6 +164,35 @@ func TestUp(t *testing.T) {
 		a.Groups[0].Nodes = 3
 		if _, err := o.Acquire(t.Context(), a); clustertest.Code(err) != diagnostics.ClusterUnfit || !strings.Contains(err.Error(), "too small: 2 nodes, 3 asked for") {
 			t.Errorf("a cluster that is too small: %v", err)
+		}
+	})
+}
+
+func TestKeptClusterIsResetWhenReleased(t *testing.T) {
+	clustertest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
+		info, err := p.Up(t.Context(), clustertest.Request(t, 1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := clustertest.Request(t, 1)
+		r.Cluster = info.ID
+		l := clustertest.Acquire(t, o, r)
+		used := l.Info.Nodes[0]
+		clustertest.MustTalk(t, used, "put old")
+		clustertest.Release(t, l)
+		var idle lease.NodeInfo
+		clustertest.Eventually(t, func() string {
+			if idle = clustertest.Clusters(p)[0].Nodes[0]; !idle.Up || idle.PID == used.PID {
+				return "the idle node has not been restarted"
+			}
+			return ""
+		})
+		next := clustertest.Acquire(t, o, r).Info.Nodes[0]
+		if next.PID != idle.PID {
+			t.Error("the next lease has waited for another start")
+		}
+		if got := clustertest.MustTalk(t, next, "get"); got == "old" {
+			t.Error("the next lease has the data of the last")
 		}
 	})
 }

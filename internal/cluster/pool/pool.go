@@ -21,6 +21,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/lifecycle"
 	"github.com/distkit/dist/internal/cluster/placement"
 	"github.com/distkit/dist/internal/cluster/quota"
 	"github.com/distkit/dist/internal/cluster/teardown"
@@ -234,30 +235,45 @@ func (p *Pool) leave(ctx context.Context, c *claim, keep bool) (crashes []lease.
 	case retired:
 		p.vacate(ctx, c.slot, func(found []lease.Problem) { crashes = found })
 	case idle:
-		p.repair(c.slot)
+		p.tidy(c)
 	}
 	return crashes
 }
 
-// repair starts repairing an idle cluster in the background, so that the next lease does not have to wait for the repair.
-func (p *Pool) repair(s *slot) {
+// tidy starts to get an idle cluster ready in the background, so that the next lease does not have to wait for that. A cluster
+// that is kept up is reset, if that takes a restart. Any other is only repaired, since no further test may come.
+func (p *Pool) tidy(last *claim) {
+	s := last.slot
 	o := &s.occupant
 	c := o.cluster.Load()
-	if c == nil || s.request.TakesTurns() || c.Damaged() || !c.NeedsRepair() {
+	if c == nil || s.request.TakesTurns() || c.Damaged() {
+		return
+	}
+	resets := p.table.isPinned(s) && !last.Shared && !last.warmUp && lifecycle.RestartsAny(&s.request)
+	if !resets && !c.NeedsRepair() {
 		return
 	}
 	o.abortRepair()
 	ctx, cancel := s.until(context.Background())
-	o.cancelRepair.Store(&cancel)
+	if !resets { // the next lease would have to begin a reset all over again
+		o.cancelRepair.Store(&cancel)
+	}
 	go func() {
 		defer cancel()
 		if o.lock(ctx) != nil {
 			return
 		}
 		defer o.unlock()
-		if o.cluster.Load() == c && p.table.holders(s) == 0 { // otherwise it would undo the faults of a lease that got the lock first
+		switch {
+		case o.cluster.Load() != c || p.table.holders(s) > 0: // it would undo the faults of a lease that got the lock first
+		case !resets:
 			o.repairErr = c.Repair(ctx)
-			p.charge(s, c.TakeCrashes())
+		case !o.fresh:
+			limited, cancel := lifecycle.WithLimit(ctx, s.request.StartTimeout())
+			defer cancel()
+			o.resetErr = c.Reset(limited)
+			o.fresh = o.resetErr == nil
 		}
+		p.charge(s, c.TakeCrashes())
 	}()
 }

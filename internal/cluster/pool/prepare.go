@@ -99,7 +99,7 @@ func (p *preparation) start(ctx context.Context) error {
 			pool.charge(s, c.TakeCrashes())
 		})
 	}
-	s.occupant.fresh, s.occupant.repairErr = err == nil, nil
+	s.occupant.fresh, s.occupant.repairErr, s.occupant.resetErr = err == nil, nil, nil
 	return err
 }
 
@@ -120,6 +120,9 @@ func (p *preparation) boundedStart(f func() error) error {
 // reuse prepares a cluster that is running. After an error, replace reports whether a new cluster might succeed.
 func (p *preparation) reuse(ctx context.Context, c *lifecycle.Cluster) (replace bool, err error) {
 	s := p.claim.slot
+	if err, s.occupant.resetErr = s.occupant.resetErr, nil; isProgramsFault(err) { // a second try might hide it
+		return false, err
+	}
 	done := func() {}
 	if !p.claim.Shared { // a reset may cost as much as a start
 		if done, err = p.pool.awaitStart(ctx, p.claim); err != nil {

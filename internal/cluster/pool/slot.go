@@ -41,6 +41,7 @@ type occupant struct {
 	busy      chan struct{}
 	fresh     bool  // no test has had it since its directories were emptied
 	repairErr error // of the repair after the last lease
+	resetErr  error // likewise, of its reset
 }
 
 func (o *occupant) lock(ctx context.Context) error {

@@ -228,6 +228,12 @@ func (t *table) pin(s *slot) {
 	s.pinned = true
 }
 
+func (t *table) isPinned(s *slot) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return s.pinned
+}
+
 func (t *table) list() []*slot {
 	t.mu.Lock()
 	defer t.mu.Unlock()

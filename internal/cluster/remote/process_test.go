@@ -432,7 +432,6 @@ func TestClientKilled(t *testing.T) {
 	if !l.Info.Reused {
 		t.Error("the cluster has ended with a client")
 	}
-	clustertest.Release(t, l)
 	if n := len(marked(mark)); n != 2 {
 		t.Errorf("%d nodes run", n)
 	}
