@@ -156,7 +156,7 @@ func Call[In, Out any](ctx context.Context, n *Node, fn func(context.Context, In
 	case n == nil:
 		err = call.Mistake(fmt.Errorf("call %s: the node is nil", stack.ShortName(f.Name)))
 	default:
-		out, err = call.One[In, Out](ctx, n.reached(), f, in)
+		out, err = call.One[In, Out](ctx, n.called(), f, in)
 	}
 	if r.blames(err) {
 		r.held.T().Helper()
@@ -199,7 +199,7 @@ func CallAll[In, Out any](ctx context.Context, c *Cluster, fn func(context.Conte
 func called(nodes []*Node) []*manager.Node {
 	called := make([]*manager.Node, len(nodes))
 	for i, n := range nodes {
-		called[i] = n.reached()
+		called[i] = n.called()
 	}
 	return called
 }

@@ -82,7 +82,7 @@ type Servers[S any] struct{ err error }
 // The servers are kept with their nodes. So any Servers finds them, even a zero one, as in a harness that calls Embed
 // for each member, or a transport that is busy before Embed has returned.
 func (s *Servers[S]) On(n *Node) (server S) {
-	n.reached()
+	n.called()
 	simulated.LookUp()
 	latest := n.use.Server.Load()
 	if latest == nil || *latest == nil {
@@ -159,7 +159,7 @@ func (n *Node) Run(ctx context.Context, fn func(context.Context) error) error {
 	if err := n.checkEmbedded("Node.Run"); err != nil {
 		return err
 	}
-	return call.Run(ctx, n.reached(), fn)
+	return call.Run(ctx, n.called(), fn)
 }
 
 // checkEmbedded fails the test unless the node can run the closure of a method.

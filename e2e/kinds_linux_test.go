@@ -16,15 +16,13 @@ func TestKinds(t *testing.T) {
 	t.Parallel()
 	t.Run("links", func(t *testing.T) {
 		t.Parallel()
-		out := e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`)
-		wantDialLimitOnce(t, out)
+		e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=links", "-test.v").Check(t, 0, `network faults by links`, `PASS: TestKinds/loss`, `!block a dial`)
 	})
 	t.Run("namespaces", func(t *testing.T) {
 		testenv.NeedExtended(t)
 		t.Parallel()
 		needNamespaces(t)
-		out := e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`)
-		wantDialLimitOnce(t, out)
+		e2e.NewRun(t, kinds, "DIST_NETWORK_FAULTS=namespaces", "-test.v").Check(t, 0, `network faults by namespaces`, `PASS: TestKinds/cut`, `!block a dial`)
 	})
 	t.Run("pods", func(t *testing.T) {
 		testenv.NeedExtended(t)
@@ -38,7 +36,7 @@ func TestKinds(t *testing.T) {
 func wantDialLimitOnce(t *testing.T, out string) {
 	t.Helper()
 	log := e2e.Said(t, out, "TestDials")
-	if n := strings.Count(log, "dist: this fault does not slow or block a dial"); n != 1 {
+	if n := strings.Count(log, "this fault does not slow or block a dial"); n != 1 {
 		t.Errorf("the log says %d times that dials are not slow, want once:\n%s", n, log)
 	}
 }

@@ -20,6 +20,7 @@ func TestMain(m *testing.M) { os.Exit(e2e.Main(m)) }
 
 var (
 	searches = e2e.Tests("testdata/simulation")
+	verdicts = e2e.Tests("testdata/verdicts")
 	kinds    = e2e.Tests("testdata/kinds")
 )
 

@@ -28,6 +28,14 @@ func TestKinds(t *testing.T) {
 	newProject(t, kinds).run("TestSimulatedKinds", env, 0, `PASS: TestSimulatedKinds/loss`, `simulated`, `!SKIP`, `!not covered`)
 }
 
+// TestVerdicts has a twin in package e2e.
+func TestVerdicts(t *testing.T) {
+	p := newProject(t, verdicts)
+	p.run("Test", "DIST_SIMULATE=all DIST_STRICT=all", 0, `PASS: TestClients/pause`, `simulated`)
+	p.run("TestServesOnlyAroundFault|TestServesFarFromFault|TestNeverReady", "DIST_SIMULATE=all FLAWED=1", 1,
+		`FAIL: TestServesOnlyAroundFault`, `FAIL: TestServesFarFromFault`, `\[unready\]`)
+}
+
 func TestNothingEscapes(t *testing.T) {
 	p := newProject(t, searches)
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -32,6 +32,7 @@ type Meter struct {
 	links  map[Target][]*Entry
 	hits   map[int]*int64  // by op
 	dialed map[Target]bool // see Survey; nil until then
+	work   workLog
 }
 
 // Counted holds the counters that have already counted a connection, so that each counts it only once. The Meter's mutex guards
@@ -43,7 +44,7 @@ type Counted struct{ by []*int64 }
 func (m *Meter) Clear() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.links, m.hits = nil, nil
+	m.links, m.hits, m.work = nil, nil, workLog{}
 	m.listens.Store(false)
 	m.heardNode.Store(false)
 	m.heardClient.Store(false)
@@ -70,6 +71,7 @@ func (m *Meter) Watch(active Ledger) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.work.credit(m.links)
 	m.links = links
 	m.listens.Store(len(links) > 0)
 }
@@ -80,6 +82,7 @@ func (m *Meter) Listen() { m.listens.Store(true) }
 // Hear notes a message on any link. A sender that is not known counts as a node.
 func (m *Meter) Hear(link Target) {
 	m.noteUse()
+	m.Sent(link)
 	heard := &m.heardNode
 	if link.From == Client || link.To == Client {
 		heard = &m.heardClient

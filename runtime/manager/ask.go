@@ -46,7 +46,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 		a.Pods = new(r.Config.Kubernetes)
 		a.Pods.PassEnv = passEnv(r.Config) // the cluster's owner may be another process, which cannot tell what the test has set
 	}
-	if needs.Programs(r.Requirement) != nil {
+	if needs.Programs(r.Requirement) != nil || a.Shared { // tests share only nodes that have their variables
 		a.Env = nodeEnv(m.envOf())
 	}
 	if a.Quota > 0 {

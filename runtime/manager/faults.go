@@ -44,6 +44,21 @@ func (l *Lease) prepareFaults(info lease.Info) {
 		Seed:      func() (uint64, error) { return seedOf(l.Test()) },
 		Record:    l.recordOp,
 	})
+	if proxy, err := l.target().Proxy(); err == nil {
+		l.meter = proxy.Meter()
+	}
+}
+
+// NoteCall records that the test puts the node to work without the network.
+func (n *Node) NoteCall() {
+	if meter := n.lease.meter; meter != nil {
+		meter.Called(n.place)
+	}
+}
+
+// WasWithstood reports whether the nodes at the links of a fault have served the test while it was active.
+func (l *Lease) WasWithstood(a fault.Applied) bool {
+	return l.meter != nil && l.meter.WasWithstood(a.Op.ID)
 }
 
 // explainExit returns the error that explains why a node is down, and records its diagnosis.

@@ -61,7 +61,7 @@ func (r *Request) failed(ctx context.Context, d Decision, err error, tried []Try
 	f := clustererr.Of(err, diagnostics.Failure{Phase: diagnostics.PhasePrepare})
 	waited := f.Code == diagnostics.LimitMachine || f.Code == diagnostics.ClusterBusy // for other tests
 	if f.Limit == 0 && (!waited || r.Requirement.Timeout > 0) {
-		f.Limit = r.timeout()
+		f.Limit = r.StartTimeout()
 	}
 	if f.Elapsed == 0 {
 		f.Elapsed = time.Since(begin)

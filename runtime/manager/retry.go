@@ -22,10 +22,10 @@ type attempt func(ctx context.Context, r Request, d Decision, size int) (l *Leas
 // measured makes the attempt, and returns a hang if a node has timed out although the machine has not starved it.
 func (try attempt) measured(ctx context.Context, r Request, d Decision, size int) (*Lease, int, error) {
 	begin := time.Now()
-	watch := load.Follow(r.timeout(), func() ([]int, bool) { return nil, !isAway(r.Config) }) // it finds local nodes by itself
+	watch := load.Follow(r.StartTimeout(), func() ([]int, bool) { return nil, !isAway(r.Config) }) // it finds local nodes by itself
 	defer watch.Stop()
 	l, failed, err := try(ctx, r, d, size)
-	if err != nil && slices.Contains(timeouts, whatIs(err).Code) && watch.Judge(min(time.Since(begin), r.timeout())) != load.Starved {
+	if err != nil && slices.Contains(timeouts, whatIs(err).Code) && watch.Judge(min(time.Since(begin), r.StartTimeout())) != load.Starved {
 		err = hang{err}
 	}
 	return l, failed, err

@@ -218,13 +218,12 @@ func byKernel(net network.Faults, targets []fault.Target) bool {
 	return net.Backend() == namespaces.Backend && slices.ContainsFunc(targets, func(t fault.Target) bool { return !t.OfClient() })
 }
 
-// dialLimits is logged for a fault that misses dials. Package links says why a proxy cannot hold them.
-const dialLimits = "this fault does not slow or block a dial, so no connect timeout fires: a proxy accepts the connection at once " +
-	`(dials do wait in a simulation, and between nodes with faults = "namespaces" in [network])`
+// dialLimits is logged for a fault that misses dials.
+const dialLimits = "in containers and pods, and on some emulations of Linux, this fault does not slow or block a dial, so no connect timeout fires"
 
 // missesDials reports whether an op should hold up a TCP handshake on some link, but a proxy completes the handshake there.
 func missesDials(net network.Faults, e fault.Entry) bool {
-	if simulated.On {
+	if front := frontOf(net); simulated.On || front != nil && front.HoldsDials() {
 		return false
 	}
 	return slices.ContainsFunc(e.Targets, func(t fault.Target) bool {
@@ -233,14 +232,19 @@ func missesDials(net network.Faults, e fault.Entry) bool {
 	})
 }
 
+// frontOf returns the links through which the test reaches the nodes; nil if there are none in this process.
+func frontOf(net network.Faults) *proxies.Network {
+	chosen, _ := net.(*backend.Network)
+	return chosen.Proxies()
+}
+
 // meterOf returns the meter of a network, or nil for a backend that cannot count hits.
 func meterOf(net network.Faults) *fault.Meter {
-	net = unwrap(net)
-	if behind, ok := net.(interface{ Front() *proxies.Network }); ok {
-		net = behind.Front()
-	}
-	if proxy, ok := net.(fault.Proxy); ok {
+	if proxy, ok := unwrap(net).(fault.Proxy); ok {
 		return proxy.Meter()
+	}
+	if front := frontOf(net); front != nil {
+		return front.Meter()
 	}
 	return nil
 }

@@ -40,7 +40,9 @@ func (n *node) supervise(r *lease.Recorder, w lease.Witness, log string) {
 	if n.Disk != nil {
 		c.Disk = n.Disk
 	}
-	n.supervisor = supervisor.New(c)
+	if n.supervisor = supervisor.New(c); n.Late {
+		n.Site.RefuseDials()
+	}
 }
 
 func (n *node) state() lease.State {

@@ -75,7 +75,9 @@ func (w witnessed) Spawned(p engine.Node) {
 }
 
 func (w witnessed) Started(s supervisor.Started, err error) {
-	w.Listener.Started(s, err)
+	if w.Listener.Started(s, err); err != nil {
+		w.node.Site.RefuseDials()
+	}
 	if err == nil || errors.As(err, new(*supervisor.LostError)) { // the exit that a trigger causes is reported separately
 		return
 	}
@@ -93,6 +95,7 @@ func (w witnessed) Started(s supervisor.Started, err error) {
 func (w witnessed) Exited(e *supervisor.Exit) {
 	w.Listener.Exited(e)
 	n := w.node
+	n.Site.RefuseDials()
 	end := n.ending(e, supervisor.Holder{Who: n.Request.Who, Test: n.Request.Test})
 	end.Raced = e.Status.Code == nodeproto.ExitRace && n.raceReports(0, 1) != nil
 	w.witness.Exited(end)

@@ -13,6 +13,7 @@ func Listen(addr netip.AddrPort) (*net.TCPListener, *net.UDPConn, error) {
 	c := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) { freely(int(fd), addr.Addr()) })
 	}}
+	c.SetMultipathTCP(false) // which lacks the options that hold a dial
 	l, err := c.Listen(context.Background(), "tcp4", addr.String())
 	if err != nil {
 		return nil, nil, err

@@ -38,6 +38,7 @@ func (p *Placement) Move(s *Site, ports []string) error {
 	p.mu.Lock()
 	p.later = append(p.later, leased)
 	p.mu.Unlock()
+	s.proxies.Retire(s.index)
 	next := &addresses{dial: make(map[string]string), listen: make(map[string]string), lease: leased}
 	for _, port := range ports {
 		dial, listen := leased.Addr(front, port), leased.Addr(behind, port)
@@ -46,6 +47,7 @@ func (p *Placement) Move(s *Site, ports []string) error {
 			return err
 		}
 	}
+	s.RefuseDials()
 	s.addresses.Store(next)
 	return nil
 }

@@ -32,6 +32,7 @@ type Site struct {
 	index     int
 	addresses *atomic.Pointer[addresses] // they change when the node moves
 	links     *links.Network             // nil unless it is a process of this machine behind links
+	proxies   *links.Network             // through which the test reaches it; may be nil
 	traced    bool
 	podEnv    func([]string) []string
 }
@@ -51,6 +52,7 @@ func (s *Site) Listen() map[string]string { return s.addresses.Load().listen }
 // Site returns the site of a node that has these ports.
 func (p *Placement) Site(node int, ports []string) Site {
 	s := Site{Engine: p.Engine, Namespace: p.network.Host(node), index: node, addresses: new(atomic.Pointer[addresses]), podEnv: p.podEnv}
+	s.proxies = p.network.Proxies()
 	first := &addresses{dial: make(map[string]string), listen: make(map[string]string), lease: p.addrs}
 	for _, port := range ports {
 		first.dial[port], first.listen[port] = p.addr(node, port), p.listen(node, port)
@@ -109,6 +111,7 @@ func (s *Site) Env(env []string) []string {
 
 // PrepareLinks readies the links for the node's next process, and returns its launch.Options.Trace.
 func (s *Site) PrepareLinks() *nettrace.Tracer {
+	s.proxies.SetDown(s.index, false)
 	if s.links != nil {
 		if s.links.Prepare(s.index); s.traced {
 			return s.links.Tracer(s.index)
@@ -116,6 +119,9 @@ func (s *Site) PrepareLinks() *nettrace.Tracer {
 	}
 	return nil
 }
+
+// RefuseDials makes the proxies refuse dials to the node, which has no process, until PrepareLinks.
+func (s *Site) RefuseDials() { s.proxies.SetDown(s.index, true) }
 
 // HoldPorts keeps other processes from taking the ports of a node that is down.
 func (s *Site) HoldPorts() { s.addresses.Load().lease.Hold(slices.Collect(maps.Values(s.Listen()))...) }

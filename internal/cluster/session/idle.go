@@ -23,7 +23,7 @@ func OwedHits(ctx context.Context, h *tenant.Tenant) owed.List {
 		return nil
 	}
 	faults := inVain(h.Faults().Applied())
-	if len(faults) == 0 {
+	if len(faults) == 0 || slices.ContainsFunc(faults, h.WasWithstood) { // as by a cache that needs no origin
 		return nil
 	}
 	why := fault.Idle(faults)

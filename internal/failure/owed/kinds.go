@@ -23,8 +23,13 @@ var (
 	}
 	Idle = &Kind{
 		Name:   "idle",
-		Missed: "No fault [hits](fault-kinds.md#hits) anything. If a test without a search has network faults, disk faults or failpoints, one of those has to hit. If a search breaks the links of nodes with ports, something has to use them.",
+		Missed: "No fault [hits](fault-kinds.md#hits) anything. If a test without a search has network faults, disk faults or failpoints, one of those has to hit, unless a node at a faulty link serves the test meanwhile. If a search breaks the links of nodes with ports, something has to use them.",
 		Remedy: "make the system work while a fault is active",
+	}
+	Unready = &Kind{
+		Name:   "unready",
+		Missed: "A node that was started with `NoWait` does not become ready, although all nodes run and no fault is active.",
+		Remedy: "see its log, or stop it before the test ends",
 	}
 	Unstarted = &Kind{
 		Name:   "unstarted",
@@ -206,7 +211,7 @@ var (
 
 // Table has all kinds, in the order of docs/reference/gaps.md, whose table is generated from it.
 var Table = []*Kind{
-	Fault, Faultless, Idle, Unstarted, Hit, Bypass, Check, Load,
+	Fault, Faultless, Idle, Unready, Unstarted, Hit, Bypass, Check, Load,
 	Search, Plan, Known, Action, Outage, Disk, Link, Assertion,
 	Request, Size, Dial, Lease,
 	Server, Opaque, Worker, Redelivery, Commit, Rows, Conflict, ID, Order, Late,

@@ -79,6 +79,8 @@ func (s *simulator) Network(engines []placement.Simulator) network.Faults {
 
 func (l *link) Dialed() { l.meter.Dial(l.target) }
 
+func (l *link) Sent() { l.meter.Sent(l.target) }
+
 func (l *link) Hit(e netstack.Effect, c *netstack.Conn) {
 	var counted *fault.Counted
 	if c != nil {

@@ -66,7 +66,9 @@ func New(backend string, nodes Nodes) (*Network, error) {
 	if backend != namespaces.Backend {
 		l, err := links.Between(nodes.PIDs, nodes.Count, nodes.Ports, nodes.Addr, nodes.Behind, nodes.Hosts)
 		if err == nil {
-			n.Faults = l
+			if n.Faults = l; nodes.Hosts == nil {
+				l.SetLocal()
+			}
 			return n, nil
 		}
 		why := (*network.Unsupported)(nil)
@@ -117,6 +119,18 @@ func (n *Network) Host(node int) *namespaces.Host {
 		return nil
 	}
 	return n.own.Host(node)
+}
+
+// Proxies returns the links through which the test reaches the nodes; nil if there are none in this process.
+func (n *Network) Proxies() *links.Network {
+	if n == nil {
+		return nil
+	}
+	if behind, ok := n.Faults.(interface{ Front() *links.Network }); ok {
+		return behind.Front()
+	}
+	l, _ := n.Faults.(*links.Network)
+	return l
 }
 
 // Listen is the address that a node binds for a port.

@@ -136,20 +136,17 @@ func (n *Network) observe(from int, c nettrace.Call) {
 	}
 }
 
-// refuses reports whether a system call of a node is a dial that the tap refuses.
+// refuses reports whether a system call of a node is a dial that finds no listener, or that the tap refuses.
 func (n *Network) refuses(from int, c nettrace.Call) bool {
-	n.mu.Lock()
-	tap := n.tap
-	n.mu.Unlock()
-	if !tap.covers(from) || !c.Connects() || protocol(c.Protocol()) != tcp {
-		return false
-	}
-	return slices.ContainsFunc(c.Destinations(), func(addr netip.AddrPort) bool {
+	isRefused := func(addr netip.AddrPort) bool {
 		n.mu.Lock()
 		to, ok := n.fronts[addr]
+		tap := n.tap
 		n.mu.Unlock()
-		return ok && tap.Refuses(fault.Target{From: from, To: to})
-	})
+		isTapped := ok && tap.covers(from) && protocol(c.Protocol()) == tcp
+		return isTapped && tap.Refuses(fault.Target{From: from, To: to}) || n.findsNobody(from, addr) && protocol(c.Protocol()) == tcp
+	}
+	return c.Connects() && slices.ContainsFunc(c.Destinations(), isRefused)
 }
 
 // nodeAt returns the node that an address is reserved for, whether or not anything listens there.

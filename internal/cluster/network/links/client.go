@@ -16,9 +16,13 @@ import (
 // ForClient returns a Network without links for nodes that reach each other in another way, so that every connection to its links
 // comes from the client. dial connects to an address of a node, by "tcp" or "udp", and returns a *net.TCPConn or a *net.UDPConn.
 func ForClient(dial func(ctx context.Context, node int, network, addr string) (net.Conn, error)) (*Network, error) {
-	return newNetwork(func(ctx context.Context, node int, network string, _ netip.Addr, to netip.AddrPort) (net.Conn, error) {
+	n, err := newNetwork(func(ctx context.Context, node int, network string, _ netip.Addr, to netip.AddrPort) (net.Conn, error) {
 		return dial(ctx, node, network, to.String())
 	})
+	if err == nil {
+		n.SetLocal()
+	}
+	return n, err
 }
 
 // expectClient enables the extra work that only faults of the client need, if the client is one end of the pair.

@@ -57,32 +57,29 @@
 //   - TCP keep-alives are answered across a cut, and fail across a severed link.
 //   - A power failure behind a cut leaves the other end half-open. After Heal,
 //     its first write or keep-alive probe gets a reset.
-//   - A new connection across a cut is accepted, because no proxy can keep the
-//     kernel from that, and then hangs. The dialler sees the first read time
-//     out instead of the dial. The connection reaches the node after Heal,
-//     unless the dialler has given up. After Sever it is reset.
+//   - A dial across a cut waits, and completes at the heal.
 //   - A cut in one direction lets bytes in the other direction arrive. A new
 //     connection needs both directions.
 //   - Bytes that had left the proxy before a cut are in the receiver's buffer
 //     and count as arrived.
-//   - A delay holds for each direction that was asked for, not for the
-//     handshake. At most 4 MiB are under way at once. With a bandwidth, it is
+//   - A delay holds for each direction that was asked for, and a dial takes
+//     both. At most 4 MiB are under way at once. With a bandwidth, it is
 //     what arrives in the time of the delay and 50 ms more, if that is less.
 //     Then the sender has to wait.
 //   - A bandwidth is that of each connection.
 //   - When a delay or a bandwidth ends, what is under way arrives at once.
 //   - A reset is told to both ends.
-//   - If a node does not run or does not listen, a connection to the node is
-//     accepted and then reset, not refused.
+//   - A dial to a node that is down is refused. So is a traced node's dial to a
+//     port at which nothing listens; that of another process is accepted and
+//     then reset.
 //   - The remote address that a node sees has the dialler's host and a port of
 //     the proxy. The host that a node binds appears as that of its Addr. To or
 //     from a container, the host is the proxy's, too.
 //
-// A proxy cannot hold a handshake. It could drop SYNs at its listener, but only
-// for all senders at once, since it learns the sender from the accepted socket.
-// The kernel would also resend them after 1 s, 2 s, 4 s and so on, long after a
-// short delay or a Heal. Holding a traced node's connect call would stall its
-// thread, which a slow network does not. So package inject logs this limit.
+// A listener learns who dials only from the accepted socket, which is too late. So while a cut or a delay concerns its node, it drops
+// every SYN, and the proxy completes each handshake itself when that is due: see dials_linux.go. A dial that is to be refused meanwhile
+// fails with a reset, unless it is traced. The sockets of containers and pods are out of sight, so their dials are accepted at once,
+// and their data waits. Package inject logs that limit.
 //
 // # Datagrams
 //

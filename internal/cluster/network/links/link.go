@@ -139,10 +139,13 @@ func (h *half) reverse() *half {
 	return h.up
 }
 
-// barred reports whether a cut keeps a new connection from the node. A handshake takes both
-// directions, but a client that loses only replies has to get its request through. l.mu is held.
+// bars reports whether a cut keeps a new connection from a node. A handshake takes both directions, but a client that loses only
+// replies has to get its request through.
+func bars(from int, up, down network.Condition) bool { return up.Cut || down.Cut && from != outside }
+
+// barred is bars for the link. l.mu is held.
 func (l *link) barred() bool {
-	return l.up.condition.Cut || l.down.condition.Cut && !l.down.direction.Load().link.OfClient()
+	return l.blocked() && bars(l.up.direction.Load().link.From, l.up.condition, l.down.condition)
 }
 
 // reach connects to the node as soon as the link is not barred.

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/network"
@@ -17,26 +19,41 @@ type listener struct {
 	*net.TCPListener
 	node    int
 	flushed chan struct{}
+
+	addr, behind netip.AddrPort // that others dial, and that the node binds
+	resumed      chan struct{}  // it listens again, after it has refused dials
+	hasHeld      atomic.Bool    // it has held dials at some time
+
+	// These change only while both the Network's setting and dialing are locked.
+	door              door
+	isDown, isRetired bool
+
+	drops uint32 // the count of dropped packets when it was last polled
 }
 
-// accept turns a listener's connections into links until the listener is closed. to is the address that the node binds.
-func (n *Network) accept(l *listener, to netip.AddrPort) {
+// accept turns a listener's connections into links until the listener is closed.
+func (n *Network) accept(l *listener) {
 	owed := -1 // connections to accept before a flush is answered; -1 if none waits
 	for {
 		c, err := l.AcceptTCP()
 		switch {
 		case err == nil:
 			link := newLink(c, l.node, &n.shortage)
-			n.mu.Lock()
-			n.links[link] = true
-			n.mu.Unlock()
-			n.going.Go(func() { n.connect(link, to) })
+			if l.hasHeld.Load() {
+				unhold(link)
+			}
+			n.admit(link, l)
 			owed = max(owed-1, -1)
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			l.SetDeadline(time.Time{})
 			owed = backlog(l.TCPListener)
 		case errors.Is(err, net.ErrClosed):
 			return
+		case errors.Is(err, syscall.EINVAL): // it refuses dials
+			select {
+			case <-l.resumed:
+			case <-n.done:
+			}
 		default:
 			if scarce(err) && n.shortage.lasts() && !n.shortage.lend() {
 				n.fail(fmt.Sprintf("connections to node-%d had to wait", l.node+1), err)
@@ -51,6 +68,14 @@ func (n *Network) accept(l *listener, to netip.AddrPort) {
 			}
 		}
 	}
+}
+
+// admit makes a new connection to a listener one of the Network's links.
+func (n *Network) admit(l *link, at *listener) {
+	n.mu.Lock()
+	n.links[l] = true
+	n.mu.Unlock()
+	n.going.Go(func() { n.connect(l, at.behind) })
 }
 
 // flushPatience bounds the wait for a backlog, which cannot be emptied without descriptors.
@@ -72,7 +97,7 @@ func (n *Network) flush(pairs []network.Pair) {
 		case <-l.flushed: // the answer to an earlier flush that has timed out
 		default:
 		}
-		if nodes[l.node] && l.SetDeadline(longAgo) == nil {
+		if nodes[l.node] && l.door != refusing && l.SetDeadline(longAgo) == nil {
 			asked = append(asked, l)
 		}
 	}

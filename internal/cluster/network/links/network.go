@@ -30,6 +30,8 @@ type Network struct {
 	finder *finder            // nil if only the client dials the links
 	dial   dialFunc
 
+	isLocal bool // all dialers are processes in the network namespace of this one; see SetLocal
+
 	relayed map[netip.AddrPort]netip.AddrPort // see Relayed
 	list    func(node int) []sockets.Entry
 	looked  struct { // see pastBriefly
@@ -56,6 +58,7 @@ type Network struct {
 	closed     bool
 	done       chan struct{} // closed, too
 
+	dialing  dialing
 	shortage shortage
 	owners   owners
 	meter    *fault.Meter
@@ -169,6 +172,10 @@ func (f *finder) try() error {
 
 func addrPort(a net.Addr) netip.AddrPort { return a.(*net.TCPAddr).AddrPort() }
 
+// SetLocal says that all dialers are processes in the network namespace of this one, unlike containers and pods. Only then can dials be
+// held or refused. Call it before any node starts.
+func (n *Network) SetLocal() { n.isLocal = true }
+
 // Backend implements network.Faults.
 func (n *Network) Backend() string { return Backend }
 
@@ -194,14 +201,14 @@ func (n *Network) Serve(node int, addr, to string) error {
 		u.Close()
 		return net.ErrClosed
 	}
-	entrance := &listener{TCPListener: l, node: node, flushed: make(chan struct{}, 1)}
+	entrance := &listener{TCPListener: l, node: node, flushed: make(chan struct{}, 1), addr: a, behind: end, resumed: make(chan struct{}, 1)}
 	n.listeners = append(n.listeners, entrance)
 	n.behind[end], n.fronts[a] = node, node
 	if a.Addr().IsLoopback() {
 		n.advertised[end.Addr()] = a.Addr()
 	}
 	n.post(&mailbox{node: node, conn: u, addr: a, behind: end})
-	n.going.Go(func() { n.accept(entrance, end) })
+	n.going.Go(func() { n.accept(entrance) })
 	return nil
 }
 
@@ -373,6 +380,7 @@ func (n *Network) Set(conditions map[network.Pair]network.Condition) error {
 	n.identifyLinks()
 	n.lookAgainAtFlows()
 	n.drain()
+	n.holdDials(n.conditions) // for the hits of the dials that have only just begun
 	n.mu.Lock()
 	if n.closed {
 		n.mu.Unlock()
@@ -390,6 +398,9 @@ func (n *Network) Set(conditions map[network.Pair]network.Condition) error {
 	for _, f := range n.flows {
 		n.apply(f)
 	}
+	n.mu.Unlock()
+	n.holdDials(n.conditions)
+	n.mu.Lock()
 	var errs []error
 	for _, f := range n.failed {
 		errs = append(errs, f.err)
@@ -493,7 +504,10 @@ func (n *Network) Close() error {
 	for l := range links {
 		l.end(true)
 	}
+	n.setting.Lock() // a change that is under way may still start goroutines
+	defer n.setting.Unlock()
 	n.going.Wait()
+	n.dialing.close()
 	n.shortage.lend()
 	if n.finder != nil {
 		n.finder.close()

@@ -3,6 +3,7 @@ package testlease
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/distkit/dist/internal/cluster/session"
@@ -62,7 +63,7 @@ func (h *Held) release() {
 	var items owed.List
 	bypasses := simulated.TakeBypasses()
 	if !failed && !t.Skipped() && !simulation.IsAbandoned(t.Name()) && bypasses == nil { // they explain why a fault has hit nothing
-		items = append(session.OwedStart(h.Tenant), session.OwedHits(ctx, h.Tenant)...)
+		items = slices.Concat(session.OwedStart(h.Tenant), session.OwedHits(ctx, h.Tenant), session.OwedReadiness(ctx, h.Tenant))
 	}
 	if bypasses != nil {
 		failed = h.settleBypasses(bypasses) || failed

@@ -132,6 +132,8 @@ const (
 type Observer interface {
 	// Dialed is called for a new connection, and for a datagram to a declared or fixed port.
 	Dialed()
+	// Sent is called for data.
+	Sent()
 	// Hit is called with a nil Conn for a datagram.
 	Hit(Effect, *Conn)
 }
@@ -183,6 +185,9 @@ func (l *Link) arrival(size int, previous time.Duration, c *Conn) time.Duration 
 	when := max(previous, l.net.queue.Now()+l.Delay+sched.Between(l.random, l.latency, 2*l.latency+l.Jitter))
 	if l.Bandwidth > 0 {
 		when += time.Duration(int64(size) * int64(time.Second) / l.Bandwidth)
+	}
+	if size > 0 && l.Observer != nil {
+		l.Observer.Sent()
 	}
 	if size > 0 && l.isSlow() {
 		l.hit(Slowed, c)
