@@ -38,6 +38,18 @@ func open(t *testing.T, network, addr string) *session {
 	return &session{conn, t, bufio.NewReader(conn)}
 }
 
+// wantNoConnection checks that a dial hangs.
+func wantNoConnection(t *testing.T, addr string) {
+	t.Helper()
+	conn, err := net.DialTimeout("tcp", addr, 30*time.Millisecond)
+	if err == nil {
+		conn.Close()
+	}
+	if timeout := net.Error(nil); !errors.As(err, &timeout) || !timeout.Timeout() {
+		t.Fatalf("the dial has returned %v, want a timeout", err)
+	}
+}
+
 func (s *session) say(text string) *session {
 	fmt.Fprintln(s, text) // an error shows in what is read
 	return s
@@ -138,9 +150,10 @@ func TestClientLink(t *testing.T) {
 	link, addr := c.Client().Link(n), n.Addr("tcp")
 
 	pooled := open(t, "tcp", addr).echoes("before")
+	fresh := open(t, "tcp", addr)
 	link.Cut()
 	pooled.say("held").hangs()
-	fresh := open(t, "tcp", addr).say("waiting").hangs()
+	fresh.say("waiting").hangs()
 	wantNoArrival(t, n, "held", "waiting")
 	c.Heal()
 	pooled.hears("held")
@@ -183,8 +196,9 @@ func TestClientResetAtOnce(t *testing.T) {
 	n := c.Node(0)
 	call(t, n, startMesh, struct{}{})
 	for range 20 {
+		s := open(t, "tcp", n.Addr("tcp"))
 		c.Client().Link(n).Sever()
-		s := open(t, "tcp", n.Addr("tcp")).say("lost")
+		s.say("lost")
 		c.Heal()
 		s.isReset()
 	}
@@ -263,7 +277,7 @@ func askOnce(_ context.Context, addr string) (string, error) {
 	return bufio.NewReader(conn).ReadString('\n')
 }
 
-// A node that dials the same address does not open the link for sockets that are closed at once.
+// A node that dials the same address does not open the link, neither for sockets that are closed at once nor for dials.
 //
 //dist:nodes=2 ports=tcp
 func TestClientClosesAtOnce(t *testing.T) {
@@ -271,12 +285,17 @@ func TestClientClosesAtOnce(t *testing.T) {
 	c := dist.Require(t)
 	n := c.Node(0)
 	call(t, n, startMesh, struct{}{})
+	var sessions []*session
+	for range 50 {
+		sessions = append(sessions, open(t, "tcp", n.Addr("tcp")))
+	}
 	c.Client().Link(n).Sever()
 	call(t, c.Node(1), askOnce, n.Addr("tcp"))
-	for range 50 {
-		open(t, "tcp", n.Addr("tcp")).say("lost").Close()
+	for _, s := range sessions {
+		s.say("lost").Close()
 	}
 	wantFaults(t, c, "[{sever [client node-1] 50}]")
+	wantNoConnection(t, n.Addr("tcp"))
 	c.Heal()
 	wantNoArrival(t, n, "lost")
 }
@@ -362,10 +381,11 @@ func TestClientReplay(t *testing.T) {
 	if err := json.Unmarshal(saved, &ops); err != nil {
 		t.Fatal(err)
 	}
+	s := open(t, "tcp", n.Addr("tcp")).echoes("before")
 	for _, op := range ops {
 		private.Get(c).Apply(t.Context(), op)
 	}
-	s := open(t, "tcp", n.Addr("tcp")).say("request").hangs()
+	s.say("request").hangs()
 	wantNoArrival(t, n, "request")
 	private.Get(c).Apply(t.Context(), ops[0].Undo())
 	awaitArrival(t, n, "request")

@@ -79,7 +79,7 @@ func TestAddedFlagsOfACommandInGo(t *testing.T) {
 }
 
 func TestBareWordMayBeAnOperand(t *testing.T) {
-	for _, want := range []string{"-new data", "-a=1 -new data", "-a 1 -new data {{.Dir}}", "-new -v data"} {
+	for _, want := range []string{"-new data", "-a=1 -new data", "-new -a 1 data {{.Dir}}", "-new -v data"} {
 		args := slices.DeleteFunc(strings.Fields(want), func(arg string) bool { return arg == "-new" })
 		p := (&Program{Package: "./server", Args: args}).With([]string{"-new"}, nil, isInGo)
 		if other := p.IfGlobal; other == nil || other.Flag != "new" || strings.Join(other.Args, " ") != want {

@@ -21,11 +21,10 @@ func TestHitsAreNotInherited(t *testing.T) {
 			c := dist.Require(t)
 			c.Client().Link(c.Node(0)).Cut()
 			for range hits {
-				conn, err := net.Dial("tcp", c.Node(0).Addr("rpc"))
-				if err != nil {
-					t.Fatal(err)
+				if conn, err := net.DialTimeout("tcp", c.Node(0).Addr("rpc"), silence); err == nil {
+					conn.Close()
+					t.Fatal("a dial has crossed the cut")
 				}
-				defer conn.Close()
 			}
 			dist.Eventually(t, time.Minute, func(t testing.TB) {
 				if f := c.Faults()[0]; f.Hits != hits {
