@@ -84,7 +84,7 @@ const LongestTimed = Budget(5 * time.Minute)
 // moreCommand returns a search that is clearly longer than one that has passed, unless that one was cut short.
 func (p *Printer) moreCommand(r campaign.Result) string {
 	longer := Budget(p.For)
-	if r.Stop == campaign.NotStopped {
+	if r.Stop == campaign.NotStopped || p.For == 0 {
 		longer = Longer(p.For)
 	}
 	command := p.Command("").With(campaign.EnvExplore, longer.String())
