@@ -24,6 +24,8 @@ type Observation[S any] struct {
 //
 // dist asks in rounds: about every 10 ms, less often in a search, and around each fault. ask is called for several nodes at once,
 // but never for one that is down, paused or starting. An error or a silence leaves a node out of that round. A panic fails the test.
+// ask runs as the test, and has to return a copy of anything that the node goes on changing. Its context ends after two seconds, or after
+// a quarter of the shortest time to converge if that is longer, but after 30 seconds at most.
 //
 // On simulated embedded nodes, a round is one instant unless ask blocks. Elsewhere, its answers are a little apart.
 //
@@ -44,7 +46,7 @@ func Observe[S any](c *Cluster, name string, ask func(ctx context.Context, n *No
 // Always fails the test if check returns an error for any round. seen has the nodes that have answered, by the pointers of
 // [Cluster.Nodes]. All checks of an observation run on one goroutine, so they may remember earlier rounds. They must not block.
 //
-// If check never gets two nodes at once, the test fails as "not checked".
+// The test fails as "not checked" if check never gets two nodes at once, never gets some running node, or never runs after a fault.
 func (o *Observation[S]) Always(name string, check func(seen map[*Node]S) error) {
 	o.add("Always", name, 0, check)
 }
@@ -53,8 +55,9 @@ func (o *Observation[S]) Always(name string, check func(seen map[*Node]S) error)
 // undisturbed for the time within, and have reached each other and no other node meanwhile. That may be one side of a partition, or a
 // single node. From then on it has to hold, until a fault disturbs that set. A member that has not answered for that long fails it.
 //
-// A search makes some faults last that long, and waits that long after healing. Any other test has to run long enough itself, or it fails
-// as "not checked". An overloaded machine gets more time, as in [Eventually].
+// A search makes some faults last that long, and waits that long after healing, so add the check before Faults. Any other test has to run
+// long enough after a fault itself, or it fails as "not checked". An overloaded machine gets more time, as in [Eventually]. Choose the
+// shortest time that a correct system needs: what goes wrong and is repaired within it stays unseen.
 func (o *Observation[S]) Converges(name string, within time.Duration, check func(seen map[*Node]S) error) {
 	if within <= 0 {
 		misuse.Panic(fmt.Sprintf("dist: Observation.Converges(%q, %v): the time must be positive: for a check without one, use Always", name, within))

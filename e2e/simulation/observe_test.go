@@ -21,24 +21,30 @@ func TestCorrectMembersPassTheirChecks(t *testing.T) {
 	p := newProject(t, states)
 	p.run("^Test(Processes|Embedded|SearchOf|Round|NodeThat|Torn)", "DIST_SIMULATE=all,twice DIST_STRICT=all", 0,
 		`--- PASS: TestProcesses `, `--- PASS: TestSearchOfEmbedded `, `--- PASS: TestSearchOfProcesses `, `--- PASS: TestRoundIsOneInstant `,
-		`--- PASS: TestTornWriteIsCalledOne `, `a torn write`, `!not covered`, `!without a workload`)
+		`--- PASS: TestRoundMayBeSlow `, `--- PASS: TestTornWriteIsCalledOne `, `a torn write`, `!not covered`, `!without a workload`)
 	p.run("^Test(Processes|NodeThat)", "", 0, `--- (PASS|SKIP): TestProcesses `, `--- PASS: TestNodeThatIsDownIsNotAsked `)
 }
 
 func TestFlawsThatObservationsShow(t *testing.T) {
 	p := newProject(t, states)
 	for flaw, want := range map[string][]string{
-		"at-the-end":          {`after 1 seed:\s+rounds_test.go:\d+: dist: value: "zero" does not hold: it is 7 at node-1:80`, `node-1…3: 7`},
-		"only-before-a-fault": {`"zero" does not hold`},
-		"falls-apart":         {`"zero" does not hold for node-1…3, after \w+ without a disturbance`},
-		"silent":              {`node-2 has not answered for 50ms`, `node-2: not now`},
-		"one-answers":         {`rounds_test.go:\d+: not checked: .* never ran with two nodes, .* \[check:zero\]`},
-		"too-short":           {`not checked: .* never ran, since no two nodes stayed together and undisturbed for 1h`},
-		"panic":               {`the function of the observation panicked on node-\d: no server`},
-		"other-failure":       {`raft, as last observed:\s+node-1…2: Terms={vote=4}\s+node-3: Terms={vote=4}; then: it is down`},
+		"at-the-end":              {`after 1 seed:\s+rounds_test.go:\d+: dist: value: "zero" does not hold: it is 7 at node-1:80`, `node-1…3: 7`},
+		"only-before-a-fault":     {`"zero" does not hold`},
+		"falls-apart":             {`"zero" does not hold for node-1…3, after \w+ without a disturbance`},
+		"silent":                  {`node-2 has not answered for 50ms`, `node-2: not now`},
+		"one-answers":             {`rounds_test.go:\d+: not checked: .* never ran with two nodes, .* \[check:zero\]`},
+		"one-is-silent":           {`not checked: .*the node did not answer: not now.* \[check:zero on node-2\]`},
+		"silent-after-a-fault":    {`not checked: .*the nodes did not answer.* \[check:zero after a fault\]`},
+		"too-short-after-a-fault": {`not checked: .*no node stayed undisturbed for 1m0s.* \[check:zero after a fault\]`},
+		"resumed":                 {`node-2: 0; then: it is back`},
+		"too-short":               {`not checked: .* never ran, since no two nodes stayed together and undisturbed for 1h`},
+		"panic":                   {`the function of the observation panicked on node-\d: no server`},
+		"other-failure":           {`raft, as last observed:\s+node-1…2: Terms={vote=4}\s+node-3: Terms={vote=4}; then: it is down`},
 	} {
 		p.run("^TestFlawed$", "DIST_SIMULATE=all DIST_EXPLORE_SHRINK=0 FLAW="+flaw, 1, want...)
 	}
+	p.run("^TestFlawedSearch$", "FLAW=late-check", 1, `not checked: .*add it before the call of Faults`)
+	p.run("^TestFlawedSearch$", "FLAW=fatal-error", 1, `crashed: .*unlock of unlocked mutex`, `rounds_test.go:\d+`, `!repeatable`)
 }
 
 // The members drop each other only during a fault, so a check after healing would pass.
@@ -61,7 +67,7 @@ func TestSearchChecksDuringFaults(t *testing.T) {
 	if err := os.WriteFile(plan, []byte(strings.Replace(string(text), "{", `{"known": "one sender",`, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p.run("^TestSearchOfEmbedded$", "FLAW=one-sender", 0, `known`)
+	p.run("^TestSearchOfEmbedded$", "FLAW=one-sender", 0, `known`, `!another course`)
 }
 
 func TestTrialEndsAtItsFailure(t *testing.T) {

@@ -31,8 +31,10 @@ func init() {
 			{Name: "TestNodeThatIsDownIsNotAsked", Requirement: requirement.Requirement{Nodes: 3}},
 			{Name: "TestFlawed", Requirement: requirement.Requirement{Nodes: 3}},
 			{Name: "TestFailureEndsTheSteps", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true},
+			{Name: "TestRoundMayBeSlow", Requirement: requirement.Requirement{Nodes: 3, Embedded: true, Simulate: true}, Simulated: true},
+			{Name: "TestFlawedSearch", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true},
 		},
-		Digest: "a40972ec09d19380",
+		Digest: "3d8f78b9ca314279",
 	})
 	dist.RegisterFunc(start)                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/states.view", view) // undefined? run: go generate

@@ -135,6 +135,26 @@ func TestFlawed(t *testing.T) {
 		untilFailed()
 	case "one-answers":
 		answering(func(n *dist.Node) bool { return n == c.Node(1) }).Always("zero", isZero)
+	case "one-is-silent":
+		answering(func(n *dist.Node) bool { return n != c.Node(1) }).Always("zero", isZero)
+	case "silent-after-a-fault":
+		answering(func(*dist.Node) bool { return value.Load() == 0 }).Always("zero", isZero)
+		time.Sleep(time.Second)
+		value.Store(1)
+		c.Node(0).Kill()
+	case "too-short-after-a-fault":
+		observeValue(c, value).Converges("zero", time.Minute, isZero)
+		time.Sleep(2 * time.Minute)
+		c.Node(0).Kill()
+	case "resumed":
+		answering(func(*dist.Node) bool {
+			time.Sleep(time.Duration(value.Load()) * time.Hour)
+			return true
+		})
+		c.Node(1).Pause()
+		value.Store(1)
+		c.Node(1).Resume()
+		t.Error("something else")
 	case "too-short":
 		observeValue(c, value).Converges("zero", time.Hour, isZero)
 	case "panic":
@@ -177,5 +197,37 @@ func TestFailureEndsTheSteps(t *testing.T) {
 			return nil
 		})
 		t.Faults(c, explore.Only("kill"))
+	})
+}
+
+//dist:nodes=3 embedded simulate
+func TestRoundMayBeSlow(t *testing.T) {
+	dist.Observe(dist.Require(t), "value", func(ctx context.Context, _ *dist.Node) (int64, error) {
+		select {
+		case <-time.After(3 * time.Second):
+			return 0, nil
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	}).Converges("zero", 20*time.Second, isZero)
+	time.Sleep(time.Minute)
+}
+
+// TestFlawedSearch fails in the way that FLAW names.
+//
+//dist:nodes=3 embedded
+func TestFlawedSearch(t *testing.T) {
+	flaw := os.Getenv("FLAW")
+	if flaw != "late-check" && flaw != "fatal-error" {
+		t.Skip("FLAW is neither late-check nor fatal-error")
+	}
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		views := embed(t, c)
+		if flaw == "fatal-error" { // as for a map that an observation shares with its node
+			new(sync.Mutex).Unlock()
+		}
+		t.Faults(c, explore.Only("kill"))
+		views.Converges("anything", time.Minute, func(map[*dist.Node]View) error { return nil })
 	})
 }

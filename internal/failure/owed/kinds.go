@@ -48,7 +48,7 @@ var (
 	}
 	Check = &Kind{
 		Name:   "check",
-		Missed: "An [`Always` or `Converges`](../searching.md#observations) never runs, or never with two nodes.",
+		Missed: "An [`Always` or `Converges`](../searching.md#observations) never runs: at all, with two nodes, with some node, or after a fault.",
 		Remedy: "make the nodes answer the observation; for Converges, leave them without a fault for that long",
 	}
 	Load = &Kind{

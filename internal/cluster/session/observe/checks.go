@@ -7,19 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/session/account"
-	"github.com/distkit/dist/internal/cluster/session/capture"
-	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/failure/catch"
 	"github.com/distkit/dist/internal/failure/events"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/load"
 	"github.com/distkit/dist/internal/text/nodeset"
 )
 
-// This file runs the checks, and accounts for them.
+// This file runs the checks.
 
 // A check is a call of Always or Converges. The Observer's mu guards the fields that change.
 type check struct {
@@ -32,6 +28,9 @@ type check struct {
 	ranAt     time.Time // the last round in which all sets that were due have been checked
 	most      int       // the most nodes that it has had at once
 	isRetired bool      // it has failed
+
+	opsBefore        int // how many ops the Observer had seen when it was added
+	hasRunAfterFault bool
 
 	// An overloaded machine disturbs the nodes, so a failure on one only begins their time again.
 	doubts int
@@ -61,6 +60,7 @@ func (o *Observer) Add(name string, within time.Duration, holds func(states map[
 	if within > 0 {
 		c.watch = o.scope.Measure(within)
 	}
+	c.opsBefore = o.ops
 	o.checks = append(o.checks, c)
 	o.mu.Unlock()
 	o.review()
@@ -70,9 +70,10 @@ func (o *Observer) Add(name string, within time.Duration, holds func(states map[
 
 // A round has the states of the nodes that have answered.
 type round struct {
-	began  time.Time
-	states map[int]any
-	isLast bool
+	began        time.Time
+	states       map[int]any
+	isLast       bool
+	isAfterFault bool
 }
 
 // A violation says why a check has failed.
@@ -93,7 +94,7 @@ func (o *Observer) runChecks(r round) {
 		case c.converges():
 			v = o.converge(c, r, sets, lanes)
 		case len(r.states) > 0:
-			if err := o.call(c, maps.Clone(r.states)); err != nil {
+			if err := o.call(c, r, maps.Clone(r.states)); err != nil {
 				v = &violation{text: "does not hold", reason: err}
 			}
 		}
@@ -104,8 +105,8 @@ func (o *Observer) runChecks(r round) {
 }
 
 // call runs the test's function. A panic fails the test, and retires the check.
-func (o *Observer) call(c *check, states map[int]any) (err error) {
-	o.change(func() { c.most = max(c.most, len(states)) })
+func (o *Observer) call(c *check, r round, states map[int]any) (err error) {
+	o.change(func() { c.most, c.hasRunAfterFault = max(c.most, len(states)), c.hasRunAfterFault || r.isAfterFault })
 	catch.Call(func() { err = c.holds(states) }, func(outcome catch.Outcome) {
 		if outcome.Panic != nil {
 			o.change(func() { c.isRetired = true })
@@ -141,7 +142,7 @@ func (o *Observer) converge(c *check, r round, sets []settled, lanes []lane) *vi
 		}
 		if len(states) < len(set.members) {
 			isComplete = false
-		} else if err := o.call(c, states); err != nil {
+		} else if err := o.call(c, r, states); err != nil {
 			return &violation{text: o.failsFor(set, r.began), reason: err}
 		} else {
 			hasHeld = true
@@ -206,55 +207,4 @@ func (o *Observer) loadDuring(c *check) load.State {
 		}
 	}
 	return o.scope.Load(c.within)
-}
-
-// conclude ends the observation, and accounts for the checks that have not failed.
-func (o *Observer) conclude() {
-	o.t.Helper()
-	o.change(func() { o.isOver = true })
-	var items owed.List
-	for _, c := range o.checks {
-		if c.watch != nil {
-			c.watch.Stop()
-		}
-		switch {
-		case o.t.Failed(), o.t.Skipped(), simulation.IsAbandoned(o.t.Name()):
-		case c.doubt == nil:
-			items = append(items, o.itemOf(c))
-		case o.scope.Isolated: // its search excuses it
-			capture.Errorf(o.t, "%v", c.doubt)
-		default:
-			account.Overloaded(o.t, c.doubt.Error())
-		}
-	}
-	account.Settle(o.t, items...)
-}
-
-// itemOf says whether a check has been exercised.
-func (o *Observer) itemOf(c *check) owed.Item {
-	enough := min(len(o.Places), 2)
-	if c.most >= enough {
-		return owed.Check.Met(c.name)
-	}
-	why, cause := "never ran", owed.Always
-	if c.most > 0 {
-		why = "never ran with two nodes"
-	}
-	if o.most < enough {
-		if slices.ContainsFunc(o.lanes, lane.isSlow) && o.load() == load.Starved {
-			cause = owed.Chance
-		}
-		return owed.Check.Unmet(c.name, cause, why+", since they did not answer: "+strings.TrimSpace(strings.Join(o.lines(o.lanes), ";")))
-	}
-	if o.scope.Isolated && c.within > longestWait() {
-		why += fmt.Sprintf(", since a search waits for at most %v here; a simulated one waits longer", longestWait())
-		return owed.Check.Unmet(c.name, owed.Machine, why)
-	}
-	if o.scope.Isolated {
-		cause = owed.Chance
-	}
-	if c.within > 0 {
-		why += fmt.Sprintf(", since no two nodes stayed together and undisturbed for %v", c.within)
-	}
-	return owed.Check.Unmet(c.name, cause, why)
 }

@@ -16,6 +16,9 @@ import (
 
 // This file records the states of the nodes, and words the last ones.
 
+// errBack replaces the reason for an absence that is over. A search may not ask the node for a while.
+var errBack = errors.New("it is back, and has not answered yet")
+
 // A lane is what is known of one node.
 type lane struct {
 	hasState    bool
@@ -43,20 +46,29 @@ func (o *Observer) note(node int, at time.Time, text string, err error) {
 	o.recording.Record(at, e)
 }
 
-// noteAbsences enters why nodes cannot be asked.
+// noteAbsences enters why nodes cannot be asked, and that they can be again.
 func (o *Observer) noteAbsences(at time.Time, presences []Presence) {
 	for i, p := range presences {
-		if p.Err != nil {
-			o.note(i, at, "", p.Err)
+		reason := p.Err
+		o.change(func() {
+			if reason == nil && isAway(o.lanes[i].err) {
+				reason = errBack
+			}
+		})
+		if reason != nil {
+			o.note(i, at, "", reason)
 		}
 	}
 }
 
+// isAway reports whether a reason says that a fault keeps the node from being asked.
+func isAway(reason error) bool {
+	return slices.Contains([]error{poll.ErrDown, poll.ErrPaused, errStarting, errChanging}, reason)
+}
+
 // isNewReason reports whether an error is worth an event. Those of the test's function tend to differ each time, as in a port.
 func isNewReason(before, now error) bool {
-	isOwn := func(err error) bool {
-		return slices.Contains([]error{poll.ErrDown, poll.ErrPaused, poll.ErrNoServer, errStarting, errChanging}, err)
-	}
+	isOwn := func(err error) bool { return isAway(err) || err == poll.ErrNoServer || err == errBack }
 	return now != nil && (before == nil || (isOwn(before) || isOwn(now)) && before != now)
 }
 
@@ -77,7 +89,7 @@ func (o *Observer) noteRound(began time.Time, states map[int]any, hasFailed bool
 
 // isSlow reports whether the node may only have lacked the time to answer.
 func (l lane) isSlow() bool {
-	return !l.silentSince.IsZero() && l.err == nil || errors.Is(l.err, context.DeadlineExceeded)
+	return !l.silentSince.IsZero() && l.err == nil || l.err == errBack || errors.Is(l.err, context.DeadlineExceeded)
 }
 
 func (l lane) String() string {

@@ -63,6 +63,8 @@ type Observer struct {
 	checks      []*check
 	sets        []settled
 	most        int // the most nodes that have answered one round
+	ops         int // that have been applied since the start
+	hasMetFault bool
 	hasPanicked bool
 	hasReported bool // a failure has shown the states
 	isOver      bool
@@ -101,6 +103,7 @@ func Start(t testing.TB, c Config) *Observer {
 		Before:  func() { o.await(request{isOptional: true}) },
 		Changed: o.review,
 		After: func() {
+			o.noteOp()
 			o.noteAbsences(time.Now(), o.presences()) // a search may leave out the round, and the test may fail before it
 			o.wake()
 		},
@@ -210,6 +213,8 @@ const instant = 100 * time.Microsecond
 // round asks the nodes, and runs the checks.
 func (o *Observer) round(ctx context.Context, isLast bool) {
 	began, before := time.Now(), o.presences()
+	var isAfterFault bool
+	o.change(func() { isAfterFault, o.poller.Timeout = o.hasMetFault, o.askTimeout() })
 	for i, p := range before {
 		if p.Life != o.lives[i] {
 			o.lives[i] = p.Life
@@ -245,7 +250,7 @@ func (o *Observer) round(ctx context.Context, isLast bool) {
 	o.noteAbsences(began, after)
 	o.noteRound(began, states, hasFailed)
 	o.review()
-	o.runChecks(round{began, states, isLast})
+	o.runChecks(round{began: began, states: states, isLast: isLast, isAfterFault: isAfterFault})
 }
 
 // presences says which nodes can be asked.

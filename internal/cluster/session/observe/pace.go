@@ -2,6 +2,7 @@ package observe
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/poll"
@@ -81,4 +82,20 @@ func (o *Observer) untilDue() time.Duration {
 		}
 	}
 	return pause
+}
+
+// askTimeout returns the limit of one question. A slow answer must not pass for the silence that fails a check of convergence, and
+// neither must a question that a fault has left open. The caller holds mu.
+func (o *Observer) askTimeout() time.Duration {
+	const longest = 30 * time.Second
+	var limits []time.Duration
+	for _, c := range o.checks {
+		if c.converges() {
+			limits = append(limits, min(c.within/4, longest))
+		}
+	}
+	if limits == nil {
+		return poll.Timeout
+	}
+	return max(slices.Min(limits), poll.Timeout)
 }

@@ -18,8 +18,8 @@ const (
 	Interval = 10 * time.Millisecond
 	// Grace is how long a round waits for a node that has answered promptly so far.
 	Grace = 150 * time.Millisecond
-	// askTimeout limits one question, so that a connection that a fault has broken does not hide a node for good.
-	askTimeout = 2 * time.Second
+	// Timeout is the usual limit of one question, so that a connection that a fault has broken does not hide a node for good.
+	Timeout = 2 * time.Second
 )
 
 // The reasons for which a node is not asked.
@@ -58,6 +58,8 @@ func (a *Answer[S]) Raise() {
 
 // A Poller has at most one open question for each node. It is not safe for concurrent use.
 type Poller[S any] struct {
+	Timeout time.Duration // of one question; it may be changed between rounds
+
 	ask     func(ctx context.Context, node int) (S, error)
 	nodes   []node
 	round   int
@@ -73,7 +75,7 @@ type node struct {
 
 // New returns a Poller for so many nodes, which are numbered from 0.
 func New[S any](nodes int, ask func(ctx context.Context, node int) (S, error)) *Poller[S] {
-	p := &Poller[S]{ask: ask, nodes: make([]node, nodes), answers: make(chan Answer[S], nodes), closed: make(chan struct{})}
+	p := &Poller[S]{Timeout: Timeout, ask: ask, nodes: make([]node, nodes), answers: make(chan Answer[S], nodes), closed: make(chan struct{})}
 	for i := range p.nodes {
 		p.Forget(i)
 	}
@@ -99,7 +101,7 @@ func (p *Poller[S]) Round(ctx context.Context, skip func(node int) bool) (answer
 	}
 	began := time.Now()
 	p.begin(ctx, asked)
-	timer := time.NewTimer(askTimeout)
+	timer := time.NewTimer(p.Timeout)
 	defer timer.Stop()
 	for limit := p.patience(); limit >= 0; limit = p.patience() {
 		timer.Reset(realtime.Local(limit) - time.Since(began))
@@ -119,11 +121,14 @@ func (p *Poller[S]) Round(ctx context.Context, skip func(node int) bool) (answer
 // unless it blocks, so that nothing else runs between their answers.
 func (p *Poller[S]) begin(ctx context.Context, nodes []int) {
 	var taken atomic.Int64
-	round := p.round
+	round, timeout := p.round, p.Timeout
 	work := func() {
 		for i := int(taken.Add(1)) - 1; i < len(nodes); i = int(taken.Add(1)) - 1 {
-			limited, cancel := context.WithTimeout(ctx, realtime.Local(askTimeout))
+			limited, cancel := context.WithTimeout(ctx, realtime.Local(timeout))
 			p.put(limited, nodes[i], func(a Answer[S]) {
+				if a.Err != nil && limited.Err() != nil && ctx.Err() == nil {
+					a.Err = fmt.Errorf("no answer within %v: %w", timeout, a.Err)
+				}
 				cancel()
 				a.round = round
 				select {
@@ -167,7 +172,7 @@ func (p *Poller[S]) accept(answers []Answer[S], a Answer[S]) []Answer[S] {
 	if n.open != a.round {
 		return answers
 	}
-	*n = node{patience: min(Grace+2*a.Took, askTimeout)}
+	*n = node{patience: min(Grace+2*a.Took, p.Timeout)}
 	if a.Err != nil && a.Took > Grace {
 		n.patience = Interval
 	}
