@@ -124,7 +124,7 @@ func (w *workshop) compile(ctx context.Context, b build) (test binary, err error
 
 const copiedModule = "example.com/systems"
 
-// copyPackages copies a tree without its bootstraps, which an older dist may not understand.
+// copyPackages copies a tree without its bootstraps and observations, which an older dist may not understand.
 func copyPackages(to, from string) error {
 	return fs.WalkDir(os.DirFS(from), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
@@ -132,7 +132,7 @@ func copyPackages(to, from string) error {
 			return err
 		case d.IsDir():
 			return os.MkdirAll(filepath.Join(to, name), 0o777)
-		case strings.HasPrefix(d.Name(), "dist_gen"):
+		case strings.HasPrefix(d.Name(), "dist_gen"), d.Name() == "observe_test.go":
 			return nil
 		}
 		return copyFile(filepath.Join(to, name), filepath.Join(from, name))

@@ -39,6 +39,7 @@ func NewCache(ctx context.Context, id int, store string) http.Handler {
 	mux := http.NewServeMux()
 	server.Handle(mux, "/get", c.get)
 	server.Handle(mux, "/put", c.put)
+	server.Handle(mux, "/status", c.status)
 	return mux
 }
 

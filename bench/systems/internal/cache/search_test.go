@@ -49,12 +49,16 @@ func dial(n *dist.Node) (workload.RegisterClient, error) { return client(n.Addr(
 //dist:nodes=1 group=store ports=http simulate
 //dist:nodes=2 group=cache ports=http
 func TestSearch(t *testing.T) {
-	explore.Run(t, func(t *explore.T) {
-		c := dist.Require(t)
-		start(t.Context(), c, explore.Choose(t, 16, 4096))
-		// A write may have to wait for a lease to expire.
-		w := workload.Register(t, c.Group("cache"), dial, workload.Timeout(5*time.Second), workload.Liveness(2*time.Minute))
-		t.Faults(c, explore.Lease(Lease))
-		w.Check()
-	})
+	explore.Run(t, func(t *explore.T) { trial(t, func(*dist.Cluster) {}) })
+}
+
+// trial is one trial of a search. It calls watch once the servers have started.
+func trial(t *explore.T, watch func(*dist.Cluster)) {
+	c := dist.Require(t)
+	start(t.Context(), c, explore.Choose(t, 16, 4096))
+	watch(c)
+	// A write may have to wait for a lease to expire.
+	w := workload.Register(t, c.Group("cache"), dial, workload.Timeout(5*time.Second), workload.Liveness(2*time.Minute))
+	t.Faults(c, explore.Lease(Lease))
+	w.Check()
 }

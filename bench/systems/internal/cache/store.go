@@ -90,6 +90,7 @@ func NewStore(dir string, logSize int) http.Handler {
 	server.Handle(mux, "/read", s.read)
 	server.Handle(mux, "/write", s.write)
 	server.Handle(mux, "/poll", s.poll)
+	server.Handle(mux, "/status", s.status)
 	return mux
 }
 

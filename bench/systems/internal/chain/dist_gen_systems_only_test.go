@@ -18,6 +18,7 @@ func init() {
 		Config:  "../../../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestDirected", Requirement: requirement.Requirement{SimulateOnly: true, Groups: []requirement.Group{{Name: "coordinator", Nodes: 1, Ports: []string{"http", "peer"}}, {Name: "replica", Nodes: 3, Ports: []string{"http", "peer"}}}}, Faults: true, Simulated: true},
+			{Name: "TestInvariants", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "coordinator", Nodes: 1, Ports: []string{"http", "peer"}}, {Name: "replica", Nodes: 3, Ports: []string{"http", "peer"}}}}, Faults: true, Disks: true},
 			{Name: "TestSearch", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "coordinator", Nodes: 1, Ports: []string{"http", "peer"}}, {Name: "replica", Nodes: 3, Ports: []string{"http", "peer"}}}}, Faults: true, Disks: true},
 		},
 	})

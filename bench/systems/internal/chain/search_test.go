@@ -114,16 +114,20 @@ func (s system) evict(ctx context.Context, n *dist.Node) error {
 //dist:nodes=1 group=coordinator ports=http,peer simulate
 //dist:nodes=3 group=replica ports=http,peer
 func TestSearch(t *testing.T) {
-	explore.Run(t, func(t *explore.T) {
-		c := dist.Require(t)
-		s := start(t.Context(), c, explore.Choose(t, 20, 1000))
-		w := workload.Register(t, s.replicas, dial, workload.EveryNode())
-		t.Faults(c,
-			explore.Role("head", s.head),
-			explore.Role("tail", s.tail),
-			explore.Lease(SuspectAfter),
-			explore.Action("evict", s.evict),
-		)
-		w.Check()
-	})
+	explore.Run(t, func(t *explore.T) { trial(t, func(*dist.Cluster) {}) })
+}
+
+// trial is one trial of a search. It calls watch once the servers have started.
+func trial(t *explore.T, watch func(*dist.Cluster)) {
+	c := dist.Require(t)
+	s := start(t.Context(), c, explore.Choose(t, 20, 1000))
+	watch(c)
+	w := workload.Register(t, s.replicas, dial, workload.EveryNode())
+	t.Faults(c,
+		explore.Role("head", s.head),
+		explore.Role("tail", s.tail),
+		explore.Lease(SuspectAfter),
+		explore.Action("evict", s.evict),
+	)
+	w.Check()
 }

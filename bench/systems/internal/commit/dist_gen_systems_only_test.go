@@ -18,10 +18,13 @@ func init() {
 		Config:  "../../../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestDirected", Requirement: requirement.Requirement{SimulateOnly: true, Groups: []requirement.Group{{Name: "oracle", Nodes: 1, Ports: []string{"http"}}, {Name: "store", Nodes: 2, Ports: []string{"http"}}, {Name: "gateway", Nodes: 2, Ports: []string{"http"}}}}, Faults: true, Disks: true, Simulated: true},
+			{Name: "TestInvariants", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "oracle", Nodes: 1, Ports: []string{"http"}}, {Name: "store", Nodes: 2, Ports: []string{"http"}}, {Name: "gateway", Nodes: 2, Ports: []string{"http"}}}}, Faults: true, Disks: true},
 			{Name: "TestSearch", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "oracle", Nodes: 1, Ports: []string{"http"}}, {Name: "store", Nodes: 2, Ports: []string{"http"}}, {Name: "gateway", Nodes: 2, Ports: []string{"http"}}}}, Faults: true, Disks: true},
 		},
 	})
-	dist.RegisterFunc(serveGateway) // undefined? run: go generate
-	dist.RegisterFunc(serveOracle)  // undefined? run: go generate
-	dist.RegisterFunc(serveStore)   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/bench/systems/internal/commit.askStatus[github.com/distkit/dist/bench/systems/internal/commit.Progress]", askStatus[Progress])   // undefined? run: go generate
+	runtime.Func("github.com/distkit/dist/bench/systems/internal/commit.askStatus[github.com/distkit/dist/bench/systems/internal/commit.Timestamp]", askStatus[Timestamp]) // undefined? run: go generate
+	dist.RegisterFunc(serveGateway)                                                                                                                                        // undefined? run: go generate
+	dist.RegisterFunc(serveOracle)                                                                                                                                         // undefined? run: go generate
+	dist.RegisterFunc(serveStore)                                                                                                                                          // undefined? run: go generate
 }

@@ -41,6 +41,7 @@ func NewOracle(ctx context.Context, dir string, stores []string) http.Handler {
 	mux := http.NewServeMux()
 	server.Handle(mux, "/timestamp", func(context.Context, server.None) (Timestamp, error) { return o.next(), nil })
 	server.Handle(mux, "/collect", o.collect)
+	server.Handle(mux, "/status", o.latest)
 	return mux
 }
 

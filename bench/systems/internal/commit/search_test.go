@@ -73,20 +73,24 @@ func operate(ctx context.Context, n *dist.Node, path string) error {
 //dist:nodes=2 group=store ports=http
 //dist:nodes=2 group=gateway ports=http
 func TestSearch(t *testing.T) {
-	explore.Run(t, func(t *explore.T) {
-		c := dist.Require(t)
-		start(t.Context(), c)
-		oracle, stores := c.Group("oracle").Node(0), c.Group("store")
-		w := workload.Append(t, c.Group("gateway"), workload.SnapshotIsolation, dial, workload.Timeout(5*time.Second))
-		t.Faults(c,
-			explore.Lease(LockTTL+SweepInterval),
-			explore.Action("collect", func(ctx context.Context, _ *dist.Node) error {
-				return operate(ctx, oracle, "/collect")
-			}),
-			explore.Action("checkpoint", func(ctx context.Context, n *dist.Node) error {
-				return operate(ctx, stores.Node(n.Index()%stores.Size()), "/checkpoint") // n may be in any group
-			}),
-		)
-		w.Check()
-	})
+	explore.Run(t, func(t *explore.T) { trial(t, func(*dist.Cluster) {}) })
+}
+
+// trial is one trial of a search. It calls watch once the servers have started.
+func trial(t *explore.T, watch func(*dist.Cluster)) {
+	c := dist.Require(t)
+	start(t.Context(), c)
+	oracle, stores := c.Group("oracle").Node(0), c.Group("store")
+	watch(c)
+	w := workload.Append(t, c.Group("gateway"), workload.SnapshotIsolation, dial, workload.Timeout(5*time.Second))
+	t.Faults(c,
+		explore.Lease(LockTTL+SweepInterval),
+		explore.Action("collect", func(ctx context.Context, _ *dist.Node) error {
+			return operate(ctx, oracle, "/collect")
+		}),
+		explore.Action("checkpoint", func(ctx context.Context, n *dist.Node) error {
+			return operate(ctx, stores.Node(n.Index()%stores.Size()), "/checkpoint") // n may be in any group
+		}),
+	)
+	w.Check()
 }

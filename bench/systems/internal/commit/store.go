@@ -68,6 +68,7 @@ func NewStore(ctx context.Context, dir, oracle string, peers []string) http.Hand
 		s.checkpoint()
 		return server.None{}, nil
 	})
+	server.Handle(mux, "/status", s.progress)
 	return mux
 }
 

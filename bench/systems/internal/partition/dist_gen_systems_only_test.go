@@ -17,6 +17,7 @@ func init() {
 		Config:  "../../../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestDirected", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "ctl", Nodes: 1, Ports: []string{"tcp"}}, {Name: "broker", Nodes: 3, Ports: []string{"tcp"}}}}, Faults: true, Disks: true},
+			{Name: "TestInvariants", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "ctl", Nodes: 1, Ports: []string{"tcp"}}, {Name: "broker", Nodes: 3, Ports: []string{"tcp"}}}}, Faults: true, Disks: true},
 			{Name: "TestSearch", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "ctl", Nodes: 1, Ports: []string{"tcp"}}, {Name: "broker", Nodes: 3, Ports: []string{"tcp"}}}}, Faults: true, Disks: true},
 		},
 	})

@@ -94,20 +94,24 @@ func leader(ctx context.Context, brokers *dist.Cluster) (found *dist.Node) {
 //dist:nodes=1 group=ctl ports=tcp simulate
 //dist:nodes=3 group=broker ports=tcp
 func TestSearch(t *testing.T) {
-	explore.Run(t, func(t *explore.T) {
-		c, session := dist.Require(t), explore.Choose(t, 300*time.Millisecond, 2*time.Second)
-		ctl, brokers := c.Group("ctl").Node(0), c.Group("broker")
-		dist.Serve(t.Context(), ctl, serveController, session)
-		dist.Serve(t.Context(), brokers, serveBroker, session)
-		w := workload.Stream(t, brokers, workload.NoGaps, dial, workload.Timeout(RequestTimeout))
-		t.Faults(c,
-			explore.Lease(session),
-			explore.Role("leader", func(ctx context.Context) (*dist.Node, error) { return leader(ctx, brokers), nil }),
-			explore.Action("transfer", func(ctx context.Context, n *dist.Node) error {
-				_, err := ask[State](ctx, ctl, time.Second, opTransfer, n.Index())
-				return err
-			}),
-		)
-		w.Check()
-	})
+	explore.Run(t, func(t *explore.T) { trial(t, func(*dist.Cluster) {}) })
+}
+
+// trial is one trial of a search. It calls watch once the servers have started.
+func trial(t *explore.T, watch func(*dist.Cluster)) {
+	c, session := dist.Require(t), explore.Choose(t, 300*time.Millisecond, 2*time.Second)
+	ctl, brokers := c.Group("ctl").Node(0), c.Group("broker")
+	dist.Serve(t.Context(), ctl, serveController, session)
+	dist.Serve(t.Context(), brokers, serveBroker, session)
+	watch(c)
+	w := workload.Stream(t, brokers, workload.NoGaps, dial, workload.Timeout(RequestTimeout))
+	t.Faults(c,
+		explore.Lease(session),
+		explore.Role("leader", func(ctx context.Context) (*dist.Node, error) { return leader(ctx, brokers), nil }),
+		explore.Action("transfer", func(ctx context.Context, n *dist.Node) error {
+			_, err := ask[State](ctx, ctl, time.Second, opTransfer, n.Index())
+			return err
+		}),
+	)
+	w.Check()
 }

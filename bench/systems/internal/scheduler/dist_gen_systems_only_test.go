@@ -18,6 +18,7 @@ func init() {
 		Config:  "../../../../distributed.toml",
 		Tests: []requirement.Test{
 			{Name: "TestDirected", Requirement: requirement.Requirement{SimulateOnly: true, Groups: []requirement.Group{{Name: "scheduler", Nodes: 1, Ports: []string{"http"}}, {Name: "store", Nodes: 1, Ports: []string{"http"}}, {Name: "worker", Nodes: 2}}}, Faults: true, Disks: true, Simulated: true},
+			{Name: "TestInvariants", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "scheduler", Nodes: 1, Ports: []string{"http"}}, {Name: "store", Nodes: 1, Ports: []string{"http"}}, {Name: "worker", Nodes: 2}}}, Faults: true, Disks: true},
 			{Name: "TestSearch", Requirement: requirement.Requirement{Simulate: true, Groups: []requirement.Group{{Name: "scheduler", Nodes: 1, Ports: []string{"http"}}, {Name: "store", Nodes: 1, Ports: []string{"http"}}, {Name: "worker", Nodes: 2}}}, Faults: true, Disks: true},
 		},
 	})

@@ -85,6 +85,7 @@ func NewScheduler(ctx context.Context, dir string, compactEvery int) http.Handle
 	server.Handle(mux, "/submit", s.submit)
 	server.Handle(mux, "/claim", s.claim)
 	server.Handle(mux, "/complete", s.complete)
+	server.Handle(mux, "/status", s.status)
 	return mux
 }
 

@@ -112,13 +112,17 @@ func (c *client) runOneJob(t testing.TB) {
 //dist:nodes=1 group=store ports=http
 //dist:nodes=2 group=worker
 func TestSearch(t *testing.T) {
-	explore.Run(t, func(t *explore.T) {
-		c := dist.Require(t)
-		jobs := start(t.Context(), c, explore.Choose(t, 20, 1000))
-		jobs.runOneJob(t)
-		stop := jobs.keepSubmitting(t.Context(), explore.Choose(t, 80*time.Millisecond, 300*time.Millisecond))
-		t.Faults(c, explore.Lease(Lease+time.Second)) // expiry is checked once a second
-		stop()
-		jobs.runOneJob(t)
-	})
+	explore.Run(t, func(t *explore.T) { trial(t, func(*dist.Cluster) {}) })
+}
+
+// trial is one trial of a search. It calls watch once the servers have started.
+func trial(t *explore.T, watch func(*dist.Cluster)) {
+	c := dist.Require(t)
+	jobs := start(t.Context(), c, explore.Choose(t, 20, 1000))
+	watch(c)
+	jobs.runOneJob(t)
+	stop := jobs.keepSubmitting(t.Context(), explore.Choose(t, 80*time.Millisecond, 300*time.Millisecond))
+	t.Faults(c, explore.Lease(Lease+time.Second)) // expiry is checked once a second
+	stop()
+	jobs.runOneJob(t)
 }

@@ -33,6 +33,7 @@ func NewStore(dir string) http.Handler {
 	server.Handle(mux, "/open", s.open)
 	server.Handle(mux, "/write", s.write)
 	server.Handle(mux, "/text", s.text)
+	server.Handle(mux, "/status", s.status)
 	return mux
 }
 

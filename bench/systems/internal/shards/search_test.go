@@ -50,20 +50,24 @@ func dial(n *dist.Node) (workload.RegisterClient, error) { return client(n.Addr(
 //dist:nodes=1 group=ctl ports=http simulate
 //dist:nodes=3 group=store ports=http
 func TestSearch(t *testing.T) {
-	explore.Run(t, func(t *explore.T) {
-		c := dist.Require(t)
-		ctl, stores := c.Group("ctl"), c.Group("store")
-		stores.Serve(t.Context(), serveStore)
-		dist.Serve(t.Context(), ctl, serveController, explore.Choose(t, 500*time.Millisecond, time.Minute))
-		w := workload.Register(t, stores, dial, workload.Timeout(5*time.Second))
-		t.Faults(c, explore.Lease(Retention+time.Minute), explore.Action("move", func(ctx context.Context, n *dist.Node) (err error) {
-			for _, shard := range rand.Perm(Shards) {
-				if _, err = server.Call[server.None](ctx, web, ctl.Node(0).Addr("http"), "/move", Move{shard, n.Index()}); err == nil {
-					break
-				}
+	explore.Run(t, func(t *explore.T) { trial(t, func(*dist.Cluster) {}) })
+}
+
+// trial is one trial of a search. It calls watch once the servers have started.
+func trial(t *explore.T, watch func(*dist.Cluster)) {
+	c := dist.Require(t)
+	ctl, stores := c.Group("ctl"), c.Group("store")
+	stores.Serve(t.Context(), serveStore)
+	dist.Serve(t.Context(), ctl, serveController, explore.Choose(t, 500*time.Millisecond, time.Minute))
+	watch(c)
+	w := workload.Register(t, stores, dial, workload.Timeout(5*time.Second))
+	t.Faults(c, explore.Lease(Retention+time.Minute), explore.Action("move", func(ctx context.Context, n *dist.Node) (err error) {
+		for _, shard := range rand.Perm(Shards) {
+			if _, err = server.Call[server.None](ctx, web, ctl.Node(0).Addr("http"), "/move", Move{shard, n.Index()}); err == nil {
+				break
 			}
-			return err
-		}))
-		w.Check()
-	})
+		}
+		return err
+	}))
+	w.Check()
 }

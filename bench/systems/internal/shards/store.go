@@ -84,6 +84,7 @@ func NewStore(ctx context.Context, dir string, self int, peers []string, control
 	server.Handle(mux, "/local", s.local)
 	server.Handle(mux, "/shard/", s.control)
 	server.Handle(mux, "/load", s.load)
+	server.Handle(mux, "/status", s.status)
 	return mux
 }
 
