@@ -46,7 +46,7 @@ func Observe[S any](c *Cluster, name string, ask func(ctx context.Context, n *No
 // Always fails the test if check returns an error for any round. seen has the nodes that have answered, by the pointers of
 // [Cluster.Nodes]. All checks of an observation run on one goroutine, so they may remember earlier rounds. They must not block.
 //
-// The test fails as "not checked" if check never gets two nodes at once, never gets some running node, or never runs after a fault.
+// The test fails as "not checked" if check never gets two of several nodes at once, never gets some running node, or never runs after a fault.
 func (o *Observation[S]) Always(name string, check func(seen map[*Node]S) error) {
 	o.add("Always", name, 0, check)
 }
@@ -54,6 +54,7 @@ func (o *Observation[S]) Always(name string, check func(seen map[*Node]S) error)
 // Converges is like Always, for something that may take a while to become true. check gets each set of nodes that have been up and
 // undisturbed for the time within, and have reached each other and no other node meanwhile. That may be one side of a partition, or a
 // single node. From then on it has to hold, until a fault disturbs that set. A member that has not answered for that long fails it.
+// An action of a search disturbs all nodes, and so does a fault of a node that is not observed.
 //
 // A search makes some faults last that long, and waits that long after healing, so add the check before Faults. Any other test has to run
 // long enough after a fault itself, or it fails as "not checked". An overloaded machine gets more time, as in [Eventually]. Choose the

@@ -33,8 +33,9 @@ type check struct {
 	hasRunAfterFault bool
 
 	// An overloaded machine disturbs the nodes, so a failure on one only begins their time again.
-	doubts int
-	doubt  error // the last such failure, with its finding; nil once the check has held
+	doubts  int
+	doubt   error   // the last such failure, with its finding; nil once the check has held for the same set
+	doubted settled // that set; if a fault ends it first, the doubt remains
 }
 
 func (c *check) converges() bool { return c.within > 0 && !c.isRetired }
@@ -81,6 +82,7 @@ type violation struct {
 	text      string // follows the name of the check
 	reason    error
 	isSilence bool
+	set       settled // zero for Always
 }
 
 func (o *Observer) runChecks(r round) {
@@ -124,7 +126,7 @@ func (o *Observer) change(f func()) {
 
 // converge checks the sets that are due. One that lacks an answer waits for another round.
 func (o *Observer) converge(c *check, r round, sets []settled, lanes []lane) *violation {
-	isComplete, hasHeld := true, false
+	isComplete, hasHeld, isCleared := true, false, false
 	for _, set := range sets {
 		due := c.due(set)
 		// Deferred calls may have closed the servers before the last round, so that one only makes up for a check that is overdue.
@@ -137,19 +139,23 @@ func (o *Observer) converge(c *check, r round, sets []settled, lanes []lane) *vi
 				states[i] = state
 			} else if silence := r.began.Sub(latest(lanes[i].silentSince, due.Add(-c.within))); silence >= c.within {
 				reason := fmt.Errorf("%s has not answered for %v", o.nameOf(i), rounded(silence))
-				return &violation{text: o.failsFor(set, r.began), reason: reason, isSilence: true}
+				return &violation{text: o.failsFor(set, r.began), reason: reason, isSilence: true, set: set}
 			}
 		}
 		if len(states) < len(set.members) {
 			isComplete = false
 		} else if err := o.call(c, r, states); err != nil {
-			return &violation{text: o.failsFor(set, r.began), reason: err}
+			return &violation{text: o.failsFor(set, r.began), reason: err, set: set}
 		} else {
-			hasHeld = true
+			hasHeld, isCleared = true, isCleared || set.is(c.doubted)
 		}
 	}
 	if isComplete && hasHeld {
-		o.change(func() { c.ranAt, c.doubts, c.doubt = r.began, 0, nil })
+		o.change(func() {
+			if c.ranAt = r.began; isCleared {
+				c.doubts, c.doubt = 0, nil
+			}
+		})
 	}
 	return nil
 }
@@ -184,8 +190,10 @@ func (o *Observer) report(c *check, at time.Time, v violation, lanes []lane) {
 
 	if f.Load == load.Starved {
 		o.change(func() {
-			c.doubts++
-			c.since, c.doubt = time.Now(), f.Text("dist: "+o.Name+": "+text)
+			c.doubts, c.since = c.doubts+1, time.Now()
+			if c.doubt == nil || v.set.is(c.doubted) {
+				c.doubt, c.doubted = f.Text("dist: "+o.Name+": "+text), v.set
+			}
 		})
 		return
 	}

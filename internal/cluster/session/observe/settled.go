@@ -17,6 +17,11 @@ type settled struct {
 	since   time.Time
 }
 
+// is reports whether two sets have had the same members over the same time.
+func (s settled) is(other settled) bool {
+	return s.since.Equal(other.since) && slices.Equal(s.members, other.members)
+}
+
 // A scene is what the settled sets depend on.
 type scene struct {
 	fault.Conditions       // by place
