@@ -168,7 +168,7 @@ func TestTimeout(t *testing.T) {
 		{requirement.Requirement{Program: "there"}, 10 * time.Second},
 	} {
 		r := Request{Requirement: test.Requirement, Config: c}
-		if got := r.timeout(); got != test.want {
+		if got := r.StartTimeout(); got != test.want {
 			t.Errorf("%q: %v, want %v", needs.Format(test.Requirement), got, test.want)
 		}
 	}
