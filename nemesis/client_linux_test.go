@@ -1,7 +1,6 @@
 package nemesis_test
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"io"
@@ -21,39 +20,41 @@ func TestClientFaults(t *testing.T) {
 	if _, err := dist.Call(t.Context(), c.Node(0), answer, struct{}{}); err != nil {
 		t.Fatal(err)
 	}
-	var conns []net.Conn
-	ask := func(patience time.Duration) error {
-		conn, err := net.Dial("tcp", c.Node(0).Addr("tcp"))
+	ask := func() error {
+		conn, err := (&net.Dialer{Timeout: time.Minute}).DialContext(t.Context(), "tcp", c.Node(0).Addr("tcp"))
 		if err != nil {
-			t.Fatal(err)
+			return err
 		}
-		t.Cleanup(func() { conn.Close() })
-		conns = append(conns, conn)
-		conn.SetDeadline(time.Now().Add(patience))
-		_, err = bufio.NewReader(conn).ReadString('\n')
+		defer conn.Close()
+		conn.SetDeadline(time.Now().Add(time.Minute))
+		answer, err := io.ReadAll(conn) // to its end, or the next fault may hit data that is still in flight
+		if err == nil && len(answer) == 0 {
+			return io.ErrUnexpectedEOF
+		}
 		return err
 	}
+	asked := make(chan error, 1)
 	for i, fault := range []nemesis.Fault{nemesis.LostReplies(nemesis.Any), nemesis.CutClient(nemesis.All), nemesis.SlowClient(time.Hour, 0, nemesis.Any)} {
 		nemesis.Run(t, c, nemesis.Options{
 			Rounds: 1,
 			During: func(context.Context) error {
-				if ask(30*time.Millisecond) == nil {
-					return fmt.Errorf("fault %d has let an answer through", i)
-				}
+				go func() { asked <- ask() }()
 				dist.Eventually(t, time.Minute, func(t testing.TB) {
 					if f := c.Faults()[i]; f.Hits != 1 {
 						t.Errorf("%v: want one hit", f)
 					}
 				})
-				return nil
+				select {
+				case err := <-asked:
+					asked <- err
+					return fmt.Errorf("fault %d has let the request end: %v", i, err)
+				case <-time.After(30 * time.Millisecond):
+					return nil
+				}
 			},
 			After: func(context.Context) error {
-				err := ask(time.Minute)
-				for _, conn := range conns { // otherwise the next fault may hit data that is still in flight
-					conn.SetDeadline(time.Now().Add(time.Minute))
-					io.Copy(io.Discard, conn)
-				}
-				return err
+				<-asked
+				return ask()
 			},
 		}, fault)
 	}

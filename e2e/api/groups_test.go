@@ -141,15 +141,16 @@ func reachable(ctx context.Context, addrs []string) ([]bool, error) {
 	answers := make([]bool, len(addrs))
 	var wg sync.WaitGroup
 	for i, addr := range addrs {
-		c, err := net.Dial("tcp", addr)
-		if err != nil {
-			return nil, err
-		}
-		defer c.Close()
-		c.SetDeadline(time.Now().Add(300 * time.Millisecond))
-		fmt.Fprint(c, "x")
 		wg.Go(func() {
-			_, err := c.Read(make([]byte, 1))
+			const patience = 500 * time.Millisecond
+			c, err := net.DialTimeout("tcp", addr, patience)
+			if err != nil {
+				return
+			}
+			defer c.Close()
+			c.SetDeadline(time.Now().Add(patience))
+			fmt.Fprint(c, "x")
+			_, err = c.Read(make([]byte, 1))
 			answers[i] = err == nil
 		})
 	}

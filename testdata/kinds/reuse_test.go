@@ -1,7 +1,9 @@
 package kinds
 
 import (
+	"context"
 	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,11 +22,17 @@ func TestHitsAreNotInherited(t *testing.T) {
 		t.Run("", func(t *testing.T) {
 			c := dist.Require(t)
 			c.Client().Link(c.Node(0)).Cut()
+			ctx, giveUp := context.WithCancel(t.Context())
+			var dials sync.WaitGroup
+			defer dials.Wait()
+			defer giveUp()
 			for range hits {
-				if conn, err := net.DialTimeout("tcp", c.Node(0).Addr("rpc"), silence); err == nil {
-					conn.Close()
-					t.Fatal("a dial has crossed the cut")
-				}
+				dials.Go(func() {
+					if conn, err := new(net.Dialer).DialContext(ctx, "tcp", c.Node(0).Addr("rpc")); err == nil {
+						conn.Close()
+						t.Error("a dial has crossed the cut")
+					}
+				})
 			}
 			dist.Eventually(t, time.Minute, func(t testing.TB) {
 				if f := c.Faults()[0]; f.Hits != hits {
