@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"maps"
 	"slices"
 	"sync"
 )
@@ -11,7 +12,8 @@ import (
 type Conditions struct {
 	Disturbed map[int]bool    // the nodes that may not work as usual
 	Impaired  map[Target]bool // the links that have any fault
-	Blocked   map[Target]bool // those of them that nothing passes
+	Blocked   map[Target]bool // those of them that nothing passes, and that no op in progress may have opened
+	Resuming  map[int]bool    // the paused nodes that may be running already
 }
 
 // A Listener is called on the goroutines that apply ops, without any lock of the Injector.
@@ -25,7 +27,13 @@ type Listener struct {
 type audience struct {
 	mu        sync.Mutex
 	listeners []*Listener
-	pending   []*Entry
+	pending   []*pendingOp
+}
+
+// A pendingOp is in progress, so it may have taken effect although the ledger lacks it.
+type pendingOp struct {
+	Entry
+	scope func(Target) bool // where it ends other ops
 }
 
 // Listen calls a Listener until stop is called.
@@ -47,11 +55,11 @@ func (in *Injector) Disturb() (end func()) {
 	for i := range in.cluster.Nodes {
 		e.Targets = append(e.Targets, Target{i, i})
 	}
-	return in.audience.announce(e)
+	return in.audience.announce(pendingOp{e, func(Target) bool { return false }})
 }
 
 // announce tells the listeners of an op, which is in progress until end is called.
-func (a *audience) announce(e Entry) (end func()) {
+func (a *audience) announce(e pendingOp) (end func()) {
 	a.mu.Lock()
 	listeners := a.listeners
 	a.mu.Unlock()
@@ -61,7 +69,7 @@ func (a *audience) announce(e Entry) (end func()) {
 	a.change(func() { a.pending = append(slices.Clip(a.pending), &e) })
 	return func() {
 		a.change(func() {
-			a.pending = slices.DeleteFunc(slices.Clone(a.pending), func(other *Entry) bool { return other == &e })
+			a.pending = slices.DeleteFunc(slices.Clone(a.pending), func(other *pendingOp) bool { return other == &e })
 		})
 		for _, l := range listeners {
 			l.After()
@@ -79,7 +87,7 @@ func (a *audience) change(update func()) {
 	}
 }
 
-func (a *audience) inProgress() []*Entry {
+func (a *audience) inProgress() []*pendingOp {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.pending
@@ -98,7 +106,7 @@ func (in *Injector) Changing() map[int]bool {
 
 // Conditions returns the present conditions.
 func (in *Injector) Conditions() Conditions {
-	c := Conditions{Disturbed: make(map[int]bool), Impaired: make(map[Target]bool)}
+	c := Conditions{Disturbed: make(map[int]bool), Impaired: make(map[Target]bool), Resuming: make(map[int]bool)}
 	pending := in.audience.inProgress() // before the ledger, which an op enters before it is over
 	active := in.active()
 	c.Blocked = active.Links(Held)
@@ -108,8 +116,14 @@ func (in *Injector) Conditions() Conditions {
 		}
 	}
 	for _, e := range pending {
+		after, _ := active.with(e.Kind, e.Op, reach{e.Targets, e.scope})
+		staysBlocked := after.Links(Held)
+		maps.DeleteFunc(c.Blocked, func(link Target, _ bool) bool { return !staysBlocked[link] })
+		if e.Op.Kind == Resume {
+			c.Resuming[e.Targets[0].From] = true
+		}
 		if !e.Op.IsRepair() {
-			c.add(e)
+			c.add(&e.Entry)
 		}
 	}
 	in.mu.Lock()

@@ -243,7 +243,7 @@ func (in *Injector) identify(a *attempt) (err error) {
 // execute hands an op to its executor, and enters it into the ledger and the recording.
 func (in *Injector) execute(ctx context.Context, a *attempt) {
 	c := Change{Entry: Entry{a.Op, a.kind, a.reach.targets}, Do: a.do, Tracked: a.tracked}
-	defer in.audience.announce(c.Entry)()
+	defer in.audience.announce(pendingOp{c.Entry, a.reach.scope})()
 	at := a.lane()
 	defer in.lock(at)()
 	if a.Err = in.cluster.Allow(a.do); a.Err != nil { // the test has ended meanwhile

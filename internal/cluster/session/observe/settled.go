@@ -51,7 +51,7 @@ func (o *Observer) scene() scene {
 	changing := o.Faults.Changing()
 	for place, n := range o.Tenant.Nodes {
 		p := PresenceOf(o.Tenant, n)
-		isStarting := p.Err == errStarting || changing[place]
+		isStarting := p.Err == errStarting || changing[place] || p.Err == poll.ErrPaused && s.Resuming[place]
 		isJob := n.Program() != "" && !o.Faults.Nodes()[place].HasPorts // it is meant to exit
 		s.nodes = append(s.nodes, standing{
 			life: p.Life, isPresent: p.Err == nil || isStarting, isStarting: isStarting,
