@@ -27,7 +27,7 @@ func TestVerdicts(t *testing.T) {
 	}
 	t.Run("flawed", func(t *testing.T) {
 		t.Parallel()
-		e2e.NewRun(t, verdicts, "FLAWED=1 DIST_NETWORK_FAULTS=links", "-test.v", flawed).Check(t, 1,
+		e2e.NewRun(t, verdicts, "FLAWED=1 DIST_STRICT=all DIST_NETWORK_FAULTS=links", "-test.v", flawed).Check(t, 1,
 			`TestServesOnlyAroundFault: .*\[idle\]`, `TestServesFarFromFault: .*\[idle\]`, `TestNeverReady: .*\[unready\]`, `!--- PASS`)
 	})
 	t.Run("confined", func(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -31,6 +30,7 @@ type Client struct {
 	DialTimeout, ReadTimeout time.Duration // 0: none
 	Retries                  int           // after a failed dial
 	OnlyConnects             bool          // as a health check of TCP does
+	Grace                    time.Duration // added to the watchdog
 }
 
 // An Outcome is how the work of a Client has ended.
@@ -46,7 +46,7 @@ const (
 )
 
 func (c Client) run(ctx context.Context, addr string) Outcome {
-	ctx, cancel := context.WithTimeout(ctx, watchdog)
+	ctx, cancel := context.WithTimeout(ctx, watchdog+c.Grace+time.Duration(c.Retries+1)*c.DialTimeout+c.ReadTimeout)
 	defer cancel()
 	outcomeOf := func(err error, failed, timedOut Outcome) Outcome {
 		if deadline, _ := ctx.Deadline(); !time.Now().Before(deadline) {
@@ -197,16 +197,30 @@ func drawClients(r *rand.Rand) []Client {
 	return clients
 }
 
+// withMoreTime returns the client with a longer limit in place of the one that it has met. ok is false if it has met none.
+func (c Client) withMoreTime(got Outcome) (_ Client, ok bool) {
+	switch got {
+	case dialTimedOut:
+		c.DialTimeout *= 2
+	case readTimedOut:
+		c.ReadTimeout *= 2
+	case hung:
+		c.Grace += watchdog
+	default:
+		return c, false
+	}
+	return c, true
+}
+
 // expect checks clients against a model. A busy machine can make any of them time out, so those that differ get further tries.
 func (s scene) expect(who string, want model, clients []Client, run func([]Client) []Outcome) {
-	const tries = 10
+	const tries = 8
 	for try := 1; len(clients) > 0; try++ {
 		var wrong []Client
 		for i, got := range run(clients) {
 			c := clients[i]
-			isLate := slices.Contains([]Outcome{dialTimedOut, readTimedOut, hung}, got)
-			if got != want(c) && isLate && try < tries {
-				wrong = append(wrong, c)
+			if next, isLate := c.withMoreTime(got); got != want(c) && isLate && try < tries {
+				wrong = append(wrong, next)
 			} else if got != want(c) {
 				s.Errorf("%+v of %s: %s, want: %s", c, who, got, want(c))
 			}
@@ -246,7 +260,12 @@ func TestClients(t *testing.T) {
 			wg.Wait()
 			// Some of the faults are in nobody's way. This one is, so that the test has no gap.
 			c.Client().Link(s.third).Cut()
-			Client{DialTimeout: short}.run(t.Context(), s.third.Addr("echo"))
+			dist.Eventually(t, time.Minute, func(attempt testing.TB) {
+				Client{DialTimeout: slow}.run(t.Context(), s.third.Addr("echo"))
+				if faults := c.Faults(); faults[len(faults)-1].Hits == 0 {
+					attempt.Error("the cut has not hit the dial")
+				}
+			})
 		})
 	}
 }

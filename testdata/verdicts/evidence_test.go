@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/distkit/dist"
 )
@@ -19,7 +20,7 @@ func flawed(t *testing.T) {
 
 func ask(t *testing.T, addr string) {
 	t.Helper()
-	if got := (Client{}).run(t.Context(), addr); got != served {
+	if got := (Client{Grace: time.Minute}).run(t.Context(), addr); got != served {
 		t.Error(got)
 	}
 }
