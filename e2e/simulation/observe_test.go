@@ -35,7 +35,7 @@ func TestFlawsThatObservationsShow(t *testing.T) {
 		"one-answers":             {`rounds_test.go:\d+: not checked: .* never ran with two nodes, .* \[check:zero\]`},
 		"one-is-silent":           {`not checked: .*the node did not answer: not now.* \[check:zero on node-2\]`},
 		"silent-after-a-fault":    {`not checked: .*the nodes did not answer.* \[check:zero after a fault\]`},
-		"too-short-after-a-fault": {`not checked: .*no node stayed undisturbed for 1m0s.* \[check:zero after a fault\]`},
+		"too-short-after-a-fault": {`not checked: .*no node stayed undisturbed for 3s.* \[check:zero after a fault\]`},
 		"resumed":                 {`node-2: 0; then: it is back`},
 		"too-short":               {`not checked: .* never ran, since no two nodes stayed together and undisturbed for 1h`},
 		"panic":                   {`the function of the observation panicked on node-\d: no server`},

@@ -143,8 +143,8 @@ func TestFlawed(t *testing.T) {
 		value.Store(1)
 		c.Node(0).Kill()
 	case "too-short-after-a-fault":
-		observeValue(c, value).Converges("zero", time.Minute, isZero)
-		time.Sleep(2 * time.Minute)
+		observeValue(c, value).Converges("zero", 3*time.Second, isZero)
+		time.Sleep(4 * time.Second)
 		c.Node(0).Kill()
 	case "resumed":
 		answering(func(*dist.Node) bool {
