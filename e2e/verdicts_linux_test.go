@@ -22,7 +22,7 @@ func TestVerdicts(t *testing.T) {
 			if backend == "namespaces" {
 				needNamespaces(t)
 			}
-			e2e.NewRun(t, verdicts, "DIST_STRICT=all DIST_NETWORK_FAULTS="+backend, "-test.v", "-test.parallel=6").Check(t, 0, `PASS: TestClients/pause`, `!block a dial`)
+			e2e.NewRun(t, verdicts, "DIST_STRICT=all DIST_NETWORK_FAULTS="+backend, "-test.v", "-test.parallel=6", "-test.skip=Simulated").Check(t, 0, `PASS: TestClients/pause`, `!block a dial`)
 		})
 	}
 	t.Run("flawed", func(t *testing.T) {

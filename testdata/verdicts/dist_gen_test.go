@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
+	_ "github.com/distkit/dist/explore"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime"
 )
@@ -29,11 +30,12 @@ func init() {
 			{Name: "TestNeverReady", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}, LateNodes: 2, Timeout: 3 * time.Second}},
 			{Name: "TestNotReadyWithoutPeer", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}, LateNodes: 2}},
 			{Name: "TestReadyLater", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}, LateNodes: 2}},
+			{Name: "TestSimulated", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"echo"}, Simulate: true}, Simulated: true},
 			{Name: "TestSharedNodesHaveTheTestsVariables", Requirement: requirement.Requirement{Nodes: 1, Shared: true}},
 			{Name: "TestFlagBeforeOperand", Requirement: requirement.Requirement{Nodes: 1, Program: "operand"}},
 			{Name: "TestFlagAfterSubcommand", Requirement: requirement.Requirement{Nodes: 1, Program: "subcommand"}},
 		},
-		Digest: "54f5a9710241d728",
+		Digest: "39f375b7b960997f",
 	})
 	dist.RegisterFuncArg(dialPatiently)                                          // undefined? run: go generate
 	dist.RegisterFunc(echo)                                                      // undefined? run: go generate

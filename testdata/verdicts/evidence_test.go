@@ -123,3 +123,12 @@ func TestReadyLater(t *testing.T) {
 	c.Node(1).Start(t.Context())
 	c.Node(0).Start(t.Context(), dist.NoWait())
 }
+
+// TestSimulated makes the bootstrap import the simulator, which DIST_SIMULATE=all needs for the other tests.
+//
+//dist:nodes=1 ports=echo simulate
+func TestSimulated(t *testing.T) {
+	c := dist.Require(t)
+	c.Serve(t.Context(), echo)
+	ask(t, c.Node(0).Addr("echo"))
+}
