@@ -110,7 +110,7 @@ func (c *Cluster) URL() string {
 
 // Reused reports whether one of the nodes has served an earlier test.
 func (c *Cluster) Reused() bool {
-	return slices.ContainsFunc(c.nodes, func(n *Node) bool { return n.node.Used() })
+	return c.held.Reused()
 }
 
 // WaitHealthy waits until every node answers, or, if the nodes run a program or

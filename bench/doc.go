@@ -40,8 +40,7 @@
 // A lease is a decision. Nodes that are ready hear who they are with the first call,
 // since to wake a process is what takes longest. A node's directory is
 // created when somebody asks for it, because that alone can take milliseconds on a
-// busy disk. The next spares start 5 ms after a lease, or at its end: earlier they
-// would slow down the test's first calls.
+// busy disk.
 //
 // A call carries a name, a deadline and a context that can be cancelled, beyond what
 // the floor does. Small frames of several callers go out in one write.

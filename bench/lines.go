@@ -80,12 +80,6 @@ var lines = slices.Concat([]line{
 			inside.Job{Kind: inside.Calls, Nodes: 1, Size: 64, Callers: 1, Calls: 400, Unrecorded: true}),
 	},
 	{
-		name:    "lease_spare",
-		doc:     "dist.Require, 3 nodes, while 3 spares are ready",
-		floor:   "a call to each of 3 nodes at once",
-		measure: one(inside.Job{Kind: inside.Leases, Nodes: 3}),
-	},
-	{
 		name:    "lease_reused",
 		doc:     "dist.Require, 3 nodes, while 3 used ones are clean",
 		floor:   "a call to each of 3 nodes at once",

@@ -138,18 +138,16 @@ func TestFallbacks(t *testing.T) {
 		status int
 		want   []string
 	}{
-		// Spares that have found their port in use are replaced without a
-		// word: more have to fail than there are.
 		{"tried again", "first:4", "", []string{"-test.run=TestThree", "-test.v"}, 0, []string{
 			`(?s)cluster \S+: started .*a start failed: .*\[DIST-ADDR-IN-USE\], retried after \d+ms.*PASS: TestThree`}},
 		{"too often", "first:1000", "", []string{"-test.run=TestThree"}, 1, []string{
 			`\[DIST-ADDR-IN-USE\]`, `exit status 9`, `the same on node-2, node-3`, `!try 1`,
 			`is one of those that fail`, `instead: +tried 4 times, \d+ms, \d+ms, \d+m?s apart`}},
-		{"reduced", "after:3", "DIST_FALLBACK_RETRIES=1", []string{"-test.run=TestPartOfFour", "-test.v"}, 0, []string{
+		{"reduced", "beyond:3", "DIST_FALLBACK_RETRIES=1", []string{"-test.run=TestPartOfFour", "-test.v"}, 0, []string{
 			`3 of 4 nodes: .*\[DIST-ADDR-IN-USE\]; the test accepts 2`, `a start failed`}},
-		{"not reduced", "after:3", "DIST_FALLBACK_RETRIES=0 DIST_FALLBACK_REDUCE=false", []string{"-test.run=TestPartOfFour", "-test.v"}, 1, []string{
+		{"not reduced", "beyond:3", "DIST_FALLBACK_RETRIES=0 DIST_FALLBACK_REDUCE=false", []string{"-test.run=TestPartOfFour", "-test.v"}, 1, []string{
 			`DIST-ADDR-IN-USE`, `!tried`}},
-		{"not below min", "after:1", "DIST_FALLBACK_RETRIES=0", []string{"-test.run=TestPartOfFour", "-test.v"}, 1, []string{
+		{"not below min", "beyond:1", "DIST_FALLBACK_RETRIES=0", []string{"-test.run=TestPartOfFour", "-test.v"}, 1, []string{
 			`the same on node-\d, node-\d`}},
 		{"optional", "first:1000", "DIST_FALLBACK_RETRIES=1", []string{"-test.run=TestOptional", "-test.v"}, 0, []string{
 			`SKIP: TestOptional`, `tried 2 times, \d+ms apart; skipped, because the test is optional`}},

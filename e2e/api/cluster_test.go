@@ -291,7 +291,7 @@ func nested(_ context.Context, command []string) (string, error) {
 
 //dist:nodes=3 ports=tcp,udp
 func TestSelf(t *testing.T) {
-	t.Setenv("DIST_TEST_VARIABLE", "seen") // after spares were started
+	t.Setenv("DIST_TEST_VARIABLE", "seen")
 	c := dist.Require(t)
 	ids, err := dist.CallAll(t.Context(), c, identify, "DIST_TEST_VARIABLE")
 	if err != nil {

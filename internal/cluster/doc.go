@@ -17,7 +17,7 @@
 //	lifecycle          starts, resets and repairs one cluster, and executes operations on its nodes
 //	runner             runs one node as a program, or as the test binary
 //	placement          gives nodes their addresses, network and engine
-//	warm, control      start the test binary ahead of time, and send it calls and barriers
+//	control            sends calls and barriers to nodes of the test binary
 //	witness            records what a test knows of the exits of its nodes
 //	lease              requests, operations and reports, as plain data
 //	supervisor         starts, signals and judges the processes of one node

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/directive/needs"
@@ -30,9 +31,8 @@ func groupsOf(r requirement.Requirement, size int) ([]requirement.Group, []int) 
 // programs names the programs of a test.
 func programs(r requirement.Requirement) string { return strings.Join(needs.Programs(r), " and ") }
 
-// ask converts a Request for size nodes into a request to an owner of clusters. used says that nodes of the test binary may have
-// served earlier tests.
-func (m *Manager) ask(r Request, size int, used bool) lease.Request {
+// ask converts a Request for size nodes into a request to an owner of clusters.
+func (m *Manager) ask(r Request, size int) lease.Request {
 	a := lease.Request{
 		Who: r.who(), Dir: filepath.Dir(r.Config.File), Flags: r.Flags, Shared: r.Requirement.Shared, Network: r.Config.Network,
 		Quota: r.Config.Resources.MaxNodesOnMachine,
@@ -46,7 +46,7 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 		a.Pods = new(r.Config.Kubernetes)
 		a.Pods.PassEnv = passEnv(r.Config) // the cluster's owner may be another process, which cannot tell what the test has set
 	}
-	if needs.Programs(r.Requirement) != nil || a.Shared { // tests share only nodes that have their variables
+	if needs.Programs(r.Requirement) != nil || a.Shared || reusable(r.Requirement, r.Config) { // a test gets only nodes that have its variables
 		a.Env = nodeEnv(m.envOf())
 	}
 	if a.Quota > 0 {
@@ -63,8 +63,8 @@ func (m *Manager) ask(r Request, size int, used bool) lease.Request {
 	}
 	if !needs.RunsPrograms(r.Requirement) {
 		a.Binary = &lease.Binary{
-			Used: used, Reuse: reusable(r.Requirement, r.Config), Stop: r.Config.StopTimeout(), CoverDir: r.CoverDir, Debug: r.Debug, Say: r.Say,
-			Instrument: r.Config.Instrument,
+			Reuse: reusable(r.Requirement, r.Config), Stop: r.Config.StopTimeout(), CoverDir: r.CoverDir, Debug: r.Debug, Say: r.Say,
+			Instrument: r.Config.Instrument, Env: m.binaryEnv,
 		}
 	}
 	return a
@@ -115,7 +115,7 @@ func (m *Manager) find(ctx context.Context, s Situation, r Request) (finding, er
 	if simulated.On { // it can reach no other process
 		return finding{}, nil
 	}
-	if late || r.Config.Cluster.Reuse == "never" || m.spares.EnvChanged() || r.Faults || r.Disks {
+	if late || r.Config.Cluster.Reuse == "never" || pool.Fingerprint(m.binaryEnv()) != m.firstEnv || r.Faults || r.Disks {
 		return finding{}, nil
 	}
 	whatever := *r.Config
@@ -125,7 +125,7 @@ func (m *Manager) find(ctx context.Context, s Situation, r Request) (finding, er
 	if size == 0 {
 		return finding{}, nil
 	}
-	ask := m.ask(r, size, false)
+	ask := m.ask(r, size)
 	ask.Manual = r.Config.Cluster.Mode == "manual"
 	covered := ask.Flags.Has("-cover")
 	ask.Flags = withoutCoverage(ask.Flags)

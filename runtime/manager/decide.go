@@ -17,7 +17,7 @@ type Action string
 
 const (
 	Start Action = "start" // nodes that nobody has used
-	Reuse Action = "reuse" // used nodes that are provably clean
+	Reuse Action = "reuse" // a cluster that is running
 	Skip  Action = "skip"  // the test
 	Fail  Action = "fail"  // the test
 )
@@ -28,7 +28,6 @@ type Situation struct {
 	Config      *config.Config
 	Short       bool  // -short was given
 	Machine     Limit // what this machine can ever carry
-	Clean       int   // used nodes at hand that are provably clean
 	Up          []Up  // clusters of the requirement's program that run and would do, but for their size
 }
 
@@ -69,7 +68,6 @@ var Rows = []struct{ Name, Doc string }{
 	{"too-large", "the test's minimum size exceeds a limit"},
 	{"up", "a cluster of the program is up, with the requested size, build and configuration"},
 	{"manual", "mode is manual and no matching cluster is up (clusters of the test binary never are)"},
-	{"reuse", "enough used nodes are provably clean, and the test or the configuration allows reuse"},
 	{"reduced", "the requested size exceeds a limit, and the test accepts fewer nodes"},
 	{"start", "otherwise"},
 }
@@ -135,11 +133,7 @@ func Decide(s Situation) Decision {
 		return s.unavailable("manual", diagnostics.ModeManual, Limit{},
 			"cluster.mode = manual, set by "+c.Source("cluster.mode")+", and "+what)
 	}
-	switch {
-	case !needs.RunsPrograms(r) && reusable(r, c) && s.Clean >= size:
-		return Decision{Action: Reuse, Row: "reuse", Nodes: size,
-			Reason: plural.Of(s.Clean, "used node") + " available, provably clean"}
-	case size < want:
+	if size < want {
 		return Decision{Action: Start, Row: "reduced", Nodes: size,
 			Reason: fmt.Sprintf("%d of %d nodes: %s allows no more, and the test accepts %d", size, want, limit.Source, least)}
 	}

@@ -60,10 +60,10 @@
 // notice fail the test that caused them, even if the test has since stopped, restarted or
 // killed the node.
 //
-// With reuse a node stays if it is provably clean: all calls have returned, nobody has
-// killed, paused or debugged it, and it has no goroutine, socket or process more than
-// before. Its working directory and environment are restored. Its package variables keep
-// the values that the test has left.
+// With reuse a cluster stays for the next test that asks for the same nodes, if they are all provably
+// clean: all calls have returned, nobody has killed, paused or debugged them, and they have no goroutine,
+// socket or process more than before. Their working directories and environments are restored, and their
+// files removed. Their package variables keep the values that the test has left.
 //
 // # Coverage
 //

@@ -45,8 +45,8 @@ func capacity(race bool) Limit {
 var machine = sync.OnceValue(func() Limit { return capacity(RaceEnabled) })
 
 // nodesPerCoreAtOnce is how many nodes of all tests together may run for each core. On two
-// cores, go test runs two packages at a time (its -p). Both then have room for a cluster of
-// eight nodes, and for the spares of the next one. With more nodes, tests would only slow
+// cores, go test runs two packages at a time (its -p). Both then have room for two clusters of
+// eight nodes. With more nodes, tests would only slow
 // each other down and miss their own deadlines.
 const nodesPerCoreAtOnce = 16
 

@@ -54,9 +54,6 @@ func (n *Node) URL() string { return n.placed().URL }
 // Ports returns the names of the node's ports.
 func (n *Node) Ports() []string { return slices.Sorted(maps.Keys(n.info.Addr)) }
 
-// Used reports whether the node had served an earlier lease.
-func (n *Node) Used() bool { return n.info.Used }
-
 // Log is the file with all that the node has printed; "" if there is none.
 func (n *Node) Log() string { return n.info.Log }
 

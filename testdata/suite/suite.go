@@ -10,10 +10,12 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/gofrs/flock"
 )
 
 // Some of the nodes do not start, where SUITE_FLAKY says so: "DIR:first:N" are
-// the first N, "DIR:after:N" all but those. The directory counts them.
+// the first N, "DIR:beyond:N" those that find N others running. The directory counts them.
 func init() {
 	dir, rest, _ := strings.Cut(os.Getenv("SUITE_FLAKY"), ":")
 	if _, isNode := os.LookupEnv("DIST_RUN_ID"); !isNode || dir == "" {
@@ -24,6 +26,15 @@ func init() {
 	if err != nil {
 		panic(err)
 	}
+	for i := 1; how == "beyond"; i++ {
+		if i > n {
+			failStart(i)
+		}
+		place = flock.New(filepath.Join(dir, strconv.Itoa(i)))
+		if isFree, _ := place.TryLock(); isFree {
+			return
+		}
+	}
 	for i := 1; ; i++ {
 		f, err := os.OpenFile(filepath.Join(dir, strconv.Itoa(i)), os.O_CREATE|os.O_EXCL, 0o600)
 		if os.IsExist(err) {
@@ -33,12 +44,19 @@ func init() {
 			panic(err)
 		}
 		f.Close()
-		if (how == "first") == (i <= n) {
-			fmt.Printf("start %d is one of those that fail: listen tcp 127.0.0.1:9: bind: address already in use\n", i)
-			os.Exit(9)
+		if i <= n {
+			failStart(i)
 		}
 		return
 	}
+}
+
+// place is the lock that a node holds for as long as it runs.
+var place *flock.Flock
+
+func failStart(i int) {
+	fmt.Printf("start %d is one of those that fail: listen tcp 127.0.0.1:9: bind: address already in use\n", i)
+	os.Exit(9)
 }
 
 // OnlyOnNodes is called on nodes alone, for the coverage that comes from there.

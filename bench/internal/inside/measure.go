@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/cluster/session"
 )
 
 // calls measures round trips. With one caller a sample is the median of all of
@@ -83,16 +82,13 @@ func round(call func() error) ([]float64, error) {
 	return []float64{since(start) / float64(job.Callers*job.Calls)}, errors.Join(errs...)
 }
 
-// leases measures dist.Require where spares, or clean used nodes, are ready.
+// leases measures dist.Require where clean used nodes are ready.
 // Each lease is a subtest's, ended before the next.
 func leases(t *testing.T) {
 	const warm, n = 2, 10
 	var ours, floor []float64
 	for i := range warm + n {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			if err := session.Current.AwaitSpares(t.Context()); err != nil {
-				t.Fatal(err)
-			}
 			start := time.Now()
 			c := dist.Require(t)
 			took := since(start)
@@ -103,10 +99,6 @@ func leases(t *testing.T) {
 				t.Fatalf("cluster reused: %v, want %v", c.Reused(), job.Reuse)
 			}
 			ours = append(ours, took)
-			// Not while the next spares start: that would flatter us.
-			if err := session.Current.AwaitSpares(t.Context()); err != nil {
-				t.Fatal(err)
-			}
 			// The first thing that a node is asked tells it also who it is. That is no part of a floor.
 			if err := c.WaitHealthy(t.Context()); err != nil {
 				t.Fatal(err)
@@ -136,10 +128,6 @@ func stops(t *testing.T) {
 			t.Cleanup(func() { ours = append(ours, since(start)) })
 			c := dist.Require(t)
 			callAll(t, c)
-			// Spares that are on their way would be measured as well.
-			if err := session.Current.AwaitSpares(t.Context()); err != nil {
-				t.Fatal(err)
-			}
 			t.Cleanup(func() { start = time.Now() })
 		})
 		if !ok {

@@ -70,7 +70,7 @@ Linux); ` + "`distkit clean`" + ` removes the temporary directory that is left.`
 With ` + "`-config`" + `: ` + "`file`, `ci`, `max_nodes`, `start_timeout`, `stop_timeout`, `unavailable`" + ` with their effective values, and ` + "`settings`" + `, each with ` + "`key`, `value`, `source`, `env`" + ` (the variable that overrides the key).`,
 	"down": `JSON: an array of ` + "`cluster`" + ` and, if a cluster was not stopped, ` + "`refused`" + ` (the reason).`,
 	"ps": `JSON: ` + "`clusters`" + `, each with ` + "`id`, `program`, `build`, `started`, `owner` (`kind`, `pid`, `started`, `kept`), `leases` (`who`, `since`, `shared`), `waiting`, `nodes` (`name`, `addr` by port, `dir`, `log`, `pid`, `up`, `paused`, `failpoints`, `reason`)" + `;
-and ` + "`tests`" + `, each with ` + "`name`" + ` (the package), ` + "`pid`, `test`, `nodes`, `spare` (nodes started in advance), `wants` (nodes that it waits for), `since`" + `. ` + "`distkit up -json`" + ` prints one cluster in the same form.`,
+and ` + "`tests`" + `, each with ` + "`name`" + ` (the package), ` + "`pid`, `test`, `nodes`, `spare` (idle nodes), `wants` (nodes that it waits for), `since`" + `. ` + "`distkit up -json`" + ` prints one cluster in the same form.`,
 	"logs": `JSON: one object per line, with ` + "`cluster`, `node`, `line`" + `.`,
 	"dump": `JSON: ` + "`nodes`" + `, each with ` + "`package`, `test`, `cluster`, `program`, `node`" + ` (absent for the test process), ` + "`pid`, `doing`" + ` (lines that say what the node is doing), ` + "`stacks`" + ` or the ` + "`file`" + ` that was written, and ` + "`error`" + `.`,
 	"check": "[The format of a saved history](history-format.md) also says how Jepsen's files are read.\n\n" +

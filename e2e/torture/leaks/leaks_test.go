@@ -145,7 +145,7 @@ func growing(t *testing.T, n int, lease func(t *testing.T, i int)) {
 		t.Run("", func(t *testing.T) { lease(t, i) })
 	}
 	took := time.Since(begin)
-	// Spares are being started, and used nodes are being ended.
+	// Used nodes are being ended.
 	const slack = 12
 	var after state
 	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {

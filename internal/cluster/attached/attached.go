@@ -35,7 +35,7 @@ func (o Owner) Acquire(ctx context.Context, r lease.Request) (*lease.Lease, erro
 	for i, addrs := range o.Attach.Nodes[:r.Size()] {
 		node := nodeproto.NodeName("", i)
 		b.view.Nodes = append(b.view.Nodes, config.NodeView{Name: node, Addr: addrs})
-		info.Nodes = append(info.Nodes, lease.NodeInfo{Name: node, Index: i, Program: name, Addr: addrs, Used: true, State: lease.State{Up: true}})
+		info.Nodes = append(info.Nodes, lease.NodeInfo{Name: node, Index: i, Program: name, Addr: addrs, State: lease.State{Up: true}})
 	}
 	if err := program.BuildProbe(ctx, &o.Attach.Ready, o.Engine.Root); err != nil {
 		return nil, err

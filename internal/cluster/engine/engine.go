@@ -54,8 +54,7 @@ type Engine interface {
 }
 
 // A Spec is what an engine must know to start a node. Who the node is (its
-// name, cluster and addresses) it learns over the control channel, later: a
-// spare is started before anybody knows.
+// name, cluster and addresses) it learns over the control channel.
 type Spec struct {
 	Env     []string     // of the node, as os.Environ gives it
 	Log     string       // file its output is appended to; "": the engine makes one

@@ -41,7 +41,6 @@ type NodeInfo struct {
 	Dir      string            `json:"dir"`                    // for its data, created on demand; "" if that is not on this machine
 	In       string            `json:"in,omitempty"`           // "a container of redis:8", "a pod"; "" for a process of this machine
 	Log      string            `json:"log"`                    // the file with its output
-	Used     bool              `json:"-" cbor:"used"`          // it has served an earlier lease
 	Embedded bool              `json:"-" cbor:"embedded"`      // it runs in the test's process
 	State
 }
@@ -70,7 +69,6 @@ type Report struct {
 	Problems []Problem
 	Left     []string  // processes that had left their process groups, and have been killed
 	Notes    []string  // for the test's log
-	Kept     int       // nodes of the test binary that stay for other tests
 	Replaced int       // nodes that should have stayed, but could not
 	Ended    []Process `json:"-" cbor:"ended"` // the processes of the lease that have exited
 }

@@ -5,11 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/network/backend"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
-	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/simulated"
 )
 
@@ -82,14 +80,15 @@ type Group struct {
 
 // Binary has the options of nodes that run the test binary.
 type Binary struct {
-	Used     bool          // processes that have served earlier tests are acceptable
-	Reuse    bool          // later tests may reuse the processes, if they are clean
+	Reuse    bool          // the test allows used processes, and later tests may use its own; see IsReusable
 	Stop     time.Duration // how long a node may take to stop, for its diagnosis
 	CoverDir string        // where nodes write coverage; "": they do not
 	Debug    Debug
 
 	Instrument []string // patterns of packages, relative to Request.Dir
 
+	// Env returns the environment of a process that starts now.
+	Env func() []string
 	// Say, if not nil, writes to the test's log for a node.
 	Say func(node string, w nodeproto.Words) error
 }
@@ -109,21 +108,6 @@ func (r *Request) Processes() int { return r.count(func(g Group) bool { return !
 // Containers returns the number of nodes that run an image.
 func (r *Request) Containers() int {
 	return r.count(func(g Group) bool { return g.Program != nil && g.Program.Image != "" })
-}
-
-// Warm returns how many nodes can be processes of the test binary that were started ahead of time. Such processes cannot move
-// to their own network, be traced, get a disk, or be instrumented.
-func (r *Request) Warm() int {
-	n := 0
-	for _, g := range r.Groups {
-		if g.Program == nil && !g.Embedded {
-			n += g.Nodes - g.Late
-		}
-	}
-	if n > 0 && (simulated.On || r.Disks || r.Instrumented(nil) != nil || r.Pods != nil || r.Linked() && (backend.Apart(r.Network.Faults) || nettrace.Enabled(r.Network.Trace))) {
-		return 0
-	}
-	return n
 }
 
 // Instrumented returns the patterns that a program is instrumented by, or nil. A nil program is the
@@ -156,7 +140,16 @@ func (r *Request) count(match func(Group) bool) (nodes int) {
 
 // SingleUse reports whether the cluster ends with its first lease.
 func (r *Request) SingleUse() bool {
-	return r.Binary != nil && !r.Shared || r.Disposable || slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Late > 0 })
+	return r.Binary != nil && !r.Shared && !r.IsReusable() || r.Disposable || slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Late > 0 })
+}
+
+// IsReusable reports whether the cluster is of the test binary, and goes to the next test with its processes if those are all clean.
+func (r *Request) IsReusable() bool {
+	if r.Binary == nil || !r.Binary.Reuse || r.Binary.Debug.Nodes != nil || simulated.On {
+		return false
+	}
+	isPlain := func(g Group) bool { return g.Program == nil && g.Late == 0 && !g.Embedded }
+	return r.count(isPlain) == r.Size() && !r.Linked() && !r.Disks && r.Pods == nil
 }
 
 // TakesTurns reports whether the cluster is shared and has nodes of the test binary. Its tests have it one at a time, because what a

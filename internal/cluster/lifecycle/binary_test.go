@@ -18,12 +18,9 @@ import (
 	"github.com/distkit/dist/internal/cluster/control"
 	"github.com/distkit/dist/internal/cluster/dump"
 	"github.com/distkit/dist/internal/cluster/lease"
-	"github.com/distkit/dist/internal/cluster/lifecycle"
 	"github.com/distkit/dist/internal/cluster/node"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
-	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/supervisor"
-	"github.com/distkit/dist/internal/cluster/warm"
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/failure/events"
 	distruntime "github.com/distkit/dist/runtime"
@@ -33,6 +30,7 @@ import (
 func init() {
 	distruntime.Func("meet", meet)
 	distruntime.Func("names", func(ctx context.Context, _ string) ([]string, error) { return node.Self(ctx).Identity().Names(), nil })
+	distruntime.Func("test", func(ctx context.Context, _ string) (string, error) { return node.Self(ctx).Identity().Test, nil })
 	distruntime.Func("block", block)
 }
 
@@ -53,21 +51,9 @@ func block(ctx context.Context, v string) (bool, error) {
 	return false, err
 }
 
-// binaryPool returns a pool that can start nodes of the test binary.
-func binaryPool(t *testing.T, env func() []string) *pool.Pool {
-	p := clustertest.NewPool(t)
-	p.Warm = warm.New(p.Host.Engine, env)
-	t.Cleanup(func() {
-		for _, problem := range lifecycle.CloseWarm(context.Background(), p.Warm, p.Host.Engine) {
-			t.Error(problem.Diagnosis)
-		}
-	})
-	return p
-}
-
 func binaryRequest(t *testing.T, nodes int) lease.Request {
 	a := clustertest.Request(t, nodes)
-	a.Test, a.Groups[0].Program, a.Binary = t.Name(), nil, &lease.Binary{Stop: clustertest.Patience}
+	a.Test, a.Groups[0].Program, a.Binary = t.Name(), nil, &lease.Binary{Stop: clustertest.Patience, Env: os.Environ}
 	return a
 }
 
@@ -91,7 +77,7 @@ func callLater(ctx context.Context, l *lease.Lease, node int, function, in strin
 
 func TestCall(t *testing.T) {
 	t.Parallel()
-	p := binaryPool(t, os.Environ)
+	p := clustertest.NewPool(t)
 	l := clustertest.Acquire(t, p, binaryRequest(t, 2))
 	body, err := call(t.Context(), l, 1, "names", "")
 	names, _ := wire.Unmarshal[[]string](body)
@@ -121,7 +107,7 @@ func TestCall(t *testing.T) {
 // TestPendingCall looks at a call that has not returned: through its values, a dump and the events.
 func TestPendingCall(t *testing.T) {
 	t.Parallel()
-	p := binaryPool(t, os.Environ)
+	p := clustertest.NewPool(t)
 	p.Sinks.Events = events.New(events.Header{})
 	if err := p.Sinks.Events.Open(filepath.Join(t.TempDir(), "events")); err != nil {
 		t.Fatal(err)
@@ -162,7 +148,7 @@ func TestPendingCall(t *testing.T) {
 func TestBarriers(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	l := clustertest.Acquire(t, binaryPool(t, os.Environ), binaryRequest(t, 2))
+	l := clustertest.Acquire(t, clustertest.NewPool(t), binaryRequest(t, 2))
 	if err := l.Calls.Join("", "all"); err != nil {
 		t.Fatal(err)
 	}
@@ -204,7 +190,7 @@ func TestDebugFails(t *testing.T) {
 	defer cancel()
 	a := binaryRequest(t, 1)
 	a.Groups[0].Late, a.Binary.Debug.Tell = a.Groups[0].Nodes, func(string) { cancel() }
-	l := clustertest.Acquire(t, binaryPool(t, os.Environ), a)
+	l := clustertest.Acquire(t, clustertest.NewPool(t), a)
 	if _, err := l.Act(ctx, 0, lease.AwaitDebugger); err == nil || !strings.Contains(err.Error(), "has not been started") {
 		t.Errorf("a late node: %v", err)
 	}
@@ -219,62 +205,40 @@ func TestDebugFails(t *testing.T) {
 
 func TestIncomplete(t *testing.T) {
 	t.Parallel()
-	p := binaryPool(t, func() []string { return append(os.Environ(), clustertest.EnvRole+"=quitter") })
-	_, err := p.Acquire(t.Context(), binaryRequest(t, 2))
+	a := binaryRequest(t, 2)
+	a.Binary.Env = func() []string { return append(os.Environ(), clustertest.EnvRole+"=quitter") }
+	_, err := clustertest.NewPool(t).Acquire(t.Context(), a)
 	if e, ok := errors.AsType[*lease.Incomplete](err); !ok || e.Missing != 2 || e.Error() != e.Err.Error() || clustertest.Code(err) != diagnostics.NodeExitEarly {
 		t.Errorf("Acquire() = %v", err)
 	}
 }
 
-func TestWarmPool(t *testing.T) {
+func TestCleanClusterIsReused(t *testing.T) {
 	t.Parallel()
-	env := os.Environ()
-	p := binaryPool(t, func() []string { return env })
-	w := p.Warm
-	want := func(when string, fresh, clean int) {
-		t.Helper()
-		if f, all, c := w.Usable(9, false), w.Usable(9, true), w.Clean(); f != fresh || c != clean || all != f+c {
-			t.Errorf("%s: %d fresh, %d clean, %d usable; want %d fresh, %d clean", when, f, c, all, fresh, clean)
-		}
-	}
-	w.Refill(1, 9, clustertest.Patience, false)
-	want("Refill", 1, 0)
-	w.Refill(2, 9, clustertest.Patience, true)
-	w.Flush()
-	want("Flush", 2, 0)
-	if err := w.Await(t.Context()); err != nil {
-		t.Fatal(err)
+	p, a := clustertest.NewPool(t), binaryRequest(t, 2)
+	a.Binary.Reuse = true
+	first := clustertest.Acquire(t, p, a)
+	if r := clustertest.Release(t, first); r.Replaced != 0 {
+		t.Errorf("untouched nodes: %+v", r)
 	}
 
-	a := binaryRequest(t, 1)
-	a.Binary.Reuse, a.Binary.Used = true, true
-	first := clustertest.Acquire(t, p, a)
-	want("leased", 1, 0)
-	if r := clustertest.Release(t, first); r.Kept != 1 || r.Replaced != 0 {
-		t.Errorf("an untouched node: %+v", r)
-	}
-	want("released", 1, 1)
+	a.Test = "TestSecond"
 	second := clustertest.Acquire(t, p, a)
-	if n := second.Info.Nodes[0]; n.PID != first.Info.Nodes[0].PID || !n.Used {
-		t.Errorf("the clean node is not reused: %+v", n)
+	if second.Info.Nodes[0].PID != first.Info.Nodes[0].PID || !second.Info.Reused {
+		t.Errorf("the clean nodes are not reused: %+v", second.Info)
+	}
+	body, err := call(t.Context(), second, 1, "test", "")
+	if test, _ := wire.Unmarshal[string](body); err != nil || test != a.Test {
+		t.Errorf("a reused node belongs to %q, %v", test, err)
 	}
 	clustertest.Act(t, second, 0, lease.Restart)
-	if r := clustertest.Release(t, second); r.Kept != 0 || r.Replaced != 1 {
-		t.Errorf("a restarted node: %+v", r)
+	if r := clustertest.Release(t, second); r.Replaced != 2 || len(clustertest.Clusters(p)) > 0 {
+		t.Errorf("the cluster stays after a restart: %+v", r)
 	}
-	w.Clear()
-	want("Clear", 0, 0)
 
-	changed := w.EnvChanged()
-	env = append(os.Environ(), "DIST_TEST_VERSION=2")
-	if changed || !w.EnvChanged() {
-		t.Errorf("EnvChanged() = %t before the change, %t after it", changed, w.EnvChanged())
-	}
 	last := clustertest.Acquire(t, p, a)
 	clustertest.Release(t, last)
-	want("released again", 0, 1)
-	if problems := lifecycle.CloseWarm(t.Context(), w, p.Host.Engine); len(problems) > 0 || syscall.Kill(last.Info.Nodes[0].PID, 0) == nil {
-		t.Errorf("CloseWarm() = %+v, or the clean node still runs", problems)
+	if p.Close(t.Context()); p.Crash() != nil || syscall.Kill(last.Info.Nodes[0].PID, 0) == nil {
+		t.Errorf("after Close, the crash is %+v, or a clean node still runs", p.Crash())
 	}
-	want("CloseWarm", 0, 0)
 }

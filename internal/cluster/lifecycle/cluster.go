@@ -18,10 +18,8 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/placement"
-	"github.com/distkit/dist/internal/cluster/quota"
 	"github.com/distkit/dist/internal/cluster/runner"
 	"github.com/distkit/dist/internal/cluster/supervisor"
-	"github.com/distkit/dist/internal/cluster/warm"
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/cluster/witness"
 	"github.com/distkit/dist/internal/config"
@@ -39,9 +37,7 @@ type Spec struct {
 	Recorder *lease.Recorder
 	Retired  context.Context // done when the cluster must stop, which cancels operations on its nodes
 
-	Host  *placement.Host
-	Warm  *warm.Pool   // needed if a group runs the test binary
-	Grant *quota.Grant // its quota; may be nil
+	Host *placement.Host
 }
 
 // A Cluster is a fixed set of nodes. The methods that start or stop all of them must not overlap;
@@ -55,7 +51,9 @@ type Cluster struct {
 	witness   lease.Witness               // of starts and stops outside a lease
 	peers     atomic.Pointer[peers]
 	spoiled   atomic.Bool
-	tries     atomic.Int64 // counts the beginnings and ends of the starts by leases, to order them
+	// isIdleBinary is set while nodes of the test binary run that no lease is going to end.
+	isIdleBinary atomic.Bool
+	tries        atomic.Int64 // counts the beginnings and ends of the starts by leases, to order them
 
 	mu      sync.Mutex
 	crashes []lease.Problem // see TakeCrashes
@@ -70,15 +68,6 @@ func New(ctx context.Context, s Spec) (*Cluster, error) {
 			g.Program.LearnSecrets()
 		}
 	}
-	var reserved []*warm.Process
-	if n := r.Warm(); n > 0 { // take them first: they keep starting while the cluster is placed
-		reserved = s.Warm.Take(n, r.Binary.Used, binaryGroup(r).Start, s.Grant)
-	}
-	defer func() {
-		for _, p := range reserved {
-			s.Warm.Return(p)
-		}
-	}()
 	if r.Pods != nil || r.Containers() > 0 { // no local process will start the guard
 		s.Host.Guard()
 	}
@@ -98,7 +87,7 @@ func New(ctx context.Context, s Spec) (*Cluster, error) {
 		return nil, err
 	}
 	c.layOut()
-	reserved, err = c.populate(reserved)
+	err = c.populate()
 	populated.Store(true)
 	if err != nil {
 		c.Abort(ctx)
@@ -106,15 +95,6 @@ func New(ctx context.Context, s Spec) (*Cluster, error) {
 		return nil, err
 	}
 	return c, nil
-}
-
-func binaryGroup(r *lease.Request) lease.Group {
-	for _, g := range r.Groups {
-		if g.Program == nil {
-			return g
-		}
-	}
-	return lease.Group{}
 }
 
 // layOut gives each node its name, site and directory.
@@ -138,9 +118,9 @@ func (c *Cluster) layOut() {
 	}
 }
 
-// populate gives each node its runner and its supervisor, and returns the reserved processes that it does not need. It returns
-// an error for invalid templates of a program, or the machine's trouble, before any node starts.
-func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, err error) {
+// populate gives each node its runner and its supervisor. It returns an error for invalid templates of a program, or the machine's
+// trouble, before any node starts.
+func (c *Cluster) populate() (err error) {
 	var supervisors []*supervisor.Supervisor
 	c.describePeers()
 	for i, g := range c.groups {
@@ -157,14 +137,11 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 					err = invalid
 				}
 			} else {
-				var first *warm.Process
 				if n.Late { // the test learns the name now, and the directory is created only on demand
 					log = c.spec.Dir + "." + n.Name + ".log"
-				} else if len(reserved) > 0 && n.Site.Plain() && !n.Group.Embedded {
-					first, reserved = reserved[0], reserved[1:]
 				}
-				identity := func() nodeproto.Identity { return c.peers.Load().identity(i, n) }
-				b := runner.NewBinary(n.Node, c.spec.Built[i], identity, view, c.spec.Warm, first, runner.Channel{
+				identity := func() nodeproto.Identity { return c.peers.Load().identity(i, n, c.spec.Recorder.Test()) }
+				b := runner.NewBinary(n.Node, c.spec.Built[i], identity, view, runner.Channel{
 					Handler: func() wire.Handler { return control.Handler(c.hub.Load, place) },
 					Pending: func() []dump.Pending { return c.hub.Load().Pending(place) },
 					Serves:  func() bool { return c.hub.Load().Serves(place) },
@@ -182,12 +159,15 @@ func (c *Cluster) populate(reserved []*warm.Process) (unused []*warm.Process, er
 			Debugged: len(r.Binary.Debug.Nodes) > 0,
 		}))
 	}
-	return reserved, err
+	return err
 }
 
 // Start starts all nodes except the late ones. After an error the caller must call Abort. The error is a *lease.Incomplete if
 // only nodes of the test binary have failed.
-func (c *Cluster) Start(ctx context.Context) error { return c.inOrder(ctx, (*group).start) }
+func (c *Cluster) Start(ctx context.Context) error {
+	c.isIdleBinary.Store(c.spec.Request.TakesTurns())
+	return c.inOrder(ctx, (*group).start)
+}
 
 // Abort stops the nodes after Start has failed.
 func (c *Cluster) Abort(ctx context.Context) {
@@ -202,8 +182,8 @@ func (c *Cluster) Abort(ctx context.Context) {
 func (c *Cluster) Stop(ctx context.Context) {
 	const why = "stopped: its cluster has ended"
 	var r lease.Report
-	if c.spec.Request.TakesTurns() {
-		r.Problems = c.endSharing(ctx)
+	if c.isIdleBinary.Load() {
+		r.Problems = c.endIdle(ctx)
 	}
 	c.commandAll(c.nodes, func(_ *node, control *supervisor.Control) error {
 		defer control.Close()
@@ -286,9 +266,9 @@ func (c *Cluster) sweep() []string {
 }
 
 // Damaged reports whether a lease has damaged the files of a node, or moved one. Other nodes may have copied
-// those files, or stored the address, so no reset can be trusted. Shared nodes of the test binary cannot be repaired either.
+// those files, or stored the address, so no reset can be trusted. Nodes of the test binary cannot be repaired either.
 func (c *Cluster) Damaged() bool {
-	return c.spoiled.Load() || c.spec.Request.TakesTurns() && c.NeedsRepair()
+	return c.spoiled.Load() || c.spec.Request.Binary != nil && c.NeedsRepair()
 }
 
 // Describe returns the cluster's programs and nodes as they are now.

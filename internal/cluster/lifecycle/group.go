@@ -39,13 +39,8 @@ func (g *group) start(ctx context.Context) error {
 	// Some nodes of the test binary may be enough for the test, so one that fails stops no other.
 	errs := make([]error, len(g.nodes))
 	var wg sync.WaitGroup
-	instant := !slices.ContainsFunc(g.binaries[:g.Nodes-g.Late], func(b *runner.Binary) bool { return !b.Instant() })
 	for i := range g.nodes {
-		if instant { // waking another thread would take longer
-			errs[i] = start(ctx, i)
-		} else {
-			wg.Go(func() { errs[i] = start(ctx, i) })
-		}
+		wg.Go(func() { errs[i] = start(ctx, i) })
 	}
 	wg.Wait()
 	if err := fold(g.nodes, errs); err != nil {

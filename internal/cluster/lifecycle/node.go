@@ -67,7 +67,7 @@ func (n *node) state() lease.State {
 func (n *node) describe() lease.NodeInfo {
 	info := lease.NodeInfo{
 		Name: n.Name, Index: n.index, Group: n.Group.Name, Addr: maps.Clone(n.Site.Addr()), Log: n.supervisor.LogFile(),
-		URL: *n.url.Load(), Used: n.runner.Traits().History != nil, State: n.state(), Embedded: n.Group.Embedded,
+		URL: *n.url.Load(), State: n.state(), Embedded: n.Group.Embedded,
 	}
 	if n.Group.Program != nil {
 		info.Program = n.Group.Program.Name
@@ -92,7 +92,7 @@ type nodeRecorder struct {
 func (r nodeRecorder) Spawned(p engine.Node) { r.Logs.Follow(p.LogFile(), r.Test(), r.node.Name) }
 
 func (r nodeRecorder) Started(s supervisor.Started, err error) {
-	if r.Events == nil || s.Began.IsZero() || s.Reused && err == nil {
+	if r.Events == nil || s.Began.IsZero() {
 		return
 	}
 	n := r.node

@@ -8,10 +8,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
-	"github.com/distkit/dist/internal/cluster/runner"
 	"github.com/distkit/dist/internal/cluster/supervisor"
-	"github.com/distkit/dist/internal/cluster/warm"
-	"github.com/distkit/dist/internal/cluster/witness"
 	"github.com/distkit/dist/internal/failure/crashlog"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -23,7 +20,7 @@ type process struct {
 }
 
 // End ends the lease, and reports what happened to the nodes. Nodes of the test binary exit or, if keep is true, may stay for
-// another cluster. Programs and shared nodes keep running. A second End reports nothing.
+// another test. Programs and shared nodes keep running. A second End reports nothing.
 func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	t.mu.Lock()
 	again := t.ended
@@ -49,8 +46,15 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	ends := make([]lease.Report, len(c.nodes))
 	if endsNodes {
 		c.retire(ctx, retired) // again, for processes that an operation has started or resumed meanwhile
+		keep = keep && c.spec.Request.IsReusable()
+		stays := keep && c.resetBinaries(ctx)
+		if c.isIdleBinary.Store(stays); keep && !stays {
+			r.Replaced = len(c.nodes)
+		}
 		each(c.nodes, func(i int) error {
-			ends[i] = c.nodes[i].runner.EndLease(ctx, c.nodes[i].supervisor, keep)
+			if !stays {
+				ends[i] = c.nodes[i].runner.EndLease(ctx, c.nodes[i].supervisor)
+			}
 			return nil
 		})
 	} else if hub != nil {
@@ -74,7 +78,6 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, n := range c.nodes {
-		r.Kept, r.Replaced = r.Kept+ends[i].Kept, r.Replaced+ends[i].Replaced
 		r.Problems = append(r.Problems, ends[i].Problems...)
 		t.review(n, t.marks[i], &r)
 	}
@@ -82,9 +85,9 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	return r
 }
 
-// endSharing ends shared nodes of the test binary as the last lease of other nodes would, and returns the problems that fail the run:
-// those of their cleanups, and whatever has happened since their last test.
-func (c *Cluster) endSharing(ctx context.Context) []lease.Problem {
+// endIdle ends nodes of the test binary that have outlasted their tests, as the lease of other nodes would. It returns the problems
+// that fail the run: those of their cleanups, and whatever has happened since their last test.
+func (c *Cluster) endIdle(ctx context.Context) []lease.Problem {
 	last := *c.spec.Request
 	last.Shared, last.Who, last.Test = false, "the tests that share cluster "+c.spec.ID, c.spec.Recorder.Test()
 	ctx, cancel := WithLimit(ctx, last.Binary.Stop)
@@ -180,24 +183,4 @@ func (t *Tenancy) Exited() (all []lease.Process) {
 		}
 	}
 	return all
-}
-
-// CloseWarm stops the processes of a warm pool, and returns the problems of the processes that have served tests.
-func CloseWarm(ctx context.Context, pool *warm.Pool, e engine.Engine) (problems []lease.Problem) {
-	var mu sync.Mutex
-	var exited []engine.Node
-	pool.Close(func(p *warm.Process) {
-		r, s, holder := runner.Idle(p)
-		found := r.EndLease(ctx, s, false).Problems
-		asserted, _ := r.Assertions(ctx) // no test is left to log the error to
-		found = append(found, problemsOf("a reused node", holder.Who, asserted)...)
-		if exit := s.Current().Exit(); exit != nil {
-			found = append(found, witness.For(new(lease.Request)).Report(endingOf(s, exit, holder))...)
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		problems, exited = append(problems, found...), append(exited, p.Node())
-	})
-	e.Sweep(exited)
-	return problems
 }

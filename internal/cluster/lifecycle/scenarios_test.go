@@ -460,7 +460,7 @@ func (s *scene) write(name string) {
 func (s *scene) release() {
 	var seen lease.Report
 	r, err := s.l.Release(s.t.Context(), true, func(r lease.Report) { seen = r })
-	if err != nil || len(seen.Problems) != len(r.Problems) || !slices.Equal(seen.Notes, r.Notes) || r.Kept+r.Replaced > 0 {
+	if err != nil || len(seen.Problems) != len(r.Problems) || !slices.Equal(seen.Notes, r.Notes) || r.Replaced > 0 {
 		s.t.Errorf("Release() = %+v, %v; look saw %+v", r, err, seen)
 	}
 	for _, p := range r.Problems {

@@ -57,6 +57,8 @@ func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
 		if c.spec.Request.TakesTurns() {
 			defer hub.Close()
 			hub = hub.Successor(r)
+		} else if c.isIdleBinary.Load() {
+			hub = hub.Renew(r)
 		}
 		hub.Open(t.witness)
 		c.hub.Store(hub)

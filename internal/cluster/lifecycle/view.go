@@ -68,10 +68,10 @@ func (p *peers) view(group int, n *node) config.View {
 }
 
 // identity returns the identity that is sent to a node of the test binary.
-func (p *peers) identity(group int, n *node) nodeproto.Identity {
+func (p *peers) identity(group int, n *node, test string) nodeproto.Identity {
 	id := nodeproto.Identity{
-		Cluster: p.cluster, Name: n.Name, Index: n.index, Dir: n.Dir, Test: n.Request.Test, Listen: n.Site.Listen(),
-		GroupIdentity: p.identities[group], Baseline: n.Request.Binary.Reuse, Shared: n.Request.TakesTurns(),
+		Cluster: p.cluster, Name: n.Name, Index: n.index, Dir: n.Dir, Test: test, Listen: n.Site.Listen(),
+		GroupIdentity: p.identities[group], Baseline: n.Request.IsReusable(), Shared: n.Request.TakesTurns(),
 	}
 	if n.Group.Name != "" {
 		id.Groups = p.identities

@@ -123,9 +123,6 @@ func (n *nodeSide) handle(ctx context.Context, method string, body []byte) ([]by
 	case nodeproto.MethodStatus:
 		return n.lease().status()
 	case nodeproto.MethodPing:
-		if len(body) > 0 {
-			wire.Unmarshal[nodeproto.Identity](body) // a rehearsal, see Identity
-		}
 		return nil, nil
 	case nodeproto.MethodChdir:
 		move, err := wire.Unmarshal[workdir.Move](body)
@@ -204,7 +201,6 @@ func (n *nodeSide) assign(id nodeproto.Identity) {
 	if id.Debug {
 		allowTracer()
 	}
-	n.profile.Stop() // of a cluster that did not start
 	n.profile = profile.Start(id)
 }
 
@@ -315,7 +311,7 @@ func (n *nodeSide) end(e ending) nodeproto.EndReport {
 	n.profile = nil
 	n.mu.Unlock()
 	if l == nil {
-		return nodeproto.EndReport{} // a warm process that was never used
+		return nodeproto.EndReport{} // it has not learned its identity yet
 	}
 	defer profiler.Finish()
 	report := nodeproto.EndReport{Errors: l.end(e)}

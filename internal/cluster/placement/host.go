@@ -38,6 +38,9 @@ type Host struct {
 	Containers *external.Engine      // may be replaced before the first use
 	Assertions *antithesis.Collector // of programs; may be replaced before the first use
 
+	// OwnAssertions collects those of the test binary. It watches their files only once that turns out to link the SDK.
+	OwnAssertions *antithesis.Collector
+
 	// Guard makes Engine clean up what nodes start outside their process groups, even if this process is killed. Setting that
 	// up takes about as long as a first call, and the channel is closed when it is done.
 	Guard func() <-chan struct{}
@@ -53,7 +56,7 @@ func NewHost(e engine.Engine) *Host {
 	root := func() (string, error) { return e.Root() }
 	return &Host{
 		Engine: e, Containers: external.New(ImageEngine, root), Assertions: antithesis.NewCollector(root, true), pods: newPods(root),
-		allocators: make(map[[2]string]*network.Allocator),
+		OwnAssertions: antithesis.NewCollector(root, false), allocators: make(map[[2]string]*network.Allocator),
 		Guard: sync.OnceValue(func() <-chan struct{} {
 			guarded := make(chan struct{})
 			go func() {
@@ -85,6 +88,7 @@ func (h *Host) Allocator(c config.Network) (*network.Allocator, error) {
 func (h *Host) Close() {
 	h.Containers.Close()
 	h.Assertions.Close()
+	h.OwnAssertions.Close()
 	h.pods.engine.Close()
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -94,10 +94,6 @@ func (p *Placement) Disk(node int, dir string) (*volume.Volume, error) {
 	return volume.New(dir), nil
 }
 
-// Plain reports whether the site needs no special setup, so that a process that is already running on this machine can be the
-// node.
-func (s *Site) Plain() bool { return s.Namespace == nil && s.Pod == nil && !s.traced }
-
 // Local reports whether the node's directory is on this machine.
 func (s *Site) Local() bool { return s.Pod == nil && !s.Container.IsValid() }
 

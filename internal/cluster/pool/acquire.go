@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,7 +18,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/lifecycle"
-	"github.com/distkit/dist/internal/cluster/warm"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -68,9 +68,9 @@ var (
 
 // acquire returns a claim whose cluster is ready, and its lease unless the order is a warm-up.
 func (p *Pool) acquire(ctx context.Context, o *order) (*lease.Lease, *claim, error) {
-	invalid := func(g lease.Group) bool { return g.Nodes < 1 || g.Program == nil && (o.Binary == nil || p.Warm == nil) }
+	invalid := func(g lease.Group) bool { return g.Nodes < 1 || g.Program == nil && o.Binary == nil }
 	if n := o.Size(); n > maxNodes || len(o.Groups) == 0 || slices.ContainsFunc(o.Groups, invalid) {
-		return nil, nil, fmt.Errorf("lease a cluster for %s: programs and 1 to %d nodes are needed, not %d", o.Who, maxNodes, n)
+		return nil, nil, fmt.Errorf("lease a cluster for %s: a cluster has programs and 1 to %d nodes, not %d", o.Who, maxNodes, n)
 	}
 	o.Groups, o.queues = slices.Clone(o.Groups), o.queues || p.Quota == nil || o.TakesTurns()
 	if o.Sinks == nil {
@@ -112,14 +112,22 @@ func Without(env []string, name string) []string {
 	return slices.DeleteFunc(slices.Clone(env), func(v string) bool { return strings.HasPrefix(v, name+"=") })
 }
 
+var fingerprintSeed = maphash.MakeSeed()
+
+// Fingerprint returns a hash of an environment, valid within this process. It leaves out PWD and OLDPWD, because nodes do not
+// start in the test's working directory.
+func Fingerprint(env []string) uint64 {
+	return maphash.String(fingerprintSeed, strings.Join(Without(Without(env, "PWD"), "OLDPWD"), "\x00"))
+}
+
 // keyOf returns a string that is equal for requests that the same cluster can serve.
 func keyOf(r *lease.Request) string {
-	env := warm.Fingerprint(Without(r.Env, "GOCOVERDIR")) // which the go command sets for each package
-	ports := make(map[string][]string)                    // the shape has only those of programs
+	env := Fingerprint(Without(r.Env, "GOCOVERDIR")) // which the go command sets for each package
+	ports := make(map[string][]string)               // the shape has only those of programs
 	for _, g := range r.Groups {
 		ports[g.Name] = slices.Sorted(slices.Values(g.Ports))
 	}
-	key, err := json.Marshal([]any{r.Shape(), ports, r.Pods, r.Faults, r.Disks, r.Network, r.Dir, r.Flags, env})
+	key, err := json.Marshal([]any{r.Shape(), ports, r.Pods, r.Faults, r.Disks, r.Network, r.Dir, r.Flags, env, r.TakesTurns()})
 	if err != nil {
 		panic(err) // strings, numbers and lists of them
 	}
@@ -249,6 +257,7 @@ func (p *Pool) awaitStart(ctx context.Context, c *claim) (done func(), err error
 type backend struct {
 	pool    *Pool
 	claim   *claim
+	cluster *lifecycle.Cluster
 	tenancy *lifecycle.Tenancy
 	once    sync.Once
 }
@@ -260,7 +269,8 @@ func (b *backend) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error
 	case lease.GiveBack:
 		b.once.Do(func() {
 			b.tenancy.End(ctx, op.Keep) // a peer may have skipped that
-			r.Report.Problems = b.pool.leave(ctx, b.claim, op.Keep)
+			keep := op.Keep && (!b.claim.IsReusable() || b.cluster.Clear())
+			r.Report.Problems = b.pool.leave(ctx, b.claim, keep)
 			r.Report.Ended = b.tenancy.Exited()
 		})
 	default:

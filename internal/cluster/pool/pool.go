@@ -2,7 +2,7 @@
 //
 // Clusters of programs keep running between leases, because they take seconds to start. The pool
 // keeps as many clusters of each kind as tests use at once, within the machine's quota, and evicts
-// idle clusters. A cluster with nodes of the test binary is leased only once, unless it is shared.
+// idle clusters. A cluster with nodes of the test binary is leased only once, unless it is shared or reusable.
 //
 // A request waits in at most three places, all in acquire.go: in the queue of its cluster, for the
 // machine's quota, and for its turn to start nodes.
@@ -25,7 +25,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/placement"
 	"github.com/distkit/dist/internal/cluster/quota"
 	"github.com/distkit/dist/internal/cluster/teardown"
-	"github.com/distkit/dist/internal/cluster/warm"
 	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -34,7 +33,6 @@ import (
 // the first request.
 type Pool struct {
 	Host  *placement.Host
-	Warm  *warm.Pool  // nil: the pool has no clusters of the test binary
 	Sinks lease.Sinks // for requests that have no sinks of their own
 
 	// Quota, if not nil, waits until the machine has capacity for a cluster. Without it, nothing would bound the pool, so
@@ -221,7 +219,7 @@ func (p *Pool) charge(s *slot, crashes []lease.Problem) {
 		what := "crashed when it was stopped"
 		if crash.Diagnosis.Code == diagnostics.NodeAssertion {
 			what = "broke an assertion"
-		} else if s.request.TakesTurns() {
+		} else if s.request.Binary != nil {
 			what = "failed"
 		}
 		fmt.Fprintf(os.Stderr, "dist: %s of cluster %s %s%s\n", crash.Node, s.id, what, after)
@@ -246,7 +244,7 @@ func (p *Pool) tidy(last *claim) {
 	s := last.slot
 	o := &s.occupant
 	c := o.cluster.Load()
-	if c == nil || s.request.TakesTurns() || c.Damaged() {
+	if c == nil || s.request.Binary != nil || c.Damaged() {
 		return
 	}
 	resets := p.table.isPinned(s) && !last.Shared && !last.warmUp && lifecycle.RestartsAny(&s.request)

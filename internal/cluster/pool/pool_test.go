@@ -35,7 +35,7 @@ func unlimited(context.Context, *lease.Request) (*quota.Grant, error) { return n
 
 // sharedQuota returns a Quota that is shared with all others in the same directory, as among processes.
 func sharedQuota(t *testing.T, dir string, total int) func(context.Context, *lease.Request) (*quota.Grant, error) {
-	a := quota.New(t.Name(), func() (string, error) { return dir, nil }, nil)
+	a := quota.New(t.Name(), func() (string, error) { return dir, nil })
 	t.Cleanup(a.Close)
 	return func(ctx context.Context, r *lease.Request) (*quota.Grant, error) {
 		return a.Acquire(ctx, quota.Request{Nodes: r.Size(), Total: total, Stuck: func() bool { return false }})

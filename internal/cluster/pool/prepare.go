@@ -40,7 +40,11 @@ func (p *preparation) run(ctx context.Context) (*lease.Lease, error) {
 		return nil, errRetired
 	}
 	if c := o.cluster.Load(); c != nil {
-		if !c.Damaged() {
+		if p.claim.IsReusable() {
+			if c.Reassign(ctx, p.claim.Test) == nil {
+				return p.begin(true), nil
+			}
+		} else if !c.Damaged() {
 			if replace, err := p.reuse(ctx, c); err == nil {
 				return p.begin(true), nil
 			} else if !replace {
@@ -84,7 +88,7 @@ func (p *preparation) start(ctx context.Context) error {
 	s.recorder.SetTest(p.claim.Test)
 	c, err := lifecycle.New(ctx, lifecycle.Spec{
 		ID: s.id, Dir: s.dir, Request: &s.request, Built: built, Recorder: s.recorder, Retired: s.retired,
-		Host: pool.Host, Warm: pool.Warm, Grant: s.grant.Load(),
+		Host: pool.Host,
 	})
 	if err != nil {
 		return err
@@ -195,12 +199,9 @@ func (p *preparation) begin(reused bool) *lease.Lease {
 	s.occupant.fresh = false
 	l, tenancy := s.occupant.cluster.Load().Lease(claim.Request)
 	l.Abandon = func() { pool.abandon(s) }
-	l.Backend = &backend{pool: pool, claim: claim, tenancy: tenancy}
+	l.Backend = &backend{pool: pool, claim: claim, cluster: s.occupant.cluster.Load(), tenancy: tenancy}
 	pool.table.describe(s, &l.Info)
 	if l.Info.Reused = reused; reused {
-		for i := range l.Info.Nodes {
-			l.Info.Nodes[i].Used = true
-		}
 		claim.Sinks.RecordRunning(claim.Test, l.Info)
 	} else if g := s.grant.Load(); g != nil {
 		l.Info.Over = g.Over

@@ -18,16 +18,14 @@ import (
 // An Allowance is a process's part in what all may have. It is safe for
 // concurrent use.
 type Allowance struct {
-	id     int
-	name   string
-	place  func() (string, error)
-	giveUp func()
+	id    int
+	name  string
+	place func() (string, error)
 
 	mu       sync.Mutex
 	seat     seat
 	told     bool // somebody has heard that nothing is limited
 	closed   bool
-	idle     int            // nodes that the process has ahead of time
 	clusters []*idleCluster // least recently used first
 	grants   []*Grant       // oldest first
 	waiters  []*waiter      // in the order in which they asked; the first one stands in the queue
@@ -36,13 +34,8 @@ type Allowance struct {
 
 // New returns a process's part in the allowance kept in a directory that place
 // finds or makes, at the first use. name is what others read of it while they wait.
-// giveUp is called, on a goroutine of its own, when others need the room of idle
-// nodes; it may be nil.
-func New(name string, place func() (string, error), giveUp func()) *Allowance {
-	if giveUp == nil {
-		giveUp = func() {}
-	}
-	return &Allowance{id: rand.IntN(most), name: printable(name), place: place, giveUp: giveUp}
+func New(name string, place func() (string, error)) *Allowance {
+	return &Allowance{id: rand.IntN(most), name: printable(name), place: place}
 }
 
 // A Request asks for the room of one cluster.
@@ -54,7 +47,6 @@ type Request struct {
 	Package  string         // the same; "": the name that New was given
 	Holding  bool           // whoever asks has a cluster elsewhere: it must not wait
 	Kept     bool           // the cluster stays until somebody ends it: who must be alone to have room does not wait for it
-	Usable   func() int     // of the idle nodes of this process, how many the cluster is going to take; nil: none
 	Announce func(s string) // is told what it waits for, after a second and now and then; may be nil
 	Warn     func(s string) // is told if nothing is limited, once in a process; may be nil
 
@@ -71,12 +63,11 @@ type Grant struct {
 	Over   int           // how many nodes there are beyond what may run at once
 	Waited time.Duration // for others; 0 if there was room at once
 
-	a       *Allowance
-	nodes   int
-	kept    bool
-	test    string
-	since   time.Time
-	pending int // idle nodes that it has been granted for, and that have not been taken yet
+	a     *Allowance
+	nodes int
+	kept  bool
+	test  string
+	since time.Time
 }
 
 // Busy is the error of a request whose time was up before there was room.
@@ -142,11 +133,7 @@ func (a *Allowance) Acquire(ctx context.Context, r Request) (*Grant, error) {
 	w.Test = printable(w.Test)
 	next := w.begin.Add(announceAfter)
 	for {
-		usable := 0
-		if r.Usable != nil {
-			usable = r.Usable()
-		}
-		g, before := a.try(w, usable)
+		g, before := a.try(w)
 		if g != nil {
 			return g, nil
 		}
@@ -175,7 +162,7 @@ func (a *Allowance) Acquire(ctx context.Context, r Request) (*Grant, error) {
 
 // try grants a request if there is room, and puts it into the queue otherwise,
 // behind as many as it says.
-func (a *Allowance) try(w *waiter, usable int) (g *Grant, before int) {
+func (a *Allowance) try(w *waiter) (g *Grant, before int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if w.Package != "" {
@@ -189,10 +176,9 @@ func (a *Allowance) try(w *waiter, usable int) (g *Grant, before int) {
 	if w.leads = a.waiters[0] == w; !holding && !w.leads {
 		return nil, slices.Index(a.waiters, w)
 	}
-	usable = min(usable, a.spare())
 	grant := func(over int) {
 		a.drop(w)
-		g = &Grant{a: a, nodes: w.Nodes, kept: w.Kept, test: w.Test, since: time.Now(), Over: over, pending: usable}
+		g = &Grant{a: a, nodes: w.Nodes, kept: w.Kept, test: w.Test, since: time.Now(), Over: over}
 		if !first {
 			g.Waited = time.Since(w.begin)
 		}
@@ -203,8 +189,8 @@ func (a *Allowance) try(w *waiter, usable int) (g *Grant, before int) {
 		if a.ticket == 0 {
 			a.ticket = t.next()
 		}
-		q := ask{id: a.id, nodes: w.Nodes, idle: usable, ticket: a.ticket, total: w.Total, room: w.Room, holding: holding}
-		q.yields = len(a.clusters) > 0 || a.spare() > usable
+		q := ask{id: a.id, nodes: w.Nodes, ticket: a.ticket, total: w.Total, room: w.Room, holding: holding}
+		q.yields = len(a.clusters) > 0
 		v := t.judge(q)
 		for !v.granted && (a.clear(t, q) || w.excused(*t, &q) || a.passes(t, q, w)) {
 			v = t.judge(q)
@@ -220,9 +206,6 @@ func (a *Allowance) try(w *waiter, usable int) (g *Grant, before int) {
 				if r.spare > 0 && r.id != a.id {
 					a.seat.wake(r)
 				}
-			}
-			if a.spare() > usable {
-				go a.giveUp()
 			}
 			a.evict(a.shortfall(*t, w.Total), true)
 		}
@@ -275,10 +258,9 @@ func (a *Allowance) nudged() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.nudge()
-	if a.spare() > 0 || len(a.clusters) > 0 {
+	if len(a.clusters) > 0 {
 		a.update(func(t *table) {
 			if before, head := t.queue(ask{id: a.id, ticket: a.position()}); before > 0 {
-				go a.giveUp()
 				a.evict(head.wants, false)
 			}
 		})
@@ -382,62 +364,15 @@ func testsOf(grants []*Grant) string {
 	return grants[0].test
 }
 
-// Release gives the room back: the cluster's nodes have ended, or are idle ones
-// that Idle has been told of.
+// Release gives the room back: the cluster's nodes have ended.
 func (g *Grant) Release() {
 	g.change(func(a *Allowance) { a.grants = slices.DeleteFunc(a.grants, func(o *Grant) bool { return o == g }) })
-}
-
-// Reserve reports whether the process may start n idle nodes, and counts them if
-// so. They must be told of by Idle before anything else happens to them.
-func (a *Allowance) Reserve(n, total int, room func() int) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(a.waiters) > 0 {
-		return false
-	}
-	ok := false
-	err := a.update(func(t *table) {
-		q := ask{id: a.id, nodes: n, ticket: most, total: total, room: room}
-		for ok = t.spares(q); !ok && a.clear(t, q); {
-			ok = t.spares(q)
-		}
-		if ok {
-			a.idle += n
-		}
-	})
-	return ok || err != nil
-}
-
-// Idle tells how many idle nodes the process has now, and which grant those
-// were for that are not idle any more; nil if for none.
-func (a *Allowance) Idle(n int, g *Grant) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	before := a.spare()
-	a.idle = n
-	if g != nil {
-		g.pending = 0
-	}
-	if a.spare() < before {
-		a.nudge()
-		a.update(nil)
-	}
-}
-
-// spare is how many idle nodes nobody has.
-func (a *Allowance) spare() int {
-	n := a.idle
-	for _, g := range a.grants {
-		n -= g.pending
-	}
-	return max(n, 0)
 }
 
 // own is what the others are to know of this process: the name of its file, and what
 // is in there.
 func (a *Allowance) own() (r record, text string) {
-	r = record{id: a.id, pid: os.Getpid(), spare: a.spare()}
+	r = record{id: a.id, pid: os.Getpid()}
 	test, since := "", int64(0)
 	for _, g := range a.grants {
 		switch idle := a.idleAs(g); {

@@ -21,8 +21,8 @@ import (
 	"github.com/distkit/dist/internal/testenv"
 )
 
-func open(t *testing.T, dir string, giveUp func()) *Allowance {
-	a := New("example.com/p", func() (string, error) { return dir, nil }, giveUp)
+func open(t *testing.T, dir string) *Allowance {
+	a := New("example.com/p", func() (string, error) { return dir, nil })
 	t.Cleanup(a.Close)
 	return a
 }
@@ -157,7 +157,7 @@ func TestKilledAnywhere(t *testing.T) {
 		wg.Go(func() {
 			for range 15 {
 				p := newPlayer(t, dir, "killed", 10)
-				p.say("reserve 1")
+				p.say("idle 1")
 				for range 50 {
 					p.say("acquire T 5")
 					p.say("release T")
@@ -236,7 +236,7 @@ func TestNoDescriptor(t *testing.T) {
 	p := newPlayer(t, dir, "p", 10)
 	p.say("acquire P 10")
 	p.hears("granted")
-	a := open(t, dir, nil)
+	a := open(t, dir)
 	func() {
 		var was syscall.Rlimit
 		if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &was); err != nil {
@@ -274,18 +274,14 @@ func TestWaitingIsAnnounced(t *testing.T) {
 func TestIdleNodesAreGivenUp(t *testing.T) {
 	dir := t.TempDir()
 	p, q, r := newPlayer(t, dir, "p", 10), newPlayer(t, dir, "q", 10), newPlayer(t, dir, "r", 10)
-	p.say("reserve 4")
-	p.hears("reserved true")
-	q.say("reserve 5")
-	q.hears("reserved true")
-	q.say("reserve 2")
-	q.hears("reserved false")
+	p.say("idle 4")
+	p.hears("idle")
+	q.say("idle 5")
+	q.hears("idle")
 	r.say("acquire R 6")
 	r.hears("granted R 0")
 	r.say("acquire S 9") // it holds R: more than there is
 	r.hears("granted S")
-	p.say("reserve 1")
-	p.hears("reserved false")
 }
 
 func TestTooLargeWaitsUntilItIsAlone(t *testing.T) {
@@ -293,8 +289,8 @@ func TestTooLargeWaitsUntilItIsAlone(t *testing.T) {
 	p, q, r := newPlayer(t, dir, "p", 10), newPlayer(t, dir, "q", 10), newPlayer(t, dir, "r", 10)
 	p.say("acquire P 1")
 	p.hears("granted")
-	r.say("reserve 3")
-	r.hears("reserved true")
+	r.say("idle 3")
+	r.hears("idle")
 	q.say("acquire Q 64")
 	r.hears("gave 3")
 	waiting(t, dir, 1)
@@ -366,7 +362,7 @@ func TestDamagedTable(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "allowance")
 			place := func() (string, error) { return dir, os.MkdirAll(dir, 0o700) }
-			a, b := New("a", place, nil), New("b", place, nil)
+			a, b := New("a", place), New("b", place)
 			t.Cleanup(a.Close)
 			t.Cleanup(b.Close)
 			g := acquire(t, a, Request{Nodes: 6, Total: 10, Test: "A"})
@@ -417,24 +413,20 @@ func TestPlace(t *testing.T) {
 
 func TestNoPlace(t *testing.T) {
 	want := errors.New("read-only file system")
-	a := New("a", func() (string, error) { return "", want }, nil)
+	a := New("a", func() (string, error) { return "", want })
 	defer a.Close()
 	var said []string
 	for range 3 {
 		g := acquire(t, a, Request{Nodes: 600, Total: 10, Warn: func(s string) { said = append(said, s) }})
 		defer g.Release()
 	}
-	if !a.Reserve(20, 10, nil) {
-		t.Error("no spare nodes, though nothing is limited")
-	}
-	a.Idle(0, nil)
 	if len(said) != 1 || !strings.Contains(said[0], "is not limited: read-only file system") {
 		t.Errorf("said %q", said)
 	}
 }
 
 func TestNoDirectoryThere(t *testing.T) {
-	a := New("a", func() (string, error) { return filepath.Join(t.TempDir(), "missing"), nil }, nil)
+	a := New("a", func() (string, error) { return filepath.Join(t.TempDir(), "missing"), nil })
 	defer a.Close()
 	said := ""
 	acquire(t, a, Request{Nodes: 60, Total: 10, Warn: func(s string) { said = s }}).Release()
@@ -443,36 +435,10 @@ func TestNoDirectoryThere(t *testing.T) {
 	}
 }
 
-// Nodes that are kept for reuse change from one count to the other, and back.
-func TestIdleNodesOfOnesOwn(t *testing.T) {
-	dir := t.TempDir()
-	a := open(t, dir, nil)
-	spare := func(n int) {
-		t.Helper()
-		if have := files(t, dir); len(have) != 1 || have[0].spare != n {
-			t.Errorf("%d spare nodes wanted: %+v", n, have)
-		}
-	}
-	if !a.Reserve(5, 10, nil) {
-		t.Fatal("no room")
-	}
-	a.Idle(5, nil)
-	spare(5)
-	g := acquire(t, a, Request{Nodes: 3, Total: 5, Usable: func() int { return 3 }})
-	spare(2)
-	a.Idle(2, g)
-	spare(2)
-	a.Idle(5, nil) // they come back, before
-	g.Release()    // their lease ends
-	spare(5)
-	a.Idle(4, nil) // one dies
-	spare(4)
-}
-
 // A test that runs go test itself: what it has is no reason for that to wait.
 func TestDescendantsDoNotWait(t *testing.T) {
 	dir := t.TempDir()
-	a := open(t, dir, nil)
+	a := open(t, dir)
 	g := acquire(t, a, Request{Nodes: 10, Total: 10, Test: "Outer"})
 	defer g.Release()
 	p := newPlayer(t, dir, "inner", 10)
@@ -507,7 +473,7 @@ func TestUnprivilegedUserWithReadOnlyHome(t *testing.T) {
 		}
 		defer exec.Command("chattr", "-i", dir).Run()
 	}
-	a := open(t, dir, nil)
+	a := open(t, dir)
 	heard := 0
 	for range 2 {
 		acquire(t, a, Request{Nodes: 11, Total: 10, Warn: func(string) { heard++ }}).Release()
@@ -522,11 +488,11 @@ func BenchmarkLease(b *testing.B) {
 		b.Run(fmt.Sprintf("beside %d", others), func(b *testing.B) {
 			dir := b.TempDir()
 			for range others {
-				o := New("example.com/other/package", func() (string, error) { return dir, nil }, nil)
+				o := New("example.com/other/package", func() (string, error) { return dir, nil })
 				defer o.Close()
 				o.Acquire(b.Context(), Request{Nodes: 1, Total: 100, Test: "TestOther"})
 			}
-			a := New("example.com/p", func() (string, error) { return dir, nil }, nil)
+			a := New("example.com/p", func() (string, error) { return dir, nil })
 			defer a.Close()
 			for b.Loop() {
 				g, err := a.Acquire(b.Context(), Request{Nodes: 3, Total: 100, Test: "TestX"})
@@ -542,8 +508,8 @@ func BenchmarkLease(b *testing.B) {
 func BenchmarkOpen(b *testing.B) {
 	dir := b.TempDir()
 	for b.Loop() {
-		a := New("example.com/p", func() (string, error) { return dir, nil }, nil)
-		a.Reserve(3, 10, nil)
+		a := New("example.com/p", func() (string, error) { return dir, nil })
+		a.Open()
 		a.Close()
 	}
 }

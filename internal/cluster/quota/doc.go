@@ -9,9 +9,6 @@
 // Room is granted for whole clusters, in the order of the requests: a small cluster
 // does not overtake a large one. These rules keep the queue moving:
 //
-//   - Idle nodes, which a process has started ahead of time or keeps for reuse,
-//     count only as long as nobody waits. When somebody waits, their process gives
-//     them up and starts no new ones.
 //   - Idle clusters ([Grant.Idle]) are evicted when somebody waits, least recently used
 //     first.
 //   - A process with several requests goes to the end of the queue after each.

@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 //
 //	acquire NAME NODES [MILLISECONDS]  granted NAME OVER | busy NAME TEXT | announce NAME TEXT
 //	release NAME                       released NAME
-//	reserve NODES                      reserved true | reserved false; later, gave NODES
+//	idle NODES                         idle; later, gave NODES
 //	hurry                              (nothing: it waits for a locked directory for a moment only, from the first use on)
 func play(dir string) {
 	total, _ := strconv.Atoi(os.Getenv(envTotal))
@@ -46,18 +46,7 @@ func play(dir string) {
 		defer mu.Unlock()
 		fmt.Printf(format+"\n", args...)
 	}
-	var a *Allowance
-	idle := 0
-	a = New("example.com/"+os.Args[1], func() (string, error) { return dir, nil }, func() {
-		mu.Lock()
-		n := idle
-		idle = 0
-		mu.Unlock()
-		if n > 0 {
-			say("gave %d", n)
-			a.Idle(0, nil)
-		}
-	})
+	a := New("example.com/"+os.Args[1], func() (string, error) { return dir, nil })
 	var grants sync.Map
 	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
 		f := strings.Fields(in.Text())
@@ -87,15 +76,14 @@ func play(dir string) {
 				g.(*Grant).Release()
 				say("released %s", f[1])
 			}
-		case "reserve":
+		case "idle":
 			n, _ := strconv.Atoi(f[1])
-			ok := a.Reserve(n, total, nil)
-			mu.Lock()
-			if ok {
-				idle += n
-			}
-			mu.Unlock()
-			say("reserved %v", ok)
+			g, _ := a.Acquire(context.Background(), Request{Nodes: n, Total: total}) // it fails only with its context
+			g.Idle(false, func() {
+				say("gave %d", n)
+				g.Release()
+			})
+			say("idle")
 		case "hurry":
 			lockPatience = 200 * time.Millisecond
 		}

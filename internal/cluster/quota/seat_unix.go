@@ -242,7 +242,7 @@ func (s *seat) wake(r record) {
 func (a *Allowance) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.idle, a.clusters, a.grants, a.waiters = 0, nil, nil, nil
+	a.clusters, a.grants, a.waiters = nil, nil, nil
 	if s := &a.seat; s.fd > 0 {
 		a.update(nil)
 		os.Remove(filepath.Join(s.dir, s.now.file()))

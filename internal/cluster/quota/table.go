@@ -68,7 +68,6 @@ func (t table) next() int {
 type ask struct {
 	id      int        // of the process that asks
 	nodes   int        // asked for
-	idle    int        // of those, idle ones that the process has already
 	ticket  int        // lower ones are served first
 	total   int        // how many may run at once
 	room    func() int // how many more the memory bears now; nil: any number
@@ -93,15 +92,14 @@ func (t table) judge(a ask) verdict {
 			others += r.spare
 		}
 	}
-	more := max(a.nodes-a.idle, 0)
 	if a.holding {
-		return verdict{granted: true, over: min(max(used+more-a.total, 0), more)}
+		return verdict{granted: true, over: min(max(used+a.nodes-a.total, 0), a.nodes)}
 	}
 	if before, _ := t.queue(a); before > 0 {
 		return verdict{before: before}
 	}
 	alone := others == 0 && !a.yields
-	fits := used+more <= a.total && (alone || a.room == nil || more <= a.room())
+	fits := used+a.nodes <= a.total && (alone || a.room == nil || a.nodes <= a.room())
 	return verdict{granted: fits || alone}
 }
 
@@ -116,16 +114,4 @@ func (t table) queue(a ask) (before int, head record) {
 		}
 	}
 	return before, head
-}
-
-// spares decides whether a process may start idle nodes.
-func (t table) spares(a ask) bool {
-	used := 0
-	for _, r := range t {
-		used += r.nodes()
-		if r.wants > 0 {
-			return false
-		}
-	}
-	return used+a.nodes <= a.total && (used == 0 || a.room == nil || a.nodes <= a.room())
 }

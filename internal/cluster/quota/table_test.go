@@ -35,8 +35,6 @@ func TestJudge(t *testing.T) {
 		{"as much as there is", []record{a(5, 0)}, ask{nodes: 5}, verdict{granted: true}},
 		{"one too many", []record{a(6, 0)}, ask{nodes: 5}, verdict{}},
 		{"idle ones are in the way", []record{a(0, 6)}, ask{nodes: 5}, verdict{}},
-		{"its own are not", []record{{id: 9, spare: 6}}, ask{nodes: 5, idle: 5}, verdict{granted: true}},
-		{"its own are counted once", []record{a(5, 0), {id: 9, spare: 5}}, ask{nodes: 5, idle: 5}, verdict{granted: true}},
 		{"too large and alone", nil, ask{nodes: 64}, verdict{granted: true}},
 		{"too large and not alone", []record{a(1, 0)}, ask{nodes: 64}, verdict{}},
 		{"too large beside what stays", []record{{id: 1, kept: 3}}, ask{nodes: 8}, verdict{granted: true}},
@@ -59,22 +57,6 @@ func TestJudge(t *testing.T) {
 		}
 		if got := table(test.records).judge(test.ask); got != test.want {
 			t.Errorf("%s: %+v, want %+v", test.name, got, test.want)
-		}
-	}
-}
-
-func TestSpares(t *testing.T) {
-	for _, test := range []struct {
-		name    string
-		records []record
-		want    bool
-	}{
-		{"free", []record{{id: 1, tests: 5}}, true},
-		{"no room", []record{{id: 1, tests: 6}}, false},
-		{"somebody waits", []record{{id: 1, tests: 1, wants: 2}}, false},
-	} {
-		if got := table(test.records).spares(ask{nodes: 5, total: 10}); got != test.want {
-			t.Errorf("%s: %v", test.name, got)
 		}
 	}
 }

@@ -23,7 +23,7 @@ type User struct {
 	Test  string    `json:"test,omitempty"`  // who has the oldest lease, or waits
 	Nodes int       `json:"nodes"`           // that its tests have
 	Kept  int       `json:"kept,omitempty"`  // of clusters that stay until somebody ends them
-	Spare int       `json:"spare,omitempty"` // started ahead of time, and given up when others need the room
+	Spare int       `json:"spare,omitempty"` // of idle clusters, which are stopped when others need the room
 	Wants int       `json:"wants,omitempty"` // that it waits for
 	Since time.Time `json:"since,omitzero"`  // when the oldest lease began
 }
@@ -31,7 +31,7 @@ type User struct {
 // Users returns the processes of this user that have nodes, the longest first, and
 // before those the others that wait for some, in the order in which they asked.
 func Users() (users []User, err error) {
-	a := New("", Place, nil)
+	a := New("", Place)
 	defer a.Close() // when the lock below has been released
 	a.Open()        // removes what dead processes have left
 	a.mu.Lock()

@@ -44,7 +44,7 @@ var protocols = map[int]string{
 	20: "5590afdef978b668", // starts with settings, moves, signals, and a number of late nodes
 	21: "fa3fe53418ca8341", // the life of a node
 	22: "9adea284263de5fa", // torn writes
-	23: "86647b6da92f100a", // arguments for a program whose last word is an operand
+	23: "8a7d2dd2bfebb067", // arguments for a program whose last word is an operand
 }
 
 func TestProtocol(t *testing.T) {

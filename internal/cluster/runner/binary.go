@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +21,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/supervisor"
-	"github.com/distkit/dist/internal/cluster/warm"
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/fault/preempt"
@@ -39,49 +37,34 @@ type Channel struct {
 	Retire  func(context.Context) bool // reports whether the node has services, whose errors are ignored from now on
 }
 
-// A Binary runs the test binary as a node. The node has only one lease, unless it is shared.
+// A Binary runs the test binary as a node.
 type Binary struct {
 	node       Node
-	identity   func() nodeproto.Identity // with the addresses of that moment
+	identity   func() nodeproto.Identity // with the addresses and the test of that moment
 	view       func() config.View        // for the templates in env
 	isDebugged bool
 	env        []string    // what the test has added; only commands use it
 	unready    atomic.Bool // nobody has waited for the services of its process
-	pool       *warm.Pool
 	channel    Channel
 	debugger   debugger
-	reserved   *warm.Process // for the first start; only commands use it
+	isAborted  bool // its log explains why its cluster did not start
+	assertions *antithesis.Output
 
 	instrumented *program.Executable // nil: the node runs the executable of this process
 	preemption   preemption
 
 	mu       sync.Mutex
-	current  *warm.Process
-	history  []string // the History of the current process
-	clean    bool     // current can serve another lease
+	served   []string // the last tests that have had the current process, and left it clean
 	problems []lease.Problem
-	outputs  []*antithesis.Output // of its processes, the current one last
 }
 
-// NewBinary returns the runner of a node. instrumented, if not nil, is the build of the test binary that
-// it runs. reserved, if not nil, is a process for its first start.
-func NewBinary(n Node, instrumented *program.Executable, identity func() nodeproto.Identity, view func() config.View, pool *warm.Pool, reserved *warm.Process, c Channel) *Binary {
+// NewBinary returns the runner of a node. instrumented, if not nil, is the build of the test binary that it runs.
+func NewBinary(n Node, instrumented *program.Executable, identity func() nodeproto.Identity, view func() config.View, c Channel) *Binary {
 	debug := n.Request.Binary.Debug
 	return &Binary{
-		node: n, identity: identity, view: view, isDebugged: slices.Contains(debug.Nodes, n.Name), pool: pool, channel: c, reserved: reserved, instrumented: instrumented,
-		debugger: debugger{node: n.Name, test: n.Request.Test, tell: debug.Tell, engine: n.Host.Engine},
+		node: n, identity: identity, view: view, isDebugged: slices.Contains(debug.Nodes, n.Name), channel: c, instrumented: instrumented,
+		debugger: debugger{node: n.Name, test: n.Request.Test, tell: debug.Tell, engine: n.Host.Engine}, assertions: n.Host.OwnAssertions.Output(),
 	}
-}
-
-// Instant reports whether the first start only has to tell a process which node it is.
-func (r *Binary) Instant() bool {
-	return r.reserved != nil && r.reserved.Ready() && !r.isDebugged
-}
-
-func (r *Binary) process() *warm.Process {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.current
 }
 
 // Traits implements [Runner].
@@ -92,73 +75,90 @@ func (r *Binary) Traits() supervisor.Traits {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t.History = r.history
+	if r.served != nil { // one of them may have caused its exit, because a clean process can still have a timer
+		t.History = []string{"the node had served earlier tests: " + strings.Join(r.served, ", ")}
+	}
 	return t
 }
 
-// historyOf names the tests that have used a process. One of them may have caused its exit, because a clean process can still
-// have a timer.
-func historyOf(p *warm.Process) []string {
-	if len(p.Served) == 0 {
-		return nil
-	}
-	return []string{"the node had served earlier tests: " + strings.Join(p.Served, ", ")}
-}
-
 // Start implements [Runner].
-func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (supervisor.Started, error) {
-	site := &r.node.Site
+func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (s supervisor.Started, err error) {
+	site, isEmbedded := &r.node.Site, r.node.Group.Embedded
 	added, err := r.expand(r.env)
 	if err != nil {
-		return supervisor.Started{}, err
+		return s, err
 	}
 	r.unready.Store(l.NoWait)
-	var extra []string
-	binary := ""
-	if r.instrumented != nil && !r.node.Group.Embedded {
-		if extra, err = r.preemption.begin(&r.node, nil, r.instrumented, []string{}); err != nil {
-			return supervisor.Started{}, err
-		}
-		binary = r.instrumented.Path
+	r.mu.Lock()
+	r.served = nil
+	r.mu.Unlock()
+	spec := engine.Spec{
+		Env: slices.Concat(site.Env(r.node.Request.Binary.Env()), added), Log: l.Log, Handler: r.channel.Handler(),
+		Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod, Embedded: isEmbedded,
+		Launch: launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks()},
+		Spawned: func(p engine.Node) {
+			s.Node = p
+			l.Spawned(p)
+		},
 	}
-	e, isEmbedded := site.Engine, r.node.Group.Embedded
+	if r.instrumented != nil && !isEmbedded {
+		if spec.Env, err = r.preemption.begin(&r.node, nil, r.instrumented, spec.Env); err != nil {
+			return s, err
+		}
+		spec.Launch.Binary = r.instrumented.Path
+	}
+	if r.assertions.Renew(); site.Pod == nil {
+		spec.Env = r.assertions.Env(spec.Env)
+	}
+	e := site.Engine
 	if isEmbedded && !simulated.On {
 		e = embedded.Engine{Engine: e}
 	}
-	spawn := func(log string) *warm.Process {
-		return r.pool.StartDedicated(e, engine.Spec{
-			Embedded: isEmbedded,
-			Env:      slices.Concat(site.Env(r.pool.Env()), extra, added), Log: log, Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod,
-			Launch: launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks(), Binary: binary},
-		}, r.node.Group.Start)
+
+	limited, cancel := context.WithTimeout(ctx, r.node.Group.Start)
+	defer cancel()
+	s.Began = time.Now()
+	p, err := e.Start(limited, spec)
+	s.Took = time.Since(s.Began)
+	if r.assertions.ClaimOwn(); err != nil {
+		return s, err
 	}
-	id := r.identity()
-	id.Life, id.Debug = l.Life, r.isDebugged
-	p := r.reserved
-	if r.reserved = nil; p == nil {
-		p = spawn(l.Log)
+	if s.Node == nil { // the engine does not call Spawned
+		spec.Spawned(p)
 	}
-	err = p.Assign(ctx, id, r.channel.Handler(), l.Spawned)
-	if err != nil && p.Ready() && ctx.Err() == nil { // it has died since it answered
-		r.pool.Return(p)
-		p = spawn(l.Log)
-		err = p.Assign(ctx, id, r.channel.Handler(), l.Spawned)
+	if err = r.assign(ctx, p, l.Life); err == nil && l.Life > 0 && r.isDebugged {
+		err = r.debugger.await(ctx, p)
 	}
-	if err == nil && site.Pod == nil && !isEmbedded {
-		err = followTests(ctx, p.Node())
-	}
-	if err == nil && l.Life > 0 && r.isDebugged {
-		err = r.debugger.await(ctx, p.Node())
-	}
-	started := supervisor.Started{Node: p.Node(), Began: p.Began, Took: p.Took(), Reused: len(p.Served) > 0}
 	if err != nil {
-		r.pool.Return(p)
-		return started, err
+		p.Kill()
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.current, r.history, r.outputs = p, historyOf(p), append(r.outputs, p.Assertions)
-	return started, nil
+	return s, err
+}
+
+// assign tells a process that is ready which node it is, and of which test.
+func (r *Binary) assign(ctx context.Context, p engine.Node, life int) error {
+	id := r.identity()
+	id.Life, id.Debug = life, r.isDebugged
+	body, err := wire.Marshal(id)
+	if err == nil {
+		err = p.Conn().TellFirst(ctx, nodeproto.MethodAssign, body) // it reads the message together with the test's first call
+	}
+	if err == nil && id.Debug { // the node allows debuggers to attach once it has read its identity
+		_, err = p.Conn().Call(ctx, nodeproto.MethodPing, nil)
+	}
+	if err == nil && r.node.Site.Pod == nil && !r.node.Group.Embedded {
+		err = followTests(ctx, p)
+	}
+	if err == nil {
+		return nil
+	}
+	f := diagnostics.Failure{Phase: diagnostics.PhaseHandshake, Op: "start a node", Err: err}
+	if errors.Is(err, wire.ErrClosed) {
+		<-p.Done()
+		f.Exit = new(p.Exit())
+	}
+	f.Log = engine.LogTail(p)
+	return &engine.Error{Failure: f}
 }
 
 // followTests moves a node to the working directory of the tests, if they have changed it.
@@ -175,14 +175,8 @@ func followTests(ctx context.Context, n engine.Node) error {
 }
 
 // Assertions implements [Runner].
-func (r *Binary) Assertions(context.Context) (all []antithesis.Assertion, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, o := range r.outputs {
-		some, incomplete := o.Take()
-		all, err = append(all, some...), cmp.Or(err, incomplete)
-	}
-	return all, err
+func (r *Binary) Assertions(context.Context) ([]antithesis.Assertion, error) {
+	return r.assertions.Take()
 }
 
 // Probe implements [Runner].
@@ -237,7 +231,7 @@ func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) 
 		}
 		grace = []byte((limit / 2).String())
 	}
-	retired := r.channel.Retire != nil && r.channel.Retire(ctx) // an idle process has no channel
+	retired := r.channel.Retire(ctx)
 	_, unanswered := r.runCleanups(ctx, p, nodeproto.MethodStop, grace)
 	if unanswered == nil {
 		p.Node.Conn().Close() // until then, a node with running calls waits for them
@@ -274,7 +268,7 @@ func (r *Binary) runCleanups(ctx context.Context, p *supervisor.Process, method 
 	return end, err
 }
 
-func (r *Binary) ending() string { return "end " + r.node.Name + " after " + r.node.Request.Test }
+func (r *Binary) ending() string { return "end " + r.node.Name + " after " + r.identity().Test }
 
 // report completes a problem with the diagnosis of f, and keeps it for the end of the lease.
 func (r *Binary) report(f diagnostics.Failure, p lease.Problem) {
@@ -302,29 +296,15 @@ func (r *Binary) reportHang(p *supervisor.Process, err error) {
 	r.report(f, lease.Problem{Fails: true, Stacks: d.Stacks})
 }
 
-// EndLease implements [Runner]. The process exits, or is kept if it is provably clean.
-func (r *Binary) EndLease(ctx context.Context, s *supervisor.Supervisor, keep bool) (report lease.Report) {
-	n := &r.node
-	keep = keep && n.Request.Binary.Reuse && n.Site.Plain() && n.Disk == nil && s.Clock() == nil && r.process() != nil
+// EndLease implements [Runner]. The process exits.
+func (r *Binary) EndLease(ctx context.Context, s *supervisor.Supervisor) lease.Report {
 	s.Do(func(c *supervisor.Control) error {
-		if keep && r.reset(ctx, c.Current()) {
-			report.Kept = 1
-			c.Detach()
-			return nil
-		}
-		if keep {
-			report.Replaced = 1
-		}
 		c.Discard(ctx, "stopped: its lease has ended")
 		c.Close()
 		r.debugger.detach()
 		return nil
 	})
-	r.mu.Lock()
-	r.clean = report.Kept > 0
-	r.mu.Unlock()
-	report.Problems = r.takeProblems()
-	return report
+	return lease.Report{Problems: r.takeProblems()}
 }
 
 // EndTurn implements [Runner]. The cleanups of the test's calls run, and the services go on.
@@ -346,67 +326,17 @@ func (r *Binary) takeProblems() (problems []lease.Problem) {
 	return problems
 }
 
-// reset ends the lease on a process that is to be reused, and reports whether the process is clean.
-func (r *Binary) reset(ctx context.Context, p *supervisor.Process) bool {
-	if !p.Running() || p.Signaled() || r.process().Dedicated || r.debugger.used.Load() {
-		return false
-	}
-	end, err := r.runCleanups(ctx, p, nodeproto.MethodReset, nil)
-	if err != nil {
-		return false
-	}
-	if end.Clean() { // but a call may still be on its way to the node
-		for _, c := range r.channel.Pending() {
-			end.Goroutines = append(end.Goroutines, c.Op+": the test did not wait for this call")
-		}
-	}
-	leaked := func(code diagnostics.Code, what []string) {
-		if len(what) > 0 {
-			r.report(diagnostics.Failure{
-				Code: code, Op: "use " + r.node.Name + " again after " + r.node.Request.Test, Details: what, PID: p.Node.PID(), Log: []string{},
-			}, lease.Problem{})
-		}
-	}
-	leaked(diagnostics.LeftGoroutine, end.Goroutines)
-	leaked(diagnostics.LeftListener, end.Listeners)
-	leaked(diagnostics.LeftConnection, end.Connections)
-	leaked(diagnostics.LeftChild, end.Children)
-	// After a race it would exit with the detector's status, and blame a later test.
-	return end.Clean() && !r.process().Assertions.Broken() && !(r.node.Request.Flags.Has("-race") && engine.RaceReport(p.Node.LogFile(), 0) != nil)
-}
-
-// Abort implements [Runner]. No function has run, so the processes return to the pool.
+// Abort implements [Runner]. No function has run, so there is nothing to clean up.
 func (r *Binary) Abort(_ context.Context, c *supervisor.Control) {
-	c.Detach()
-	r.mu.Lock()
-	unused := []*warm.Process{r.reserved, r.current}
-	r.reserved, r.current, r.outputs = nil, nil, nil
-	r.mu.Unlock()
-	for _, p := range unused {
-		if p != nil {
-			r.pool.Return(p)
-		}
-	}
+	r.isAborted = true
+	c.Kill("killed: its cluster did not start")
+	c.Close()
 }
 
 // Remove implements [Runner]. The node's directory is removed with the cluster's directory.
 func (r *Binary) Remove(log string) {
 	r.preemption.board.Load().Close()
-	r.mu.Lock()
-	p, clean := r.current, r.clean
-	for _, o := range r.outputs {
-		if !clean || p == nil || o != p.Assertions {
-			o.Close()
-		}
-	}
-	r.current, r.outputs = nil, nil
-	r.mu.Unlock()
-	switch {
-	case p == nil:
-	case clean:
-		os.Truncate(log, 0) // the log of the next test begins here
-		r.pool.Return(p, r.node.Request.Test)
-	default:
+	if r.assertions.Close(); !r.isAborted {
 		os.Remove(log)
 	}
 }
@@ -414,7 +344,7 @@ func (r *Binary) Remove(log string) {
 // Workspace implements [Runner].
 func (r *Binary) Workspace(context.Context, *supervisor.Supervisor) (engine.Engine, program.Spec, error) {
 	n := &r.node
-	env := slices.Clip(n.Site.Env(r.pool.Env()))
+	env := slices.Clip(n.Site.Env(n.Request.Binary.Env()))
 	return n.Site.Engine, program.Spec{
 		Program: new(config.Program), View: config.View{Nodes: []config.NodeView{{Name: n.Name, Dir: n.Dir}}},
 		Env: append(env, nodeproto.NoProxy(env, new(r.identity()))...), Host: n.Site.Namespace, Away: n.Site.Pod,
@@ -447,19 +377,4 @@ func (r *Binary) AwaitDebugger(ctx context.Context, c *supervisor.Control) error
 		return supervisor.ErrNotStarted
 	}
 	return r.debugger.await(ctx, p.Node)
-}
-
-// Idle supervises a used process that belongs to no lease, so that it can be stopped and judged like any other process. The
-// holder names the tests that the process has served.
-func Idle(p *warm.Process) (*Binary, *supervisor.Supervisor, supervisor.Holder) {
-	const name = "a reused node"
-	tests := strings.Join(p.Served, ", ")
-	request := &lease.Request{Local: lease.Local{Test: tests, Binary: new(lease.Binary)}}
-	r := &Binary{node: Node{Name: name, Request: request}, current: p, history: historyOf(p), outputs: []*antithesis.Output{p.Assertions}}
-	s := supervisor.New(supervisor.Config{Name: name, Runner: r})
-	s.Do(func(c *supervisor.Control) error {
-		c.Adopt(p.Node())
-		return nil
-	})
-	return r, s, supervisor.Holder{Who: tests, Test: tests}
 }

@@ -28,13 +28,11 @@ type debugger struct {
 	test   string
 	tell   func(string)
 	engine engine.Engine
-	used   atomic.Bool // a debugger may have changed anything
 	delve  atomic.Pointer[engine.Node]
 }
 
 // await attaches Delve to a process, or waits until the user attaches a debugger. It returns when the process has continued.
 func (d *debugger) await(ctx context.Context, p engine.Node) error {
-	d.used.Store(true)
 	who := fmt.Sprintf("%s of %s (pid %d)", d.node, d.test, p.PID())
 	var err error
 	if dlv, missing := exec.LookPath("dlv"); missing == nil {

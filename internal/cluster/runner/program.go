@@ -272,7 +272,7 @@ func (r *Program) AwaitDebugger(context.Context, *supervisor.Control) error {
 }
 
 // EndLease implements [Runner]. The program keeps running, because the cleanups of other nodes may need it.
-func (r *Program) EndLease(context.Context, *supervisor.Supervisor, bool) lease.Report {
+func (r *Program) EndLease(context.Context, *supervisor.Supervisor) lease.Report {
 	return lease.Report{}
 }
 

@@ -40,8 +40,8 @@ type Runner interface {
 	// incomplete.
 	Assertions(ctx context.Context) ([]antithesis.Assertion, error)
 
-	// EndLease cleans up after a lease on the node. If keep is true, the process may serve another lease.
-	EndLease(ctx context.Context, s *supervisor.Supervisor, keep bool) lease.Report
+	// EndLease cleans up after a lease on the node.
+	EndLease(ctx context.Context, s *supervisor.Supervisor) lease.Report
 	// EndTurn is EndLease for a shared node, which goes on serving.
 	EndTurn(ctx context.Context, s *supervisor.Supervisor) lease.Report
 	// Abort ends the node after its cluster has failed to start.

@@ -105,7 +105,7 @@ func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
 	if err != nil {
 		return n, err
 	}
-	s.prepare(testing.Short())
+	s.prepare()
 	if n.config, err = s.configured(ctx, r.Name, slices.Concat(needs.Programs(plan.Requirement), needs.Programs(r.Options))); err != nil {
 		return n, err
 	}
@@ -180,7 +180,6 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.forecast.Asked(name)
 	if err != nil {
 		standby.Release()
 		return nil, err
@@ -188,7 +187,6 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	tenant.Current.Set(h.Scope, h)
 	scope.Nodes.Set(h.Scope, h.PIDs)
 	s.inspector.Add(h)
-	s.warm(n.config, testing.Short(), s.manager.WarmSoon)
 	s.shared.place(n.config.Artifacts.Dir, s.plans.Package())
 	s.recordingOf(h).Began(h)
 	s.recordingOf(h).OpenSoon()
@@ -213,5 +211,5 @@ func unplanned(top string, options requirement.Requirement) (requirement.Test, b
 
 // adviseDirective returns the advice that is logged for such a test.
 func adviseDirective(top string, has requirement.Requirement) string {
-	return fmt.Sprintf("dist: distgen cannot tell that %s needs a cluster: add //dist:%v above it so that its nodes start ahead of time and distkit test -only runs it", top, needs.Format(has))
+	return fmt.Sprintf("dist: distgen cannot tell that %s needs a cluster: add //dist:%v above it so that distkit test -only runs it", top, needs.Format(has))
 }

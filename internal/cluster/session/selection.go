@@ -20,16 +20,22 @@ type selection struct {
 	skip  *regexp.Regexp // nil: none
 	bench *regexp.Regexp // nil: none
 	fuzz  *regexp.Regexp // nil: none
-	times int            // how often each runs
+	never bool           // -count is 0
 
 	worker bool // of go test -fuzz, which runs a fuzz target and no test, whatever else it is told
+}
+
+// selected returns those of some tests that the flags of go test select.
+func selected(tests []requirement.Test) []requirement.Test {
+	s := readSelection()
+	return slices.DeleteFunc(slices.Clone(tests), func(t requirement.Test) bool { return !s.runs(t) })
 }
 
 // readSelection reads the flags of package testing. They may not be parsed yet
 // when a bootstrap runs, and parsing them here would fail on flags that the
 // author's set-up has still to define; so they are looked for by hand.
 func readSelection() selection {
-	s := selection{times: 1}
+	var s selection
 	value := testflag.Value
 	s.list = value("list") != ""
 	s.run = topLevel(value("run"), false)
@@ -42,12 +48,7 @@ func readSelection() selection {
 	}
 	s.fuzz = topLevel(value("fuzz"), false)
 	s.worker, _ = strconv.ParseBool(value("fuzzworker"))
-	if n, err := strconv.Atoi(value("count")); err == nil && n >= 0 {
-		s.times = n
-	}
-	if cpus := value("cpu"); cpus != "" {
-		s.times *= strings.Count(cpus, ",") + 1
-	}
+	s.never = value("count") == "0"
 	return s
 }
 
@@ -139,7 +140,7 @@ func splitOutside(s string, sep byte) []string {
 
 // runs reports whether a test, benchmark or fuzz target is going to run.
 func (s selection) runs(t requirement.Test) bool {
-	if s.list || s.times == 0 {
+	if s.list || s.never {
 		return false
 	}
 	if s.skip != nil && s.skip.MatchString(t.Name) {

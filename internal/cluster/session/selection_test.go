@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,47 +52,23 @@ func TestNarrowNamesATestOnce(t *testing.T) {
 	}
 }
 
-func TestForecast(t *testing.T) {
-	tests := []requirement.Test{
-		{Name: "TestA", Requirement: requirement.Requirement{Nodes: 3}},
-		{Name: "TestB", Requirement: requirement.Requirement{Nodes: 5}},
-		{Name: "BenchmarkC", Requirement: requirement.Requirement{Nodes: 2}},
-		{Name: "TestD", Requirement: requirement.Requirement{Nodes: 9}},
-	}
-	size := func(t requirement.Test) int { return t.Requirement.Nodes }
-	f := newForecast(selection{times: 1, skip: topLevel("TestD", true), bench: topLevel(".", false)}, tests)
-	for _, step := range []struct {
-		asks string
-		next int
+func TestSelection(t *testing.T) {
+	for _, test := range []struct {
+		selection
+		want string
 	}{
-		{"", 5},
-		{"TestA", 5},
-		{"TestB/one", 5}, // there may be another subtest
-		{"TestB/two", 5},
-		{"BenchmarkC", 2}, // it runs again and again
-		{"BenchmarkC", 2},
-		{"TestX", 0},
+		{selection{}, "TestA TestD FuzzE"},
+		{selection{skip: topLevel("TestD", true), bench: topLevel(".", false)}, "TestA BenchmarkC FuzzE"},
+		{selection{fuzz: topLevel("FuzzE", false), worker: true}, "FuzzE"}, // it runs no test, though -run names all
+		{selection{fuzz: topLevel("FuzzE", false), run: topLevel("^$", false)}, "FuzzE"},
+		{selection{list: true}, ""},
+		{selection{never: true}, ""},
 	} {
-		if step.asks != "" {
-			f.Asked(step.asks)
+		names := slices.DeleteFunc([]string{"TestA", "BenchmarkC", "TestD", "FuzzE"}, func(name string) bool {
+			return !test.runs(requirement.Test{Name: name})
+		})
+		if got := strings.Join(names, " "); got != test.want {
+			t.Errorf("%+v runs %q, want %q", test.selection, got, test.want)
 		}
-		if got := f.Next(size); got != step.next {
-			t.Errorf("after %q: %d, want %d", step.asks, got, step.next)
-		}
-	}
-	tests = append(tests, requirement.Test{Name: "FuzzE", Requirement: requirement.Requirement{Nodes: 1}})
-	for _, s := range []selection{
-		{times: 1, fuzz: topLevel("FuzzE", false), worker: true}, // it runs no test, though -run names all
-		{times: 1, fuzz: topLevel("FuzzE", false), run: topLevel("^$", false)},
-	} {
-		if f := newForecast(s, tests); f.Next(size) != 1 {
-			t.Errorf("%d nodes for a fuzz target of one", f.Next(size))
-		}
-	}
-	if f := newForecast(selection{times: 1, list: true}, tests); f.Next(size) != 0 {
-		t.Error("nodes for a list")
-	}
-	if f := newForecast(selection{times: 0}, tests); f.Next(size) != 0 {
-		t.Error("nodes for -count=0")
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -19,7 +18,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/recording"
 	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/cluster/session/scope"
-	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/cluster/session/unused"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/config/preset"
@@ -28,7 +26,6 @@ import (
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/standby"
-	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/requirement"
 	"github.com/distkit/dist/runtime/manager"
@@ -42,7 +39,6 @@ type Session struct {
 	prepared bool   // a test needs a cluster, or is going to
 	dir      string // the package's directory
 	manager  *manager.Manager
-	forecast *forecast
 	start    time.Time // roughly when this process started
 
 	cover     coverDirs
@@ -71,7 +67,7 @@ func (s *Session) Load(p requirement.Plan) {
 	s.plans.Add(p)
 }
 
-// Begin creates the manager, and starts the first cluster in the background if a test is going to need one.
+// Begin creates the manager, and prepares for the first cluster if a test is going to need one.
 func (s *Session) Begin() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,11 +95,9 @@ func (s *Session) Begin() {
 		test, _ := s.plans.Find(top)
 		return test.Requirement
 	}
-	s.forecast = forecastRun(s.plans.Tests())
-	// Embedded nodes gain nothing from an early start, and the other tests of their package may count goroutines.
-	if slices.ContainsFunc(s.forecast.Tests(), func(t requirement.Test) bool { return !needs.Embeds(t.Requirement) }) {
-		short, _ := strconv.ParseBool(testflag.Value("short")) // testing.Short panics before flag.Parse
-		s.prepare(short)
+	// Embedded nodes gain nothing from that, and the other tests of their package may count goroutines.
+	if slices.ContainsFunc(selected(s.plans.Tests()), func(t requirement.Test) bool { return !needs.Embeds(t.Requirement) }) {
+		s.prepare()
 	}
 }
 
@@ -111,7 +105,7 @@ func (s *Session) Begin() {
 const tempDirDelay = 2 * time.Millisecond
 
 // prepare gets everything ready for the first test that needs a cluster. s.mu is held.
-func (s *Session) prepare(short bool) {
+func (s *Session) prepare() {
 	if s.prepared {
 		return
 	}
@@ -120,19 +114,13 @@ func (s *Session) prepare(short bool) {
 	time.AfterFunc(tempDirDelay, func() { s.usesTempDir() })
 	process.WatchParent()
 	s.manager.Prepare()
-	// This is only to warm up. Require reads the configuration again, at a time when Go's test cache records the read, and
+	// Require reads the configuration again, at a time when Go's test cache records the read, and
 	// reports any errors in it.
 	if c, err := config.Load(s.configDir, config.Expect(s.plans.ConfigFile())); err == nil {
 		s.warn(c)
-		if os.Getenv(EnvDebug) != "" {
-			c = patient(c)
-		}
 		if s.shared.recording = recording.New(s.plans.Package(), c, &s.shared.artifacts, s.shared.report); s.shared.recording != nil {
 			s.shared.recording.Attach(s.manager)
 			s.shared.place(c.Artifacts.Dir, s.plans.Package())
-		}
-		if s.warm(c, short, s.manager.Warm) {
-			s.manager.Root() // before a test can change TMPDIR; Require reports an error
 		}
 	}
 }
@@ -145,34 +133,9 @@ func runsOwner() string {
 	return file
 }
 
-// warm starts a warm pool of nodes for the remaining tests, and reports whether they need one.
-func (s *Session) warm(c *config.Config, short bool, warm func(n int, c *config.Config)) bool {
-	n := s.forecast.Next(func(t requirement.Test) int {
-		return manager.Spares(t, c, short)
-	})
-	if mode, _ := simulation.ReadMode(); n == 0 || !mayKeepIdle() || mode.SelectsSearches() {
-		return false
-	}
-	warm(n, c)
-	return true
-}
-
 // mayKeepIdle reports whether node processes may keep running while no test uses them. Without pidfds, each such process needs a
 // goroutine.
 func mayKeepIdle() bool { return runtime.GOOS == "linux" || !standby.Strict() }
-
-// AwaitSpares returns when the nodes that are being started ahead of time are ready. It is for measurements.
-func (s *Session) AwaitSpares(ctx context.Context) error {
-	s.mu.Lock()
-	m := s.manager
-	s.mu.Unlock()
-	if m == nil {
-		return nil
-	}
-	standby.Hold()
-	defer standby.Release()
-	return m.AwaitSpares(ctx)
-}
 
 // End stops all nodes that are still running. It prints the problems that reused nodes report as they stop, since no test is left
 // to log them.

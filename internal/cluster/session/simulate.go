@@ -33,7 +33,7 @@ import (
 func (s *Session) LinkSimulator() error {
 	mode, _ := simulation.ReadMode() // Require reports an error
 	isLacking := mode.IsAll() && simulation.Install == nil && runtime.GOOS == "linux"
-	if !isLacking || len(forecastRun(s.plans.Tests()).Tests()) == 0 {
+	if !isLacking || len(selected(s.plans.Tests())) == 0 {
 		return nil
 	}
 	err := s.execWithSimulator()

@@ -51,7 +51,7 @@ func (c *Control) Explain(ctx context.Context, op string, err error) error {
 // ErrClosed means that a node will never run again.
 var ErrClosed = errors.New("the cluster is gone")
 
-// Closed reports whether Close or Detach has been called.
+// Closed reports whether Close has been called.
 func (c *Control) Closed() bool { return c.closed }
 
 // Start starts a process, and returns when it is ready. The node must be down. If a disk trigger interrupts the start, the
@@ -87,12 +87,12 @@ func (c *Control) Launch(ctx context.Context, noWait bool) error {
 	}})
 	if err == nil {
 		n.Listener.Started(started, nil)
-		c.Adopt(started.Node)
+		c.adopt(started.Node)
 		return n.checkClock(started.Node)
 	}
 	if trigger := n.disk.trigger(started.Node); trigger != "" {
 		n.Listener.Started(started, &LostError{Node: n.Name, Op: op, Reason: trigger})
-		c.Adopt(started.Node)
+		c.adopt(started.Node)
 		return n.lost(c.Current(), op, nil)
 	}
 	if e, ok := errors.AsType[*engine.Error](err); ok {
@@ -106,16 +106,16 @@ func (c *Control) Launch(ctx context.Context, noWait bool) error {
 	return err
 }
 
-// Adopt makes a process the current one. The node must be down.
-func (c *Control) Adopt(process engine.Node) {
+// adopt makes a process the current one. The node must be down.
+func (c *Control) adopt(process engine.Node) {
 	n := c.node
-	p := &Process{Node: process, Life: c.lives, damaged: c.damaged, exited: make(chan struct{}), detached: make(chan struct{})}
+	p := &Process{Node: process, Life: c.lives, damaged: c.damaged, exited: make(chan struct{})}
 	e := &entry{process: p}
 	n.newest.Store(&process)
 	n.last.Load().next.Store(e)
 	n.last.Store(e)
 	c.lives++
-	standby.When(func() { n.watch(p) }, process.Done(), p.detached)
+	standby.When(func() { n.publish(p) }, process.Done())
 }
 
 // end calls act to terminate the current process, if it is running. why completes the message "the process was ...".
@@ -153,15 +153,6 @@ func (c *Control) Discard(ctx context.Context, why string) error {
 
 // Close makes Start fail from now on. It leaves a running process alone.
 func (c *Control) Close() { c.closed = true }
-
-// Detach is Close, and gives up the current process, which may then become another node. Its exit
-// is not published.
-func (c *Control) Detach() {
-	if p := c.node.current(); p != nil && !c.closed {
-		close(p.detached)
-	}
-	c.closed = true
-}
 
 // Pause suspends all of the node's processes.
 func (c *Control) Pause() error {

@@ -50,13 +50,8 @@ func (n *node) logFile() string {
 	return n.Log
 }
 
-// watch publishes the exit of a process, unless the process is detached first.
-func (n *node) watch(p *Process) {
-	select {
-	case <-p.Node.Done():
-	case <-p.detached:
-		return
-	}
+// publish judges a process that has exited, and publishes its exit.
+func (n *node) publish(p *Process) {
 	p.exit = n.judge(p)
 	if p.exit.Trigger != "" {
 		p.swept.Store(true)

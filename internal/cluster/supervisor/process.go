@@ -16,7 +16,6 @@ type Process struct {
 	damaged  bool          // it was started on damaged files
 	exited   chan struct{} // closed when exit is set
 	exit     *Exit
-	detached chan struct{} // closed when the process is detached from the node while still alive
 	paused   atomic.Bool
 	signaled atomic.Bool // dist has paused or resumed it, or tried to terminate it
 	swept    atomic.Bool // see Supervisor.Unswept
@@ -89,10 +88,7 @@ func (p *Process) announce(r *request) bool {
 // awaitVerdict waits for the verdict if the process is gone. p may be nil.
 func (p *Process) awaitVerdict() {
 	if p != nil && !engine.Alive(p.Node) {
-		select {
-		case <-p.exited:
-		case <-p.detached:
-		}
+		<-p.exited
 	}
 }
 

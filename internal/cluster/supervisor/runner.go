@@ -37,11 +37,10 @@ type Launch struct {
 
 // Started is the result of a start, successful or not.
 type Started struct {
-	Node   engine.Node   // nil if no process was created
-	Began  time.Time     // zero if the start failed before it had begun
-	Took   time.Duration // until the process was ready, or had failed
-	Reused bool          // the process has served an earlier lease
-	Exit   *Exit         // of a process that has exited before it was ready; the supervisor sets it
+	Node  engine.Node   // nil if no process was created
+	Began time.Time     // zero if the start failed before it had begun
+	Took  time.Duration // until the process was ready, or had failed
+	Exit  *Exit         // of a process that has exited before it was ready; the supervisor sets it
 }
 
 // Traits describe what a node runs.

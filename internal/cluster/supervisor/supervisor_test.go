@@ -123,22 +123,3 @@ func act(t *testing.T, r *rand.Rand, m *machine, s *Supervisor, faultID int) {
 		}
 	}
 }
-
-// A process that has been handed on is another node's concern.
-func TestDetach(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m, s := newNode(t, 1)
-		err := s.Do(func(c *Control) error {
-			if err := c.Start(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			c.Detach()
-			synctest.Wait()
-			m.Kill(c.Current())
-			return c.Start(t.Context())
-		})
-		if synctest.Wait(); !errors.Is(err, ErrClosed) || len(m.published) > 0 || s.Unswept() != nil {
-			t.Errorf("Start: %v; exits: %v", err, m.published)
-		}
-	})
-}

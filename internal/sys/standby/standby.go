@@ -1,7 +1,7 @@
 // Package standby stops dist's goroutines in the test process while no test has a cluster, so that a test that
 // checks for goroutine leaks finds only its own.
 //
-// Anything that outlives a lease, such as the warm pool, waits for its files and channels through this package.
+// Anything that outlives a lease, such as an idle cluster, waits for its files and channels through this package.
 // Ordinarily, each wait is a goroutine. In standby these goroutines exit, and a timer polls in their place. No
 // event is missed, but an event may be noticed up to maxPoll later.
 package standby

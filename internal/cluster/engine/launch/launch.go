@@ -12,10 +12,5 @@ type Options struct {
 	Clock      *clock.Clock     // nil: the machine's
 	Trace      *nettrace.Tracer // of its network calls; nil: they are not traced
 	Assertions string           // the file for the output of Antithesis' SDK; "": it gets none
-	Args       []string         // of a node of the test binary; nil: os.Args
 	Binary     string           // another build of the test binary to run; "" selects this process's executable
-
-	// Greeted, if not nil, makes the process engine's Start return as soon as the process exists. If that
-	// succeeds, Greeted gets the outcome of the handshake later, on another goroutine.
-	Greeted func(error)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,6 +42,10 @@ func Greeted(hello chan<- struct{}) wire.Listener {
 
 // An Engine starts nodes as child processes of this one.
 type Engine struct {
+	// These are as they were at New, since a test may change them before it asks for a node.
+	tmp  string
+	args []string
+
 	wd  string // the package's directory, where every node starts
 	seq atomic.Int64
 
@@ -56,7 +61,9 @@ func New() *Engine {
 }
 
 // NewIn is like New, but nodes of the test binary start in dir instead of the working directory.
-func NewIn(dir string) *Engine { return &Engine{wd: dir} }
+func NewIn(dir string) *Engine {
+	return &Engine{wd: dir, tmp: os.TempDir(), args: slices.Clone(os.Args)}
+}
 
 // Root implements engine.Engine.
 func (e *Engine) Root() (string, error) {
@@ -188,9 +195,9 @@ func (e *Engine) open() (*run, error) {
 	if e.run != nil {
 		return e.run, nil
 	}
-	tmp, err := filepath.Abs(os.TempDir())
+	tmp, err := filepath.Abs(e.tmp)
 	if err != nil {
-		return nil, prepareError("find the temporary directory", os.TempDir(), err)
+		return nil, prepareError("find the temporary directory", e.tmp, err)
 	}
 	id := nodefiles.NewRunID()
 	dir := filepath.Join(tmp, dirPrefix+id)

@@ -29,7 +29,6 @@ import (
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/nettrace"
 	"github.com/distkit/dist/internal/sys/procfs"
-	"github.com/distkit/dist/internal/sys/standby"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -91,11 +90,7 @@ func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) 
 		s.Spawned(n)
 	}
 	r.enter()
-	switch {
-	case s.Channel != nil:
-		return n, nil
-	case o.Greeted != nil:
-		standby.When(func() { o.Greeted(n.greet(ctx, r, begin, hello)) }, hello, n.conn.Done(), n.done, ctx.Done())
+	if s.Channel != nil {
 		return n, nil
 	}
 	if err := n.greet(ctx, r, begin, hello); err != nil {
@@ -215,15 +210,12 @@ func (e *Engine) spawn(r *run, seq int64, s engine.Spec, o launch.Options, hello
 	n.cmd = &exec.Cmd{
 		Path: path,
 		// The flags too: what the package's own flags say holds on nodes as well.
-		Args:       o.Args,
+		Args:       e.args,
 		Dir:        e.wd,
 		Env:        append(s.Env[:len(s.Env):len(s.Env)], envRun+"="+n.id, envNode+"="+protocol+" "+key),
 		Stdout:     log,
 		Stderr:     log,
 		ExtraFiles: []*os.File{theirs, read},
-	}
-	if o.Args == nil {
-		n.cmd.Args = os.Args
 	}
 	var memory wire.Memory
 	defer func() {

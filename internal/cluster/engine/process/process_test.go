@@ -423,7 +423,9 @@ func TestUnusableTemporaryDirectory(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 	// The cause can pass, and the engine notices.
-	t.Setenv("TMPDIR", t.TempDir())
+	if err := errors.Join(os.Remove(file), os.Mkdir(file, 0o700)); err != nil {
+		t.Fatal(err)
+	}
 	start(t, e)
 }
 

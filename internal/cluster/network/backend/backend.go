@@ -91,13 +91,6 @@ func New(backend string, nodes Nodes) (*Network, error) {
 // Of returns the network of nodes between which somebody else makes links.
 func Of(f network.Faults, nodes Nodes) *Network { return &Network{Faults: f, nodes: nodes} }
 
-// Apart reports whether nodes are to be started in networks of their own, by a
-// backend or the best of "auto", so that those that have been started already are
-// of no use.
-func Apart(backend string) bool {
-	return backend == namespaces.Backend || backend != links.Backend && noLinks()
-}
-
 // noLinks reports whether this machine does not support links.
 func noLinks() bool {
 	_, err := tryLinks()

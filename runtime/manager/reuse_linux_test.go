@@ -39,16 +39,17 @@ func (e *noted) Start(ctx context.Context, s engine.Spec) (engine.Node, error) {
 	return n, err
 }
 
-// TestUnfitSpare: a test does not get a warm process that was killed and has not exited yet.
-func TestUnfitSpare(t *testing.T) {
+// TestUnfitNodeIsNotReused: a test does not get an idle process that was killed and has not exited yet.
+func TestUnfitNodeIsNotReused(t *testing.T) {
 	e := &noted{Engine: process.New()}
 	m := manager.New(e, func() []string { return append(os.Environ(), large+"=yes") })
 	defer m.Close(context.Background())
-	r := request(t, requirement.Requirement{Nodes: 1})
-	m.Warm(1, r.Config)
-	if err := m.AwaitSpares(t.Context()); err != nil {
+	r := request(t, requirement.Requirement{Nodes: 1, Reuse: true})
+	first, err := m.Acquire(t.Context(), r)
+	if err != nil {
 		t.Fatal(err)
 	}
+	release(t, m, first)
 	pid := int(e.pid.Load())
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
