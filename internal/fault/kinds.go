@@ -73,16 +73,16 @@ type Args struct {
 	Name    string `json:"name,omitempty"`    // of a failpoint
 	Terms   string `json:"terms,omitempty"`   // in gofail's syntax
 
-	Start  *Settings `json:"-"`                // makes a restart the start of a node that is down; variables may be secrets
-	Signal string    `json:"signal,omitempty"` // "SIGHUP"
+	Start  *Settings `json:"-" cbor:"start,omitempty"` // makes a restart the start of a node that is down; variables may be secrets
+	Signal string    `json:"signal,omitempty"`         // "SIGHUP"
 
 	Files  string        `json:"files,omitempty"` // a pattern; "": all files
 	Reads  bool          `json:"reads,omitempty"`
 	Writes bool          `json:"writes,omitempty"`
 	Syncs  bool          `json:"syncs,omitempty"`
-	Errno  syscall.Errno `json:"errno,omitempty"`
-	At     int64         `json:"at,omitempty"`    // the trigger fires at the nth selected file operation, from 1
-	Point  string        `json:"point,omitempty"` // selects operations by their name in package point; may list several names
+	Errno  syscall.Errno `json:"errno,omitempty" cbor:"-"` // only a cluster in the same process has disks
+	At     int64         `json:"at,omitempty"`             // the trigger fires at the nth selected file operation, from 1
+	Point  string        `json:"point,omitempty"`          // selects operations by their name in package point; may list several names
 
 	// Message selects the first message at a point of package point; it may list several. During the Window that follows, the
 	// fault also hits that message's retries, or else a Fraction of the messages at that point on any link.

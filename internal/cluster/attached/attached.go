@@ -91,5 +91,5 @@ func (b backend) Do(ctx context.Context, op lease.Op) (lease.Reply, error) {
 	case lease.Exec, lease.ReadFile, lease.WriteFile:
 		return r, fmt.Errorf("the node belongs to the attached cluster %s, of which dist knows only the addresses", cluster)
 	}
-	return r, NoFaults(string(op.Kind)+" "+b.view.Nodes[op.Node].Name, cluster)
+	return r, NoFaults(op.Title(b.view.Nodes[op.Node].Name), cluster)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/fault"
 )
 
 // Patience is a generous timeout for steps that take milliseconds on an idle machine.
@@ -142,7 +143,7 @@ func Release(t *testing.T, l *lease.Lease) lease.Report {
 // Act is like l.Act, but an error fails the test.
 func Act(t *testing.T, l *lease.Lease, node int, a lease.Kind) lease.State {
 	t.Helper()
-	s, err := l.Act(t.Context(), node, a)
+	s, err := Try(t.Context(), l, node, a)
 	if err != nil {
 		t.Errorf("%s: %v", a, err)
 	}
@@ -178,4 +179,28 @@ func WaitingFor(p *pool.Pool, n int) func() string {
 		}
 		return fmt.Sprintf("%q wait, want %d", waiting, n)
 	}
+}
+
+// Op returns the operation of a kind, which may also be that of a fault.
+func Op(node int, kind lease.Kind) lease.Op {
+	if fault.Lookup(string(kind)) != nil {
+		return lease.Op{Kind: lease.Inject, Node: node, Fault: fault.Op{Kind: string(kind)}}
+	}
+	return lease.Op{Kind: kind, Node: node}
+}
+
+// Try is like Act, but returns the error.
+func Try(ctx context.Context, l *lease.Lease, node int, kind lease.Kind) (lease.State, error) {
+	r, err := l.Do(ctx, Op(node, kind))
+	return r.State, err
+}
+
+// RestartAs returns the operation that restarts the first node as a program.
+func RestartAs(as lease.As) lease.Op {
+	return lease.Op{Kind: lease.Inject, Fault: fault.Op{Kind: fault.RestartAs}, As: as}
+}
+
+// SetFailpoint returns the operation that sets a failpoint of the first node.
+func SetFailpoint(name, terms string) lease.Op {
+	return lease.Op{Kind: lease.Inject, Fault: fault.Op{Kind: fault.Failpoint, Args: fault.Args{Name: name, Terms: terms}}}
 }

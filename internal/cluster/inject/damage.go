@@ -17,7 +17,7 @@ import (
 func (p processes) damage(ctx context.Context, c fault.Change) (fault.Result, error) {
 	node, args := c.Node(), c.Op.Args
 	info := p.Info.Nodes[node]
-	if _, err := p.Act(ctx, node, lease.Quiesce); err != nil {
+	if _, err := p.Do(ctx, lease.Op{Kind: lease.Quiesce, Node: node}); err != nil {
 		return fault.Result{}, err
 	}
 	choose, amount := damage.FlipBits, args.Bits
@@ -35,7 +35,7 @@ func (p processes) damage(ctx context.Context, c fault.Change) (fault.Result, er
 		err = fault.Missed(err)
 	}
 	if err == nil { // before the damage: the owner of the cluster has to know, even if this process is killed
-		_, err = p.Act(ctx, node, lease.MarkDamaged)
+		_, err = p.Do(ctx, lease.Op{Kind: lease.MarkDamaged, Node: node})
 	}
 	if err != nil {
 		return fault.Result{}, failed(c, err)

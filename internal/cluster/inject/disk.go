@@ -150,14 +150,18 @@ func (d *disks) Close() error {
 // onDisk executes an operation that needs a disk, and says what to do if the nodes have none.
 func (l Lease) onDisk(op lease.Op) (lease.Reply, error) {
 	r, err := l.Do(context.Background(), op)
+	return r, withDiskRemedy(err)
+}
+
+func withDiskRemedy(err error) error {
 	if errors.Is(err, lease.ErrNoDisks) {
-		return r, fault.Unprepared(fmt.Errorf("%w: run go generate; if that does not help, distgen cannot see the call, because it goes through an interface or a function value: name the method in the test: _ = (*dist.Node).PowerOff", err))
+		return fault.Unprepared(fmt.Errorf("%w: run go generate; if that does not help, distgen cannot see the call, because it goes through an interface or a function value: name the method in the test: _ = (*dist.Node).PowerOff", err))
 	}
-	return r, err
+	return err
 }
 
 func (l Lease) diskHits(node, id int) int64 {
-	return l.Hits(context.Background(), lease.Op{Kind: lease.DiskHits, Node: node, Fault: id})
+	return l.Hits(context.Background(), lease.Op{Kind: lease.DiskHits, Node: node, ID: id})
 }
 
 // diskNames returns some of the names that a node's disk has had, the shallowest first.

@@ -24,22 +24,24 @@ func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 		return l.probeNetwork(e)
 	}
 	node, args := e.Targets[0].From, e.Op.Args
+	check := lease.Op{Kind: lease.Check, Node: node, Fault: e.Op}
 	switch {
 	case e.Op.Kind == fault.Move:
-		_, err := l.Do(ctx, lease.Op{Kind: lease.CheckMove, Node: node})
+		_, err := l.Do(ctx, check)
 		return err
 	case e.Kind.Needs&fault.NeedDisk != 0:
-		_, err := l.onDisk(lease.Op{Kind: lease.CheckDisk, Node: node})
+		_, err := l.onDisk(check)
 		return fault.Unavailable(err)
 	case e.Kind.Needs&fault.NeedClock != 0:
 		return fault.Unavailable(trouble.Mark(l.probeClock(ctx, e)))
 	case e.Kind.Needs&fault.NeedSites != 0:
-		_, err := l.Do(ctx, preemptOp(lease.CheckPreempt, e))
+		_, err := l.Do(ctx, check)
 		return trouble.Mark(err)
 	case e.Kind.Needs&fault.NeedFailpoints != 0:
 		// Only the process knows the names of its failpoints. Switching off a failpoint that is already off changes nothing.
 		if s, err := l.Look(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {
-			_, err := l.Do(ctx, lease.Op{Kind: lease.SetFailpoint, Node: node, Name: args.Name})
+			off := fault.Op{Kind: fault.Failpoint, Args: fault.Args{Name: args.Name}}
+			_, err := l.Do(ctx, lease.Op{Kind: lease.Inject, Node: node, Fault: off})
 			return cmp.Or(errors.Unwrap(err), err) // without the name of the op
 		}
 	case args.Program != "" && l.Config.Programs[args.Program] == nil:

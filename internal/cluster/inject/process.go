@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/disk/volume"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/preempt"
@@ -24,7 +25,7 @@ import (
 type processes struct{ Lease }
 
 func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result, err error) {
-	node, args := c.Node(), c.Op.Args
+	node := c.Node()
 	if c.Kind.Life.Fate == fault.Restarted {
 		done := p.Witness.Restarting(ctx, c.Op.Nodes[0], c.Damaged)
 		defer func() { done(err) }()
@@ -33,52 +34,39 @@ func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result,
 	if before.Up && p.Info.Nodes[node].Embedded && slices.Contains([]string{fault.Kill, fault.Pause, fault.PowerOff}, c.Op.Kind) {
 		simulated.NoteVictim(before.PID, p.Calls.Serves(node))
 	}
-	switch c.Op.Kind {
-	case fault.Kill:
-		r.Hits = p.count(node, before)
-		_, err = p.Act(ctx, node, lease.Kill)
-	case fault.Pause:
-		r.Hits = p.count(node, before)
-		_, err = p.Act(ctx, node, lease.Pause)
-	case fault.Resume:
-		_, err = p.Act(ctx, node, lease.Resume)
-	case fault.Stop:
-		if before.Up {
-			r.Hits = 1
-		}
-		_, err = p.Act(ctx, node, lease.Stop)
-	case fault.Restart:
-		r.Hits = 1
-		if args.Start != nil {
-			_, err = p.Do(ctx, lease.Op{Kind: lease.Start, Node: node, Settings: *args.Start})
-		} else {
-			_, err = p.Act(ctx, node, lease.Restart)
-		}
-	case fault.Move:
-		r.Hits, err = 1, p.move(ctx, node)
-	case fault.Signal:
-		r.Hits = 1
-		_, err = p.Do(ctx, lease.Op{Kind: lease.Signal, Node: node, Name: args.Signal})
-	case fault.RestartAs:
-		r.Hits, err = 1, p.restartAs(ctx, c)
-	case fault.Failpoint:
-		r.Count = func() int64 { return p.evaluations(node, args.Name) }
-		_, err = p.Do(ctx, lease.Op{Kind: lease.SetFailpoint, Node: node, Name: args.Name, Terms: args.Terms})
-	case fault.Preempt:
-		reply, err := p.Do(ctx, preemptOp(lease.Preempt, c.Entry))
-		return fault.Result{Hits: int64(len(reply.Parked)), Detail: preempt.Goroutines(reply.Parked)}, failed(c, err)
-	case fault.Release:
-		_, err := p.Do(ctx, lease.Op{Kind: lease.Unpark, Node: node, Preempt: preempt.Request{ID: c.Op.Undoes}})
-		return r, failed(c, err)
-	case fault.PowerOff:
-		r, err = p.powerOff(c)
+	op := lease.Op{Kind: lease.Inject, Node: node, Fault: c.Op}
+	switch r.Hits = 1; c.Op.Kind {
 	case fault.FlipBits, fault.Truncate:
 		return p.damage(ctx, c)
-	case fault.Replace:
-		r.Hits = 1
-		_, err = p.Act(ctx, node, lease.Replace)
-	default:
-		return r, failed(c, errors.ErrUnsupported)
+	case fault.Kill, fault.Pause:
+		r.Hits = p.count(node, before)
+	case fault.Stop:
+		if !before.Up {
+			r.Hits = 0
+		}
+	case fault.Resume, fault.Release:
+		r.Hits = 0
+	case fault.Failpoint:
+		r.Hits, r.Count = 0, func() int64 { return p.evaluations(node, c.Op.Args.Name) }
+	case fault.RestartAs:
+		if op.As, err = p.successor(c); err != nil {
+			return r, err
+		}
+	}
+
+	reply, err := p.Do(ctx, op)
+	inputs.Touch(reply.Inputs...)
+	switch c.Op.Kind {
+	case fault.Preempt:
+		return fault.Result{Hits: int64(len(reply.Parked)), Detail: preempt.Goroutines(reply.Parked)}, failed(c, err)
+	case fault.Release:
+		return r, failed(c, err)
+	case fault.PowerOff:
+		r, err = p.poweredOff(c, reply.Lost, err)
+	case fault.Move:
+		if err == nil {
+			p.Moved(node, reply.Node)
+		}
 	}
 	after, unknown := p.Look(node)
 	r.PID = after.PID
@@ -115,13 +103,6 @@ func (p processes) nameUnreachablePeers(c fault.Change, err error) {
 	}
 }
 
-func preemptOp(kind lease.Kind, e fault.Entry) lease.Op {
-	op := e.Op
-	return lease.Op{Kind: kind, Node: e.Targets[0].From, Preempt: preempt.Request{
-		ID: op.ID, Sites: op.Sites, Fraction: op.Args.Fraction, Rare: op.Args.Rare, Limit: op.Args.Goroutines, Window: op.Args.Window, Seed: op.Seed,
-	}}
-}
-
 // Close leaves the nodes to their cluster, which repairs them before another test gets them.
 func (processes) Close() error { return nil }
 
@@ -138,28 +119,17 @@ func (p processes) count(node int, s lease.State) int64 {
 	return groupSize(s.PID)
 }
 
-func (p processes) restartAs(ctx context.Context, c fault.Change) error {
+// successor returns the program that a node is to be restarted as.
+func (p processes) successor(c fault.Change) (lease.As, error) {
 	cfg, name := p.Config, c.Op.Args.Program
 	as := cfg.Programs[name]
 	if as == nil {
-		return fmt.Errorf("%s: %s has no [program.%s]; it has %s", c.Do, cfg.File, name, strings.Join(slices.Sorted(maps.Keys(cfg.Programs)), ", "))
+		return lease.As{}, fmt.Errorf("%s: %s has no [program.%s]; it has %s", c.Do, cfg.File, name, strings.Join(slices.Sorted(maps.Keys(cfg.Programs)), ", "))
 	}
 	if p.Adapt != nil {
 		as = p.Adapt(c.Node(), as)
 	}
-	r, err := p.Do(ctx, lease.Op{Kind: lease.RestartAs, Node: c.Node(), As: lease.As{
-		Program: as, Dir: filepath.Dir(cfg.File), Ready: cfg.ReadyTimeout(as.Ready), Grace: cfg.Grace(as.Stop),
-	}})
-	inputs.Touch(r.Inputs...)
-	return err
-}
-
-func (p processes) move(ctx context.Context, node int) error {
-	r, err := p.Do(ctx, lease.Op{Kind: lease.Move, Node: node})
-	if err == nil {
-		p.Moved(node, r.Node)
-	}
-	return err
+	return lease.As{Program: as, Dir: filepath.Dir(cfg.File), Ready: cfg.ReadyTimeout(as.Ready), Grace: cfg.Grace(as.Stop)}, nil
 }
 
 // countTimeout limits the request to a process for the hits of a failpoint.
@@ -171,11 +141,10 @@ func (p processes) evaluations(node int, name string) int64 {
 	return p.Hits(ctx, lease.Op{Kind: lease.FailpointHits, Node: node, Name: name})
 }
 
-func (p processes) powerOff(c fault.Change) (r fault.Result, err error) {
-	reply, err := p.onDisk(lease.Op{Kind: lease.PowerOff, Node: c.Node(), Seed: c.Op.Seed})
-	lost := reply.Lost
+// poweredOff turns the outcome of a power failure into a result.
+func (p processes) poweredOff(c fault.Change, lost volume.Lost, err error) (r fault.Result, _ error) {
 	if err != nil {
-		return fault.Result{Hits: fault.Unknown}, failed(c, err)
+		return fault.Result{Hits: fault.Unknown}, failed(c, withDiskRemedy(err))
 	}
 	p.lostPower(c.Node(), time.Now())
 	for _, f := range lost.Files {

@@ -21,7 +21,7 @@ type trigger struct {
 func (t trigger) name() string { return t.lease.Info.Nodes[t.node].Name }
 
 func (t trigger) Fired() (fault.Firing, bool) {
-	r, _ := t.lease.onDisk(lease.Op{Kind: lease.DiskCrash, Node: t.node, Fault: t.id})
+	r, _ := t.lease.onDisk(lease.Op{Kind: lease.DiskCrash, Node: t.node, ID: t.id})
 	crash, fired := r.Crash, r.Found
 	if fired && crash.PowerOff { // the injector asks before each op, so before the links heal
 		t.lease.lostPower(t.node, crash.Time)

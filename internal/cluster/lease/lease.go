@@ -68,12 +68,6 @@ func (l *Lease) Do(ctx context.Context, op Op) (Reply, error) {
 	return l.Backend.Do(ctx, op)
 }
 
-// Act executes an operation that takes no argument, and returns the node's state afterwards.
-func (l *Lease) Act(ctx context.Context, node int, kind Kind) (State, error) {
-	r, err := l.Do(ctx, Op{Kind: kind, Node: node})
-	return r.State, err
-}
-
 // Hits executes an operation that counts, and returns UnknownHits if that fails.
 func (l *Lease) Hits(ctx context.Context, op Op) int64 {
 	r, err := l.Do(ctx, op)

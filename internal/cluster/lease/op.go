@@ -21,23 +21,10 @@ type Kind string
 
 // Operations that change a node, and that a shared lease refuses. Each replies with the node's State.
 const (
-	Kill          Kind = "kill"                  // SIGKILL to all of its processes
-	Stop          Kind = "stop"                  // a graceful shutdown; it is killed if the context ends first
-	Restart       Kind = "restart"               // Stop, and a start with the same name, addresses and data
-	Start         Kind = "start"                 // of a node that is down, with Op.Settings
-	Move          Kind = "move"                  // Kill, and new addresses; the cluster is not reused → Node
-	Signal        Kind = "send a signal to"      // Op.Name to its first process
-	RestartAs     Kind = "change the program of" // Restart as Op.As, until the lease ends → Inputs
-	Replace       Kind = "replace"               // Kill, and a start with the data of a new node
-	Pause         Kind = "pause"                 // SIGSTOP to all of its processes
-	Resume        Kind = "resume"                // SIGCONT
+	Inject        Kind = "inject a fault into"   // Op.Fault, a fault of its processes → Node, Inputs, Lost or Parked
 	Quiesce       Kind = "damage"                // fails unless the node is down, and waits for its last writes
-	MarkDamaged   Kind = "mark as damaged"       // excuses later exits, until Replace; the cluster is not reused
-	PowerOff      Kind = "take the power of"     // Kill, and the loss of unsynced writes as Op.Seed chooses → Lost
+	MarkDamaged   Kind = "mark as damaged"       // excuses later exits, until it is replaced; the cluster is not reused
 	SetDiskFaults Kind = "make the disk fail of" // replaces its disk's faults with Op.DiskFaults
-	SetFailpoint  Kind = "set a failpoint of"    // Op.Name to Op.Terms, until the process or the lease ends
-	Preempt       Kind = "preempt"               // parks goroutines by Op.Preempt → Parked
-	Unpark        Kind = "release goroutines of" // releases the goroutines that Op.Preempt.ID has parked
 	Clock         Kind = "change the clock of"   // Op.Clock → Clock
 )
 
@@ -52,13 +39,11 @@ const (
 	WriteFile      Kind = "write a file of"          // Op.Name, Op.Data, Op.Perm
 	FailpointHits  Kind = "count a failpoint of"     // Op.Name → Hits; a lower bound if it has ended the process
 	FailpointNames Kind = "list the failpoints of"   // → Names; none if it cannot be asked now
-	CheckPreempt   Kind = "check the sites of"       // fails unless it can serve Op.Preempt
-	CheckMove      Kind = "check the addresses of"   // fails unless it can get others
-	CheckDisk      Kind = "check the disk of"        // fails unless it can have faults
-	DiskHits       Kind = "count a disk fault of"    // Op.Fault → Hits
+	Check          Kind = "check the needs of"       // fails unless it has the disk, the sites or the addresses for Op.Fault
+	DiskHits       Kind = "count a disk fault of"    // Op.ID → Hits
 	DiskMatch      Kind = "match the files of"       // the pattern Op.Name → Found, or else some Names
 	DiskPoints     Kind = "list the crash points of" // those passed since the last time → Names
-	DiskCrash      Kind = "look for a crash of"      // by the trigger Op.Fault → Found, Crash
+	DiskCrash      Kind = "look for a crash of"      // by the trigger Op.ID → Found, Crash
 	AwaitDebugger  Kind = "debug"                    // returns when it has continued under a debugger
 )
 
@@ -77,19 +62,31 @@ type Op struct {
 	// as awaited for Wait.
 	Unattended bool
 
-	As         As
-	Settings   fault.Settings
+	Fault      fault.Op
+	As         As // the program that Fault names, from the test's configuration
 	Name       string
-	Terms      string
-	Seed       uint64
-	Fault      int            // an ID of DiskFaults
+	ID         int            // of one of DiskFaults
 	DiskFaults []volume.Fault `cbor:"-"` // only a cluster in the same process has disks
 	Clock      clock.Request
-	Preempt    preempt.Request
 	Argv       []string
 	Data       []byte
 	Perm       fs.FileMode
 	Keep       bool // the cluster, or its clean processes, may serve other tests
+}
+
+// Title names the operation in errors: "kill node-1".
+func (op *Op) Title(node string) string {
+	switch {
+	case op.Kind != Inject:
+		return string(op.Kind) + " " + node
+	case op.Fault.Args.Start != nil:
+		return "start " + node
+	case op.Fault.Kind == fault.Failpoint:
+		return "set failpoint " + op.Fault.Args.Name + " of " + node
+	case op.As.Program != nil:
+		return "restart " + node + " as " + op.As.Program.Name
+	}
+	return op.Fault.Kind + " " + node
 }
 
 // A Reply is the result of an Op. An operation that fails may still have filled in a part of it.

@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/clustertest"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -30,10 +31,10 @@ func TestAttached(t *testing.T) {
 	if i := l.Info; i.ID != "staging" || len(i.Nodes) != 2 || i.Nodes[1].Name != "node-2" {
 		t.Fatalf("Info = %+v", i)
 	}
-	_, kill := l.Act(ctx, 0, lease.Kill)
-	_, restart := l.Do(ctx, lease.Op{Kind: lease.RestartAs})
+	_, kill := clustertest.Try(ctx, l, 0, fault.Kill)
+	_, restart := l.Do(ctx, clustertest.Op(0, fault.RestartAs))
 	_, wait := l.Do(ctx, lease.Op{Kind: lease.Wait})
-	_, failpoint := l.Do(ctx, lease.Op{Kind: lease.SetFailpoint, Name: "beforeSave", Terms: "panic"})
+	_, failpoint := l.Do(ctx, clustertest.SetFailpoint("beforeSave", "panic"))
 	for i, err := range []error{kill, restart, wait, failpoint} {
 		if err == nil || !strings.Contains(err.Error(), "belongs to the attached cluster staging") {
 			t.Errorf("operation %d: %v", i, err)
@@ -42,7 +43,7 @@ func TestAttached(t *testing.T) {
 	if s, err := l.Look(0); err != nil || !s.Up {
 		t.Errorf("Look() = %+v, %v", s, err)
 	}
-	clustertest.Act(t, running, 1, lease.Kill)
+	clustertest.Act(t, running, 1, fault.Kill)
 	if errs, err := l.Health(ctx, nil); err != nil || errs[0] != nil || errs[1] == nil {
 		t.Errorf("Health() = %v, %v", errs, err)
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/fault"
 	distruntime "github.com/distkit/dist/runtime"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -87,7 +88,7 @@ func TestCall(t *testing.T) {
 	if _, err := call(t.Context(), l, 0, "meet", ""); !errors.As(err, new(*wire.RemoteError)) {
 		t.Errorf("a function that fails: %v", err)
 	}
-	clustertest.Act(t, l, 0, lease.Kill)
+	clustertest.Act(t, l, 0, fault.Kill)
 	_, err = call(t.Context(), l, 0, "names", "")
 	if e, ok := errors.AsType[*supervisor.LostError](err); !ok || e.Reason != "killed by the test" || e.Unwrap() != nil {
 		t.Errorf("a killed node: %v", err)
@@ -134,11 +135,11 @@ func TestPendingCall(t *testing.T) {
 	if stuck := d.Stuck(); len(d.Pending) != 1 || d.Pending[0].Op != "call block" || len(stuck) != 1 || stuck[0].Function != "lifecycle_test.block" {
 		t.Errorf("Dump() = %q", d.Lines())
 	}
-	clustertest.Act(t, l, 0, lease.Pause)
+	clustertest.Act(t, l, 0, fault.Pause)
 	if d := l.Dump(t.Context(), 0, dump.QuitTime); d.Stacks != "" || !strings.Contains(d.Silent, "paused by the test") {
 		t.Errorf("Dump() of a paused node = %q", d.Lines())
 	}
-	clustertest.Act(t, l, 0, lease.Kill)
+	clustertest.Act(t, l, 0, fault.Kill)
 	if err := <-done; !errors.As(err, new(*supervisor.LostError)) {
 		t.Errorf("the call has returned %v", err)
 	}
@@ -191,14 +192,14 @@ func TestDebugFails(t *testing.T) {
 	a := binaryRequest(t, 1)
 	a.Groups[0].Late, a.Binary.Debug.Tell = a.Groups[0].Nodes, func(string) { cancel() }
 	l := clustertest.Acquire(t, clustertest.NewPool(t), a)
-	if _, err := l.Act(ctx, 0, lease.AwaitDebugger); err == nil || !strings.Contains(err.Error(), "has not been started") {
+	if _, err := clustertest.Try(ctx, l, 0, lease.AwaitDebugger); err == nil || !strings.Contains(err.Error(), "has not been started") {
 		t.Errorf("a late node: %v", err)
 	}
 	if _, err := exec.LookPath("dlv"); err == nil || runtime.GOOS != "linux" {
 		return // it would attach, or could not wait
 	}
-	clustertest.Act(t, l, 0, lease.Restart)
-	if _, err := l.Act(ctx, 0, lease.AwaitDebugger); !errors.Is(err, context.Canceled) {
+	clustertest.Act(t, l, 0, fault.Restart)
+	if _, err := clustertest.Try(ctx, l, 0, lease.AwaitDebugger); !errors.Is(err, context.Canceled) {
 		t.Errorf("without a debugger: %v", err)
 	}
 }
@@ -231,7 +232,7 @@ func TestCleanClusterIsReused(t *testing.T) {
 	if test, _ := wire.Unmarshal[string](body); err != nil || test != a.Test {
 		t.Errorf("a reused node belongs to %q, %v", test, err)
 	}
-	clustertest.Act(t, second, 0, lease.Restart)
+	clustertest.Act(t, second, 0, fault.Restart)
 	if r := clustertest.Release(t, second); r.Replaced != 2 || len(clustertest.Clusters(p)) > 0 {
 		t.Errorf("the cluster stays after a restart: %+v", r)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/host"
 	"github.com/distkit/dist/internal/testenv"
 )
@@ -60,8 +61,8 @@ func TestCrashAtStop(t *testing.T) {
 			{`printf 'panic: recovered\ngoroutine 1 [running]:\n'; trap 'exit 1' TERM`, "SIGTERM", false},
 		} {
 			l := clustertest.Acquire(t, o, scriptRequest(t, test.script, test.stop))
-			clustertest.Act(t, l, 0, lease.Restart)
-			clustertest.Act(t, l, 0, lease.Kill)
+			clustertest.Act(t, l, 0, fault.Restart)
+			clustertest.Act(t, l, 0, fault.Kill)
 			if r, err := l.Release(t.Context(), false, nil); err != nil || fails(r) != test.crash {
 				t.Errorf("%s on %s: %v, %v; want a failure: %v", test.script, test.stop, r.Problems, err, test.crash)
 			}
@@ -73,7 +74,7 @@ func TestCrashAtStop(t *testing.T) {
 func TestExitJustBeforeFault(t *testing.T) {
 	testenv.NeedExtended(t)
 	clustertest.BothWays(t, func(t *testing.T, o lease.Owner, _ *pool.Pool) {
-		for _, a := range slices.Repeat([]lease.Kind{lease.Kill, lease.Stop}, 5) {
+		for _, a := range slices.Repeat([]lease.Kind{fault.Kill, fault.Stop}, 5) {
 			l := clustertest.Acquire(t, o, scriptRequest(t, `trap 'exit 3' USR1`, "SIGTERM"))
 			pid := l.Info.Nodes[0].PID
 			if err := syscall.Kill(pid, syscall.SIGUSR1); err != nil {

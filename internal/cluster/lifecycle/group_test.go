@@ -14,6 +14,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/clustertest"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/pool"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -54,7 +55,7 @@ func TestGroups(t *testing.T) {
 		if i.Program != "two+one" || len(i.Nodes) != 3 || i.Nodes[2].Name != "first-1" || i.Nodes[2].Group != "first" || i.Nodes[1].Index != 1 {
 			t.Errorf("Info = %+v", i)
 		}
-		if s := clustertest.Act(t, l, 2, lease.Kill); s.Up || clustertest.MustTalk(t, i.Nodes[0], "get") != "" {
+		if s := clustertest.Act(t, l, 2, fault.Kill); s.Up || clustertest.MustTalk(t, i.Nodes[0], "get") != "" {
 			t.Errorf("a node of one group is killed, and now %+v", s)
 		}
 		clustertest.MustTalk(t, i.Nodes[1], "put old")

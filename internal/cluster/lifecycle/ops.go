@@ -14,54 +14,67 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/failure/misuse"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // A handler executes one kind of operation.
-type handler struct {
-	// changed is set for an operation that changes a node. It completes the message "a test that has its nodes ...".
-	changed string
-	run     func(context.Context, *operation) error
+type handler func(context.Context, *operation) error
+
+// faults has the handlers of lease.Inject, by the kind of the fault.
+var faults = map[string]handler{
+	fault.Kill:      command(kill),
+	fault.Stop:      command(stop),
+	fault.Restart:   command(restart),
+	fault.Move:      command(move),
+	fault.Signal:    noticing(command(signal)),
+	fault.RestartAs: restartAs,
+	fault.Replace:   command(replace),
+	fault.Pause:     noticing(command(pause)),
+	fault.Resume:    noticing(command(resume)),
+	fault.PowerOff:  onDisk(powerOff),
+	fault.Failpoint: noticing(setFailpoint),
+	fault.Preempt:   onBoard(park),
+	fault.Release:   onBoard(unpark),
 }
 
-var handlers = map[lease.Kind]handler{
-	lease.Kill:          {"killed", command(kill)},
-	lease.Stop:          {"stopped", command(stop)},
-	lease.Restart:       {"restarted", command(restart)},
-	lease.Start:         {"started", command(startWith)},
-	lease.Move:          {"moved", command(move)},
-	lease.Signal:        {"signaled", noticing(command(signal))},
-	lease.RestartAs:     {"restarted", restartAs},
-	lease.Replace:       {"replaced", command(replace)},
-	lease.Pause:         {"paused", noticing(command(pause))},
-	lease.Resume:        {"resumed", noticing(command(resume))},
-	lease.Quiesce:       {"damaged", command(quiesce)},
-	lease.MarkDamaged:   {"damaged", command(markDamaged)},
-	lease.PowerOff:      {"without power", onDisk(powerOff)},
-	lease.SetDiskFaults: {"fail", onDisk(setDiskFaults)},
-	lease.SetFailpoint:  {"fail", noticing(setFailpoint)},
-	lease.Preempt:       {"preempted", onBoard(park)},
-	lease.Unpark:        {"preempted", onBoard(unpark)},
-	lease.Clock:         {"run on changed clocks", changeClock},
+// changes has the handlers of the other operations that change a node.
+var changes = map[lease.Kind]handler{
+	lease.Quiesce:       command(quiesce),
+	lease.MarkDamaged:   command(markDamaged),
+	lease.SetDiskFaults: onDisk(setDiskFaults),
+	lease.Clock:         changeClock,
+}
 
-	lease.Wait:           {"", wait},
-	lease.Probe:          {"", noticing(probe)},
-	lease.Explain:        {"", command(explain)},
-	lease.Exec:           {"", execute},
-	lease.ReadFile:       {"", accessFile},
-	lease.WriteFile:      {"", accessFile},
-	lease.FailpointHits:  {"", failpointHits},
-	lease.FailpointNames: {"", failpointNames},
-	lease.CheckPreempt:   {"", onBoard(checkPreempt)},
-	lease.CheckMove:      {"", checkMove},
-	lease.CheckDisk:      {"", onDisk(func(*operation) error { return nil })},
-	lease.DiskHits:       {"", onDisk(diskHits)},
-	lease.DiskMatch:      {"", onDisk(diskMatch)},
-	lease.DiskPoints:     {"", onDisk(diskPoints)},
-	lease.DiskCrash:      {"", onDisk(diskCrash)},
-	lease.AwaitDebugger:  {"", command(awaitDebugger)},
+// questions has the handlers of the operations that any lease may do.
+var questions = map[lease.Kind]handler{
+	lease.Wait:           wait,
+	lease.Probe:          noticing(probe),
+	lease.Explain:        command(explain),
+	lease.Exec:           execute,
+	lease.ReadFile:       accessFile,
+	lease.WriteFile:      accessFile,
+	lease.FailpointHits:  failpointHits,
+	lease.FailpointNames: failpointNames,
+	lease.Check:          check,
+	lease.DiskHits:       onDisk(diskHits),
+	lease.DiskMatch:      onDisk(diskMatch),
+	lease.DiskPoints:     onDisk(diskPoints),
+	lease.DiskCrash:      onDisk(diskCrash),
+	lease.AwaitDebugger:  command(awaitDebugger),
+}
+
+// handlerOf returns nil for an operation that is unknown.
+func handlerOf(op lease.Op) (_ handler, isChange bool) {
+	if op.Kind == lease.Inject {
+		return faults[op.Fault.Kind], true
+	}
+	if h, ok := changes[op.Kind]; ok {
+		return h, true
+	}
+	return questions[op.Kind], false
 }
 
 // An operation is an Op that is being executed.
@@ -90,16 +103,16 @@ func (o *operation) failed(name string, err error) error {
 }
 
 // command runs f as a command of the node's supervisor.
-func command(f func(context.Context, *operation, *supervisor.Control) error) func(context.Context, *operation) error {
+func command(f func(context.Context, *operation, *supervisor.Control) error) handler {
 	return func(ctx context.Context, o *operation) error {
 		err := o.node.supervisor.Do(func(c *supervisor.Control) error { return f(ctx, o, c) })
-		return o.failed(string(o.Kind)+" "+o.node.Name, err)
+		return o.failed(o.Title(o.node.Name), err)
 	}
 }
 
 // noticing wraps an operation that needs a running process. If the process has exited, the operation's error tells the test so,
 // and the exit is marked as noticed.
-func noticing(f func(context.Context, *operation) error) func(context.Context, *operation) error {
+func noticing(f handler) handler {
 	return func(ctx context.Context, o *operation) error {
 		err := f(ctx, o)
 		if errors.As(err, new(*supervisor.LostError)) && !o.Unattended {
@@ -110,7 +123,7 @@ func noticing(f func(context.Context, *operation) error) func(context.Context, *
 }
 
 // onDisk wraps an operation that needs the node to have its own disk.
-func onDisk(f func(*operation) error) func(context.Context, *operation) error {
+func onDisk(f func(*operation) error) handler {
 	return func(_ context.Context, o *operation) error {
 		if o.node.Disk == nil {
 			return o.node.noDisk
@@ -120,7 +133,7 @@ func onDisk(f func(*operation) error) func(context.Context, *operation) error {
 }
 
 // onBoard wraps an operation that needs an instrumented node.
-func onBoard(f func(context.Context, *operation, *preempt.Board) error) func(context.Context, *operation) error {
+func onBoard(f func(context.Context, *operation, *preempt.Board) error) handler {
 	return func(ctx context.Context, o *operation) error {
 		board, err := o.node.runner.Board()
 		if err != nil {
@@ -131,16 +144,29 @@ func onBoard(f func(context.Context, *operation, *preempt.Board) error) func(con
 }
 
 func park(ctx context.Context, o *operation, b *preempt.Board) (err error) {
-	o.reply.Parked, err = b.Park(ctx, o.Preempt)
+	o.reply.Parked, err = b.Park(ctx, preemptionOf(o.Fault))
 	return err
 }
 
 func unpark(_ context.Context, o *operation, b *preempt.Board) error {
-	b.Release(o.Preempt.ID)
+	b.Release(o.Fault.Undoes)
 	return nil
 }
 
-func checkPreempt(_ context.Context, o *operation, b *preempt.Board) error { return b.Check(o.Preempt) }
+func preemptionOf(op fault.Op) preempt.Request {
+	return preempt.Request{ID: op.ID, Sites: op.Sites, Fraction: op.Args.Fraction, Rare: op.Args.Rare, Limit: op.Args.Goroutines, Window: op.Args.Window, Seed: op.Seed}
+}
+
+// check fails unless the node has what a fault needs.
+func check(ctx context.Context, o *operation) error {
+	switch o.Fault.Kind {
+	case fault.Move:
+		return checkMove(o)
+	case fault.Preempt, fault.Release:
+		return onBoard(func(_ context.Context, o *operation, b *preempt.Board) error { return b.Check(preemptionOf(o.Fault)) })(ctx, o)
+	}
+	return o.node.noDisk
+}
 
 func kill(_ context.Context, _ *operation, c *supervisor.Control) error {
 	return c.Kill("killed by the test")
@@ -160,7 +186,16 @@ func (o *operation) stop(ctx context.Context, c *supervisor.Control, why string)
 	return c.Stop(ctx, why)
 }
 
+// restart also starts a node that is down, with the settings of the fault if it has any.
 func restart(ctx context.Context, o *operation, c *supervisor.Control) error {
+	if settings := o.Fault.Args.Start; settings != nil {
+		if c.Current().Running() {
+			return errors.New("the node is running: call Stop or Kill first, add late=N to the directive, or call Restart to keep its settings")
+		}
+		if err := o.node.runner.Configure(settings.Args, settings.Env); err != nil {
+			return err
+		}
+	}
 	if err := o.stop(ctx, c, "restarted by the test"); err != nil {
 		return err
 	}
@@ -185,7 +220,7 @@ func restartAs(ctx context.Context, o *operation) error {
 			return start(ctx, c)
 		})
 	}
-	return o.failed("restart "+o.node.Name+" as "+o.As.Program.Name, err)
+	return o.failed(o.Title(o.node.Name), err)
 }
 
 func replace(ctx context.Context, o *operation, c *supervisor.Control) error {
@@ -265,9 +300,9 @@ func setFailpoint(ctx context.Context, o *operation) error {
 		if err != nil {
 			return err
 		}
-		return points.Set(ctx, c, o.Name, o.Terms)
+		return points.Set(ctx, c, o.Fault.Args.Name, o.Fault.Args.Terms)
 	})
-	return o.failed("set failpoint "+o.Name+" of "+o.node.Name, err)
+	return o.failed(o.Title(o.node.Name), err)
 }
 
 func failpointHits(ctx context.Context, o *operation) error {
@@ -290,7 +325,7 @@ func failpointNames(ctx context.Context, o *operation) error {
 
 func powerOff(o *operation) error {
 	return o.node.supervisor.Do(func(c *supervisor.Control) (err error) {
-		o.reply.Lost, err = c.PowerOff("powered off by the test", o.Seed)
+		o.reply.Lost, err = c.PowerOff("powered off by the test", o.Fault.Seed)
 		return err
 	})
 }
@@ -298,7 +333,7 @@ func powerOff(o *operation) error {
 func setDiskFaults(o *operation) error { return o.node.supervisor.SetDiskFaults(o.DiskFaults) }
 
 func diskHits(o *operation) (err error) {
-	o.reply.Hits, err = o.node.Disk.Hits(o.Fault)
+	o.reply.Hits, err = o.node.Disk.Hits(o.ID)
 	return err
 }
 
@@ -314,7 +349,7 @@ func diskPoints(o *operation) (err error) {
 
 func diskCrash(o *operation) error {
 	for _, crash := range o.node.Disk.Crashes() {
-		if crash.Fault == o.Fault {
+		if crash.Fault == o.ID {
 			o.reply.Crash, o.reply.Found = crash, true
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/network"
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -30,41 +31,41 @@ func TestActs(t *testing.T) {
 		l := clustertest.Acquire(t, o, clustertest.Request(t, 2))
 		n := l.Info.Nodes[0]
 		clustertest.MustTalk(t, n, "put kept")
-		if s := clustertest.Act(t, l, 0, lease.Kill); s.Up || s.Reason != "killed by the test" {
+		if s := clustertest.Act(t, l, 0, fault.Kill); s.Up || s.Reason != "killed by the test" {
 			t.Errorf("killed: %+v", s)
 		}
 		if _, err := clustertest.Talk(n, "get"); err == nil {
 			t.Error("a killed node answers")
 		}
-		if _, err := l.Act(t.Context(), 0, lease.Pause); err == nil || !strings.Contains(err.Error(), "killed by the test") {
+		if _, err := clustertest.Try(t.Context(), l, 0, fault.Pause); err == nil || !strings.Contains(err.Error(), "killed by the test") {
 			t.Errorf("a killed node is paused: %v", err)
 		}
 		if errs, err := l.Health(t.Context(), nil); err != nil || errs[0] == nil || errs[1] != nil {
 			t.Errorf("Health() = %v, %v", errs, err)
 		}
-		if s := clustertest.Act(t, l, 0, lease.Restart); !s.Up || s.PID == n.PID {
+		if s := clustertest.Act(t, l, 0, fault.Restart); !s.Up || s.PID == n.PID {
 			t.Errorf("restarted: %+v", s)
 		}
 		if got := clustertest.MustTalk(t, n, "get"); got != "kept" {
 			t.Errorf("a restarted node has the data %q", got)
 		}
-		if s := clustertest.Act(t, l, 0, lease.Pause); !s.Up || !s.Paused {
+		if s := clustertest.Act(t, l, 0, fault.Pause); !s.Up || !s.Paused {
 			t.Errorf("paused: %+v", s)
 		}
-		if s := clustertest.Act(t, l, 0, lease.Resume); !s.Up || s.Paused {
+		if s := clustertest.Act(t, l, 0, fault.Resume); !s.Up || s.Paused {
 			t.Errorf("resumed: %+v", s)
 		}
-		clustertest.Act(t, l, 0, lease.Pause)
-		if s := clustertest.Act(t, l, 0, lease.Restart); !s.Up || s.Paused { // a paused one stops gracefully, too
+		clustertest.Act(t, l, 0, fault.Pause)
+		if s := clustertest.Act(t, l, 0, fault.Restart); !s.Up || s.Paused { // a paused one stops gracefully, too
 			t.Errorf("restarted: %+v", s)
 		}
-		if s := clustertest.Act(t, l, 1, lease.Stop); s.Up || s.Reason != "stopped by the test" {
+		if s := clustertest.Act(t, l, 1, fault.Stop); s.Up || s.Reason != "stopped by the test" {
 			t.Errorf("stopped: %+v", s)
 		}
 		if _, err := l.Look(2); err == nil {
 			t.Error("there is a third node")
 		}
-		if _, err := l.Act(t.Context(), 0, "eat"); err == nil {
+		if _, err := clustertest.Try(t.Context(), l, 0, "eat"); err == nil {
 			t.Error("an unknown action is done")
 		}
 		if r := clustertest.Release(t, l); len(r.Problems) > 0 {
@@ -76,7 +77,7 @@ func TestActs(t *testing.T) {
 		if _, err := l.Look(0); err == nil {
 			t.Error("Look() after Release")
 		}
-		if _, err := l.Act(t.Context(), 0, lease.Kill); err == nil {
+		if _, err := clustertest.Try(t.Context(), l, 0, fault.Kill); err == nil {
 			t.Error("Act() after Release")
 		}
 		if _, err := l.Health(t.Context(), nil); err == nil {
@@ -98,7 +99,7 @@ func TestRestartAs(t *testing.T) {
 				next := lease.As{Dir: "/", Ready: clustertest.Patience, Grace: clustertest.Patience}
 				as := func(program *config.Program) (lease.State, error) {
 					next.Program = program
-					r, err := l.Do(t.Context(), lease.Op{Kind: lease.RestartAs, As: next})
+					r, err := l.Do(t.Context(), clustertest.RestartAs(next))
 					return r.State, err
 				}
 				n := l.Info.Nodes[0]
@@ -124,12 +125,12 @@ func TestRestartAs(t *testing.T) {
 				if v, data := clustertest.MustTalk(t, n, "version"), clustertest.MustTalk(t, n, "get"); v != "2" || data != "kept" {
 					t.Errorf("it is version %q with data %q", v, data)
 				}
-				clustertest.Act(t, l, 0, lease.Kill)
-				if s := clustertest.Act(t, l, 0, lease.Restart); s.As != "next" || clustertest.MustTalk(t, n, "version") != "2" {
+				clustertest.Act(t, l, 0, fault.Kill)
+				if s := clustertest.Act(t, l, 0, fault.Restart); s.As != "next" || clustertest.MustTalk(t, n, "version") != "2" {
 					t.Errorf("restarted: %+v", s)
 				}
 				clustertest.Release(t, l)
-				if _, err := l.Do(t.Context(), lease.Op{Kind: lease.RestartAs, As: next}); err == nil {
+				if _, err := l.Do(t.Context(), clustertest.RestartAs(next)); err == nil {
 					t.Error("RestartAs() after Release")
 				}
 				clustertest.Eventually(t, func() string { // in the background, without a next lease
@@ -161,7 +162,7 @@ func TestRestartAs(t *testing.T) {
 func TestUntilHealthy(t *testing.T) {
 	clustertest.BothWays(t, func(t *testing.T, o lease.Owner, _ *pool.Pool) {
 		l := clustertest.Acquire(t, o, clustertest.Request(t, 2))
-		clustertest.Act(t, l, 1, lease.Kill)
+		clustertest.Act(t, l, 1, fault.Kill)
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		if errs := l.UntilHealthy(ctx, []int{1}); len(errs) != 1 || errs[0] == nil {
@@ -169,7 +170,7 @@ func TestUntilHealthy(t *testing.T) {
 		}
 		done := make(chan []error, 1)
 		go func() { done <- l.UntilHealthy(t.Context(), nil) }()
-		clustertest.Act(t, l, 1, lease.Restart)
+		clustertest.Act(t, l, 1, fault.Restart)
 		if errs := <-done; len(errs) != 2 || errors.Join(errs...) != nil {
 			t.Errorf("a node that is restarted: %v", errs)
 		}
@@ -221,30 +222,30 @@ func TestDisks(t *testing.T) {
 	}
 	set := func(faults ...volume.Fault) {
 		t.Helper()
-		do(lease.Op{Kind: lease.CheckDisk})
+		do(lease.Op{Kind: lease.Check})
 		do(lease.Op{Kind: lease.SetDiskFaults, DiskFaults: faults})
 	}
 	clustertest.MustTalk(t, n, "put not synced")
 	if r := do(lease.Op{Kind: lease.DiskMatch, Name: "date"}); r.Found || !slices.Contains(r.Names, "data") {
 		t.Errorf("DiskMatch: %t, %q", r.Found, r.Names)
 	}
-	if lost := do(lease.Op{Kind: lease.PowerOff, Seed: 1}).Lost; !strings.Contains(lost.String(), "data") {
+	if lost := do(clustertest.Op(0, fault.PowerOff)).Lost; !strings.Contains(lost.String(), "data") {
 		t.Errorf("PowerOff: %v", lost)
 	}
-	clustertest.Act(t, l, 0, lease.Restart)
+	clustertest.Act(t, l, 0, fault.Restart)
 	if got := clustertest.MustTalk(t, n, "get"); got != "" {
 		t.Errorf("%q has survived the power failure", got)
 	}
 
 	set(volume.Fault{ID: 1, Ops: volume.Write, Errno: syscall.EIO})
 	got := clustertest.MustTalk(t, n, "put x")
-	if hits := do(lease.Op{Kind: lease.DiskHits, Fault: 1}).Hits; !strings.Contains(got, syscall.EIO.Error()) || hits < 1 {
+	if hits := do(lease.Op{Kind: lease.DiskHits, ID: 1}).Hits; !strings.Contains(got, syscall.EIO.Error()) || hits < 1 {
 		t.Errorf("a write to a failing disk: %q, %d hits", got, hits)
 	}
 	set(volume.Fault{ID: 2, Ops: volume.Write, At: 1})
 	clustertest.Talk(n, "put x")
 	exit := do(lease.Op{Kind: lease.Wait}).Exit.Status
-	if r := do(lease.Op{Kind: lease.DiskCrash, Fault: 2}); exit.Signal != "killed" || !r.Found || !strings.Contains(r.Crash.Before, "data") {
+	if r := do(lease.Op{Kind: lease.DiskCrash, ID: 2}); exit.Signal != "killed" || !r.Found || !strings.Contains(r.Crash.Before, "data") {
 		t.Errorf("Wait: %v; DiskCrash: %+v, %t", &exit, r.Crash, r.Found)
 	}
 	if r := clustertest.Release(t, l); len(r.Problems) > 0 {

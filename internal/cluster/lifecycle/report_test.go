@@ -15,6 +15,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/supervisor"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -83,8 +84,8 @@ func TestLost(t *testing.T) {
 				what string
 				ask  func(l *lease.Lease) error
 			}{
-				{"pause node-1", func(l *lease.Lease) error { _, err := l.Act(t.Context(), 0, lease.Pause); return err }},
-				{"resume node-1", func(l *lease.Lease) error { _, err := l.Act(t.Context(), 0, lease.Resume); return err }},
+				{"pause node-1", func(l *lease.Lease) error { _, err := clustertest.Try(t.Context(), l, 0, fault.Pause); return err }},
+				{"resume node-1", func(l *lease.Lease) error { _, err := clustertest.Try(t.Context(), l, 0, fault.Resume); return err }},
 				{"ask node-1 whether it is healthy", func(l *lease.Lease) error {
 					errs, err := l.Health(t.Context(), nil)
 					return errors.Join(append(errs, err)...)
@@ -108,8 +109,8 @@ func TestLost(t *testing.T) {
 			}
 		}
 		l := clustertest.Acquire(t, o, a)
-		clustertest.Act(t, l, 0, lease.Kill)
-		if _, err := l.Act(t.Context(), 0, lease.Pause); err == nil || err.Error() != "pause node-1: the node is gone: killed by the test" {
+		clustertest.Act(t, l, 0, fault.Kill)
+		if _, err := clustertest.Try(t.Context(), l, 0, fault.Pause); err == nil || err.Error() != "pause node-1: the node is gone: killed by the test" {
 			t.Errorf("pause after Kill: %v", err)
 		}
 	})
@@ -140,12 +141,12 @@ func TestUnnoticedBefore(t *testing.T) {
 				}
 			}
 		}
-		for _, a := range []lease.Kind{lease.Restart, lease.Kill, lease.Stop} {
+		for _, a := range []lease.Kind{fault.Restart, fault.Kill, fault.Stop} {
 			l := clustertest.Acquire(t, o, clustertest.Request(t, 1))
 			clustertest.Talk(l.Info.Nodes[0], "exit 4")
 			ended()
 			clustertest.Act(t, l, 0, a)
-			if a == lease.Restart {
+			if a == fault.Restart {
 				clustertest.Act(t, l, 0, a) // only once
 			}
 			check(t, string(a), clustertest.Release(t, l).Problems, "exit status 4")
@@ -154,17 +155,17 @@ func TestUnnoticedBefore(t *testing.T) {
 		for range 5 {
 			l := clustertest.Acquire(t, o, clustertest.Request(t, 1))
 			kill9(t, l.Info.Nodes[0].PID)
-			clustertest.Act(t, l, 0, lease.Restart)
+			clustertest.Act(t, l, 0, fault.Restart)
 			check(t, "killed", clustertest.Release(t, l).Problems, "signal: killed", "listening on")
 		}
 		// An error that tells of the exit does not excuse it.
 		l := clustertest.Acquire(t, o, clustertest.Request(t, 1))
 		kill9(t, l.Info.Nodes[0].PID)
 		ended()
-		if _, err := l.Act(t.Context(), 0, lease.Pause); err == nil {
+		if _, err := clustertest.Try(t.Context(), l, 0, fault.Pause); err == nil {
 			t.Error("a node that was killed is paused")
 		}
-		clustertest.Act(t, l, 0, lease.Restart)
+		clustertest.Act(t, l, 0, fault.Restart)
 		check(t, "noticed", clustertest.Release(t, l).Problems, "signal: killed", "the test got this exit as an error")
 		// Who comes to share the cluster has it mended, which is not to keep it from
 		// who has it, and is nothing to the next.
@@ -231,7 +232,7 @@ func TestStray(t *testing.T) {
 	clustertest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		l := clustertest.Acquire(t, o, clustertest.Request(t, 1))
 		pid := clustertest.MustTalk(t, l.Info.Nodes[0], "stray")
-		clustertest.Act(t, l, 0, lease.Kill)
+		clustertest.Act(t, l, 0, fault.Kill)
 		if r := clustertest.Release(t, l); len(r.Left) != 1 || !strings.Contains(r.Left[0], "process "+pid) {
 			t.Errorf("left %q, want process %s", r.Left, pid)
 		}

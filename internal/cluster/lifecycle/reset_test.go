@@ -13,6 +13,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -96,9 +97,9 @@ func TestBroken(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	breaks := map[string]func(t *testing.T, l *lease.Lease){
-		"killed":  func(t *testing.T, l *lease.Lease) { clustertest.Act(t, l, 0, lease.Kill) },
-		"stopped": func(t *testing.T, l *lease.Lease) { clustertest.Act(t, l, 0, lease.Stop) },
-		"paused":  func(t *testing.T, l *lease.Lease) { clustertest.Act(t, l, 0, lease.Pause) },
+		"killed":  func(t *testing.T, l *lease.Lease) { clustertest.Act(t, l, 0, fault.Kill) },
+		"stopped": func(t *testing.T, l *lease.Lease) { clustertest.Act(t, l, 0, fault.Stop) },
+		"paused":  func(t *testing.T, l *lease.Lease) { clustertest.Act(t, l, 0, fault.Pause) },
 		"crashed": func(t *testing.T, l *lease.Lease) { clustertest.Talk(l.Info.Nodes[0], "exit 4") },
 		"stopped by a stranger": func(t *testing.T, l *lease.Lease) {
 			syscall.Kill(l.Info.Nodes[0].PID, syscall.SIGSTOP)
@@ -143,8 +144,8 @@ func TestBroken(t *testing.T) {
 func TestMended(t *testing.T) {
 	clustertest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		l := clustertest.Acquire(t, o, clustertest.Request(t, 3))
-		clustertest.Act(t, l, 0, lease.Kill)
-		clustertest.Act(t, l, 1, lease.Pause)
+		clustertest.Act(t, l, 0, fault.Kill)
+		clustertest.Act(t, l, 1, fault.Pause)
 		if s, err := l.Look(1); err != nil || !s.Paused || !s.Up {
 			t.Errorf("Look() = %+v, %v", s, err)
 		}

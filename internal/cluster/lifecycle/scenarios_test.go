@@ -20,6 +20,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/cluster/supervisor"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -32,29 +33,29 @@ var scenarios = []struct {
 	play func(*scene)
 	want string
 }{
-	{name: "kill", play: func(s *scene) { s.act(lease.Kill, lease.Kill, lease.Pause); s.wait(); s.health() }, want: `
+	{name: "kill", play: func(s *scene) { s.act(fault.Kill, fault.Kill, fault.Pause); s.wait(); s.health() }, want: `
 		kill: down, killed by the test
 		kill: down, killed by the test
 		pause: lost (signal: killed)
 		wait: signal: killed
 		health: lost (signal: killed)
 		ended: node-1, signal: killed`},
-	{name: "stop", play: func(s *scene) { s.act(lease.Stop, lease.Stop); s.wait() }, want: `
+	{name: "stop", play: func(s *scene) { s.act(fault.Stop, fault.Stop); s.wait() }, want: `
 		stop: down, stopped by the test
 		stop: down, stopped by the test
 		wait: exit status 0
 		ended: node-1, exit status 0`},
-	{name: "restart", play: func(s *scene) { s.talk("put kept"); s.act(lease.Restart); s.talk("get"); s.health() }, want: `
+	{name: "restart", play: func(s *scene) { s.talk("put kept"); s.act(fault.Restart); s.talk("get"); s.health() }, want: `
 		restart: up, new process
 		get: "kept"
 		health: ok
 		ended: node-1, exit status 0`},
-	{name: "pause and resume", play: func(s *scene) { s.act(lease.Pause); s.health(); s.act(lease.Resume); s.health() }, want: `
+	{name: "pause and resume", play: func(s *scene) { s.act(fault.Pause); s.health(); s.act(fault.Resume); s.health() }, want: `
 		pause: up, paused
 		health: error: node-1 is paused
 		resume: up
 		health: ok`},
-	{name: "replace", play: func(s *scene) { s.talk("put lost"); s.act(lease.Replace); s.talk("get") }, want: `
+	{name: "replace", play: func(s *scene) { s.talk("put lost"); s.act(fault.Replace); s.talk("get") }, want: `
 		replace: up, new process
 		get: ""
 		ended: node-1, signal: killed`},
@@ -67,7 +68,7 @@ var scenarios = []struct {
 		health: DIST-NODE-EXIT, lost (exit status 4)
 		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 4`},
-	{name: "exit seen by an action", play: func(s *scene) { s.exit(4); s.act(lease.Pause, lease.Restart) }, want: `
+	{name: "exit seen by an action", play: func(s *scene) { s.exit(4); s.act(fault.Pause, fault.Restart) }, want: `
 		state: down, exit status 4
 		pause: DIST-NODE-EXIT, lost (exit status 4)
 		restart: up, new process
@@ -77,13 +78,13 @@ var scenarios = []struct {
 		state: down, exit status 4
 		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 4`},
-	{name: "exit before a restart", play: func(s *scene) { s.exit(4); s.act(lease.Restart); s.health() }, want: `
+	{name: "exit before a restart", play: func(s *scene) { s.exit(4); s.act(fault.Restart); s.health() }, want: `
 		state: down, exit status 4
 		restart: up, new process
 		health: ok
 		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 4`},
-	{name: "exit seen after a restart", play: func(s *scene) { s.act(lease.Restart); s.exit(4); s.wait() }, want: `
+	{name: "exit seen after a restart", play: func(s *scene) { s.act(fault.Restart); s.exit(4); s.wait() }, want: `
 		restart: up, new process
 		state: down, exit status 4, new process
 		wait: exit status 4
@@ -93,23 +94,23 @@ var scenarios = []struct {
 		state: down, exit status 0
 		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 0`},
-	{name: "crash at stop", play: func(s *scene) { s.talk("panic-at-stop"); s.act(lease.Stop) }, want: `
+	{name: "crash at stop", play: func(s *scene) { s.talk("panic-at-stop"); s.act(fault.Stop) }, want: `
 		stop: down, stopped by the test
 		problem: node-1, DIST-NODE-PANIC, fails: true
 		ended: node-1, exit status 2`},
 	{name: "slow stop", ask: func(a *lease.Request) { a.Groups[0].Grace = 100 * time.Millisecond }, play: func(s *scene) {
 		s.talk("hang-at-stop")
-		s.act(lease.Stop)
+		s.act(fault.Stop)
 	}, want: `
 		stop: down, stopped by the test
 		problem: node-1, DIST-PROGRAM-STOP, fails: true
 		ended: node-1, signal: killed`},
-	{name: "stray process", play: func(s *scene) { clustertest.MustTalk(s.t, s.node(), "stray"); s.act(lease.Stop) }, want: `
+	{name: "stray process", play: func(s *scene) { clustertest.MustTalk(s.t, s.node(), "stray"); s.act(fault.Stop) }, want: `
 		stop: down, stopped by the test
 		left: process
 		ended: node-1, exit status 0`},
 	{name: "damage", play: func(s *scene) {
-		s.act(lease.Quiesce, lease.Kill, lease.Quiesce, lease.MarkDamaged, lease.Restart)
+		s.act(lease.Quiesce, fault.Kill, lease.Quiesce, lease.MarkDamaged, fault.Restart)
 		s.exit(3)
 	}, want: `
 		damage: error: damage node-1: the node is running, and only a node that is down can be damaged: call Kill, Stop or PowerOff first
@@ -122,7 +123,7 @@ var scenarios = []struct {
 		ended: node-1, signal: killed
 		ended: node-1, exit status 3`},
 	{name: "damage ends with replace", play: func(s *scene) {
-		s.act(lease.Kill, lease.Quiesce, lease.MarkDamaged, lease.Replace)
+		s.act(fault.Kill, lease.Quiesce, lease.MarkDamaged, fault.Replace)
 		s.exit(3)
 	}, want: `
 		kill: down, killed by the test
@@ -137,7 +138,7 @@ var scenarios = []struct {
 		restart as: up, new process, as next
 		version: "2"
 		ended: node-1, exit status 0`},
-	{name: "restart as a program that exits", play: func(s *scene) { s.restartAs(clustertest.EnvRole, "quitter"); s.act(lease.Restart) }, want: `
+	{name: "restart as a program that exits", play: func(s *scene) { s.restartAs(clustertest.EnvRole, "quitter"); s.act(fault.Restart) }, want: `
 		restart as: DIST-NODE-EXIT-EARLY, lost (exit status 3)
 		restart: up, new process
 		ended: node-1, exit status 0`},
@@ -148,7 +149,7 @@ var scenarios = []struct {
 		problem: node-1, DIST-NODE-EXIT-UNNOTICED, fails: true
 		ended: node-1, exit status 4`},
 	{name: "failpoint panics before it answers", ask: func(a *lease.Request) { a.Groups[0].Program.Failpoints = true }, play: func(s *scene) {
-		s.do(lease.Op{Kind: lease.SetFailpoint, Name: "beforeSave", Terms: "panic"})
+		s.do(clustertest.SetFailpoint("beforeSave", "panic"))
 		s.wait()
 		s.state()
 	}, want: `
@@ -207,7 +208,7 @@ var scenarios = []struct {
 				_, err = clustertest.Talk(s.node(), "pid")
 			}
 		}()
-		_, err := s.l.Act(ctx, 0, lease.Stop)
+		_, err := clustertest.Try(ctx, s.l, 0, fault.Stop)
 		s.record("canceled stop", "", err)
 		s.wait()
 	}, want: `
@@ -215,7 +216,7 @@ var scenarios = []struct {
 		wait: signal: killed
 		ended: node-1, signal: killed`},
 	{name: "shared", ask: func(a *lease.Request) { a.Shared = true }, play: func(s *scene) {
-		s.act(lease.Kill, lease.Stop, lease.Restart, lease.Pause, lease.Resume, lease.Replace, lease.Quiesce, lease.MarkDamaged)
+		s.act(fault.Kill, fault.Stop, fault.Restart, fault.Pause, fault.Resume, fault.Replace, lease.Quiesce, lease.MarkDamaged)
 		s.restartAs("DIST_TEST_VERSION", "2")
 		s.failpoint("beforeSave")
 		s.health()
@@ -234,7 +235,7 @@ var scenarios = []struct {
 	{name: "after release", play: func(s *scene) {
 		s.release()
 		s.state()
-		s.act(lease.Kill)
+		s.act(fault.Kill)
 		s.wait()
 		s.health()
 		s.restartAs("DIST_TEST_VERSION", "2")
@@ -409,7 +410,7 @@ func (s *scene) state() {
 
 func (s *scene) act(actions ...lease.Kind) {
 	for _, a := range actions {
-		st, err := s.l.Act(s.ctx, s.index, a)
+		st, err := clustertest.Try(s.ctx, s.l, s.index, a)
 		s.record(string(a), s.describeState(st), err)
 	}
 }
@@ -418,7 +419,7 @@ func (s *scene) act(actions ...lease.Kind) {
 func (s *scene) restartAs(name, value string) {
 	p := clustertest.Program()
 	p.Name, p.Env[name] = "next", value
-	r, err := s.do(lease.Op{Kind: lease.RestartAs, As: lease.As{Program: p, Dir: "/", Ready: clustertest.Patience, Grace: clustertest.Patience}})
+	r, err := s.do(clustertest.RestartAs(lease.As{Program: p, Dir: "/", Ready: clustertest.Patience, Grace: clustertest.Patience}))
 	s.record("restart as", s.describeState(r.State), err)
 	s.steps[len(s.steps)-1].Detail += fmt.Sprint(r.Inputs)
 }
@@ -437,7 +438,7 @@ func (s *scene) health() {
 }
 
 func (s *scene) failpoint(name string) {
-	_, err := s.do(lease.Op{Kind: lease.SetFailpoint, Name: name, Terms: "sleep(1)"})
+	_, err := s.do(clustertest.SetFailpoint(name, "sleep(1)"))
 	hits := s.l.Hits(s.ctx, lease.Op{Kind: lease.FailpointHits, Node: s.index, Name: name})
 	s.record("failpoint", fmt.Sprint(hits, " hits"), err)
 }

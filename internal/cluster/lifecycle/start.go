@@ -14,28 +14,18 @@ import (
 
 // This file has the operations that decide how and where a node runs next.
 
-// startWith starts a node that is down with the operation's settings.
-func startWith(ctx context.Context, o *operation, c *supervisor.Control) error {
-	if c.Current().Running() {
-		return errors.New("the node is running: call Stop or Kill first, add late=N to the directive, or call Restart to keep its settings")
-	}
-	if err := o.node.runner.Configure(o.Settings.Args, o.Settings.Env); err != nil {
-		return err
-	}
-	return restart(ctx, o, c)
-}
-
 // start starts the node, and the functions that it serves.
 func (o *operation) start(ctx context.Context, c *supervisor.Control) error {
 	cluster := o.tenancy.cluster
 	o.node.lastTry.Store(math.MaxInt64)
 	began := cluster.tries.Add(1)
 	defer func() { o.node.lastTry.Store(cluster.tries.Add(1)) }()
+	noWait := o.Fault.Args.Start != nil && o.Fault.Args.Start.NoWait
 	var err error
 	if hub := cluster.hub.Load(); hub != nil {
-		err = hub.Start(ctx, o.Node, string(o.Kind)+" "+o.node.Name, c, o.Settings.NoWait)
+		err = hub.Start(ctx, o.Node, o.Title(o.node.Name), c, noWait)
 	} else {
-		err = c.Launch(ctx, o.Settings.NoWait)
+		err = c.Launch(ctx, noWait)
 	}
 	if d, ok := errors.AsType[*diagnostics.Diagnosis](err); ok && d.Code == diagnostics.NodePanic && o.node.Group.Embedded {
 		d.Remedies = append(d.Remedies, survivingVariables)
@@ -64,13 +54,13 @@ func (c *Cluster) downSince(try int64) (names []string) {
 	return names
 }
 
-func checkMove(_ context.Context, o *operation) error {
+func checkMove(o *operation) error {
 	return o.tenancy.cluster.placement.CheckMove(&o.node.Site, o.node.Group.Embedded)
 }
 
-func move(ctx context.Context, o *operation, c *supervisor.Control) error {
+func move(_ context.Context, o *operation, c *supervisor.Control) error {
 	cluster := o.tenancy.cluster
-	if err := checkMove(ctx, o); err != nil {
+	if err := checkMove(o); err != nil {
 		return err
 	}
 	if err := c.Kill("moved by the test"); err != nil {
@@ -89,5 +79,5 @@ func signal(_ context.Context, o *operation, c *supervisor.Control) error {
 	if o.node.Group.Embedded {
 		return errors.New("an embedded node shares the signals of the test's process: call the server's method instead")
 	}
-	return c.Signal(o.Name)
+	return c.Signal(o.Fault.Args.Signal)
 }

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -77,20 +78,20 @@ func (t *Tenancy) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error
 		r.State, r.Exit = n.state(), t.exitOf(n, n.supervisor.Current())
 		return r, nil
 	}
-	h, ok := handlers[op.Kind]
+	run, isChange := handlerOf(op)
 	switch {
-	case !ok:
-		return r, fmt.Errorf("unknown action %q", op.Kind)
-	case h.changed != "" && t.shared:
-		return r, fmt.Errorf("%s %s: other tests may be using the node at the same time: a test that has its nodes %s must not be marked shared", op.Kind, n.Name, h.changed)
+	case run == nil:
+		return r, fmt.Errorf("unknown action %q", cmp.Or(op.Fault.Kind, string(op.Kind)))
+	case isChange && t.shared:
+		return r, fmt.Errorf("%s: other tests may be using the node at the same time: a test that injects faults must not be marked shared", op.Title(n.Name))
 	}
-	ctx, done, err := t.begin(ctx, op.Kind, h.changed != "")
+	ctx, done, err := t.begin(ctx, op.Kind, isChange)
 	if err != nil {
 		return r, err
 	}
 	defer done()
-	err = h.run(ctx, &operation{Op: op, node: n, tenancy: t, reply: &r})
-	if h.changed != "" {
+	err = run(ctx, &operation{Op: op, node: n, tenancy: t, reply: &r})
+	if isChange {
 		r.State = n.state()
 	} else if err != nil && t.ctx.Err() != nil {
 		err = lease.Over(t.holder.Who)

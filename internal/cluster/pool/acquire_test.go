@@ -18,6 +18,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine/process"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/pool"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -62,8 +63,8 @@ func TestExclusive(t *testing.T) {
 					t.Errorf("not the same cluster: %+v", l.Info)
 				}
 				if i == 1 { // a broken cluster is repaired for the next lease
-					clustertest.Act(t, l, 0, lease.Kill)
-					clustertest.Act(t, l, 1, lease.Pause)
+					clustertest.Act(t, l, 0, fault.Kill)
+					clustertest.Act(t, l, 1, fault.Pause)
 				}
 				mu.Lock()
 				holds--
@@ -99,8 +100,8 @@ func TestShared(t *testing.T) {
 		if got := clustertest.MustTalk(t, b.Info.Nodes[0], "get"); got != "kept" {
 			t.Errorf("data %q, want those of the other lease", got)
 		}
-		for _, action := range []lease.Kind{lease.Kill, lease.Stop, lease.Restart, lease.Pause, lease.Resume} {
-			if _, err := b.Act(t.Context(), 0, action); err == nil || !strings.Contains(err.Error(), "must not be marked shared") {
+		for _, action := range []lease.Kind{fault.Kill, fault.Stop, fault.Restart, fault.Pause, fault.Resume} {
+			if _, err := clustertest.Try(t.Context(), b, 0, action); err == nil || !strings.Contains(err.Error(), "must not be marked shared") {
 				t.Errorf("%s of a shared node: %v", action, err)
 			}
 		}
@@ -238,7 +239,7 @@ func TestAbandon(t *testing.T) {
 	t.Parallel()
 	p := clustertest.NewPool(t)
 	l := clustertest.Acquire(t, p, clustertest.Request(t, 1))
-	clustertest.Act(t, l, 0, lease.Kill) // nothing else is going to stop it
+	clustertest.Act(t, l, 0, fault.Kill) // nothing else is going to stop it
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {
@@ -333,7 +334,7 @@ func TestStuck(t *testing.T) {
 	a.Groups[0].Start, a.Groups[0].Ready = limit, limit
 	l := clustertest.Acquire(t, p, a)
 	clustertest.MustTalk(t, l.Info.Nodes[0], "put of another version")
-	clustertest.Act(t, l, 0, lease.Stop)
+	clustertest.Act(t, l, 0, fault.Stop)
 	clustertest.Release(t, l)
 
 	l = clustertest.Acquire(t, p, a)

@@ -12,6 +12,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/clustertest"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/pool"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -78,7 +79,7 @@ func TestClose(t *testing.T) {
 				t.Errorf("%s still runs", n.Name)
 			}
 		}
-		if _, err := l.Act(t.Context(), 0, lease.Restart); clustertest.Code(err) != diagnostics.ClusterGone {
+		if _, err := clustertest.Try(t.Context(), l, 0, fault.Restart); clustertest.Code(err) != diagnostics.ClusterGone {
 			t.Errorf("Restart: %v", err)
 		}
 		clustertest.Release(t, l)

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 
 	"github.com/distkit/dist/internal/cluster/lease"
+	"github.com/distkit/dist/internal/fault"
 )
 
 var seed = flag.Uint64("pool.seed", 1, "seed of the operations of TestConcurrentLeases")
@@ -68,8 +69,8 @@ func stress(t *testing.T, p *Pool, e *fakeEngine) {
 			}
 		}
 		if !shared && rng.IntN(3) == 0 {
-			if s, err := l.Act(ctx, rng.IntN(nodes), lease.Kill); err != nil || s.Up {
-				t.Errorf("kill: %+v, %v", s, err)
+			if r, err := l.Do(ctx, lease.Op{Kind: lease.Inject, Node: rng.IntN(nodes), Fault: fault.Op{Kind: fault.Kill}}); err != nil || r.State.Up {
+				t.Errorf("kill: %+v, %v", r.State, err)
 			}
 		}
 		runtime.Gosched()

@@ -218,7 +218,7 @@ type backend struct {
 func (b *backend) Do(ctx context.Context, op lease.Op) (lease.Reply, error) {
 	name := "release cluster " + b.info.ID
 	if op.Kind != lease.End && op.Kind != lease.GiveBack {
-		name = string(op.Kind) + " " + b.info.Nodes[op.Node].Name
+		name = op.Title(b.info.Nodes[op.Node].Name)
 	}
 	reply, err := call[doReply](ctx, b.client, name, methodDo, doRequest{b.id, op})
 	if err != nil {

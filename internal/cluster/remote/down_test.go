@@ -16,6 +16,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/remote"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/testenv"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -63,7 +64,7 @@ func TestDown(t *testing.T) {
 	if st, err := l.Look(0); err != nil || st.Up || st.Reason != "stopped: its cluster has ended" {
 		t.Errorf("Look() = %+v, %v", st, err)
 	}
-	if _, err := l.Act(t.Context(), 0, lease.Restart); clustertest.Code(err) != diagnostics.ClusterGone {
+	if _, err := clustertest.Try(t.Context(), l, 0, fault.Restart); clustertest.Code(err) != diagnostics.ClusterGone {
 		t.Errorf("a node of a cluster that has ended is restarted: %v", err)
 	}
 	clustertest.Release(t, l)

@@ -28,6 +28,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/pool"
 	"github.com/distkit/dist/internal/cluster/remote"
 	"github.com/distkit/dist/internal/cluster/wire"
+	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/lockfile"
 	"github.com/distkit/dist/internal/sys/usersocket"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -174,7 +175,7 @@ func use(ctx context.Context, r *rand.Rand, l *lease.Lease, shared bool) error {
 	}
 	if r.IntN(2) == 0 {
 		for i := range l.Info.Nodes {
-			if _, err := l.Act(ctx, i, []lease.Kind{lease.Kill, lease.Pause, lease.Restart, lease.Stop}[r.IntN(4)]); err != nil {
+			if _, err := clustertest.Try(ctx, l, i, []lease.Kind{fault.Kill, fault.Pause, fault.Restart, fault.Stop}[r.IntN(4)]); err != nil {
 				return err
 			}
 		}
@@ -421,7 +422,7 @@ func TestClientKilled(t *testing.T) {
 	clustertest.Eventually(t, leased(3))
 	second.kill()
 	clustertest.Eventually(t, leased(2))
-	clustertest.Act(t, l, 0, lease.Kill)
+	clustertest.Act(t, l, 0, fault.Kill)
 	clustertest.Release(t, l)
 	if got := first.line(t); !strings.HasPrefix(got, "leased") {
 		t.Fatalf("client: %q, %s", got, &first.stderr)

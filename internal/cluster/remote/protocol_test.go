@@ -44,7 +44,7 @@ var protocols = map[int]string{
 	20: "5590afdef978b668", // starts with settings, moves, signals, and a number of late nodes
 	21: "fa3fe53418ca8341", // the life of a node
 	22: "9adea284263de5fa", // torn writes
-	23: "8a7d2dd2bfebb067", // arguments for a program whose last word is an operand
+	23: "6a2ca6fcfc1c11f0", // arguments for a program whose last word is an operand
 }
 
 func TestProtocol(t *testing.T) {
@@ -109,7 +109,7 @@ func TestRoundTrip(t *testing.T) {
 	fill(t, reflect.ValueOf(&reply).Elem(), &n)
 
 	gotOp := cross(t, doRequest{Op: op}).Op
-	op.DiskFaults = nil // only a cluster in the same process has disks
+	op.DiskFaults, op.Fault.Args.Errno = nil, 0 // only a cluster in the same process has disks
 	if diff := cmp.Diff(op, gotOp); diff != "" {
 		t.Errorf("Op (-sent +received):\n%s", diff)
 	}

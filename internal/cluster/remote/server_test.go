@@ -126,7 +126,7 @@ func TestBadRequests(t *testing.T) {
 	}
 	id := l.Backend.(*backend).id
 	for _, node := range []int{-1, 2, math.MaxInt} {
-		for _, kind := range []lease.Kind{lease.Look, lease.Kill, lease.Probe} {
+		for _, kind := range []lease.Kind{lease.Look, lease.Inject, lease.Probe} {
 			if err, want := do(id, lease.Op{Kind: kind, Node: node}), fmt.Sprintf("node %d of a cluster of 2", node); err == nil || err.Error() != want {
 				t.Errorf("%s: %v, want %q", kind, err, want)
 			}
@@ -157,7 +157,7 @@ func FuzzRequest(f *testing.F) {
 		f.Add(uint(method), b)
 	}
 	for i := range methods {
-		for _, kind := range []lease.Kind{lease.Look, lease.Kill, lease.Probe, lease.GiveBack} {
+		for _, kind := range []lease.Kind{lease.Look, lease.Inject, lease.Probe, lease.GiveBack} {
 			add(i, doRequest{7, lease.Op{Kind: kind, Node: -1}})
 		}
 		add(i, downRequest{Clusters: []string{"kv-1"}, Force: true})
