@@ -395,3 +395,5 @@ func as[E error](t *testing.T, err error) E {
 	}
 	return e
 }
+
+func (runner) Attach(context.Context, *supervisor.Process) error { return nil }

@@ -15,8 +15,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/failure/misuse"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/fault/clock"
-	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -35,9 +33,9 @@ var faults = map[string]handler{
 	fault.Pause:     noticing(command(pause)),
 	fault.Resume:    noticing(command(resume)),
 	fault.PowerOff:  onDisk(powerOff),
-	fault.Failpoint: noticing(setFailpoint),
-	fault.Preempt:   onBoard(park),
-	fault.Release:   onBoard(unpark),
+	fault.Failpoint: noticing(titled(byFeature)),
+	fault.Preempt:   byFeature,
+	fault.Release:   byFeature,
 }
 
 // changes has the handlers of the other operations that change a node.
@@ -45,7 +43,7 @@ var changes = map[lease.Kind]handler{
 	lease.Quiesce:       command(quiesce),
 	lease.MarkDamaged:   command(markDamaged),
 	lease.SetDiskFaults: onDisk(setDiskFaults),
-	lease.Clock:         changeClock,
+	lease.Clock:         byFeature,
 }
 
 // questions has the handlers of the operations that any lease may do.
@@ -56,14 +54,14 @@ var questions = map[lease.Kind]handler{
 	lease.Exec:           execute,
 	lease.ReadFile:       accessFile,
 	lease.WriteFile:      accessFile,
-	lease.FailpointHits:  failpointHits,
-	lease.FailpointNames: failpointNames,
+	lease.FailpointHits:  byFeature,
+	lease.FailpointNames: byFeature,
 	lease.Check:          check,
 	lease.DiskHits:       onDisk(diskHits),
 	lease.DiskMatch:      onDisk(diskMatch),
 	lease.DiskPoints:     onDisk(diskPoints),
 	lease.DiskCrash:      onDisk(diskCrash),
-	lease.AwaitDebugger:  command(awaitDebugger),
+	lease.AwaitDebugger:  titled(byFeature),
 }
 
 // handlerOf returns nil for an operation that is unknown.
@@ -102,12 +100,21 @@ func (o *operation) failed(name string, err error) error {
 	return supervisor.LostBy(f, clustererr.Diagnose(f))
 }
 
+// titled names the operation in the error of a handler.
+func titled(h handler) handler {
+	return func(ctx context.Context, o *operation) error { return o.failed(o.Title(o.node.Name), h(ctx, o)) }
+}
+
 // command runs f as a command of the node's supervisor.
 func command(f func(context.Context, *operation, *supervisor.Control) error) handler {
-	return func(ctx context.Context, o *operation) error {
-		err := o.node.supervisor.Do(func(c *supervisor.Control) error { return f(ctx, o, c) })
-		return o.failed(o.Title(o.node.Name), err)
-	}
+	return titled(func(ctx context.Context, o *operation) error {
+		return o.node.supervisor.Do(func(c *supervisor.Control) error { return f(ctx, o, c) })
+	})
+}
+
+// byFeature leaves the operation to one of the features that are attached to the node.
+func byFeature(ctx context.Context, o *operation) error {
+	return o.node.runner.Do(ctx, o.node.supervisor, o.Op, o.reply)
 }
 
 // noticing wraps an operation that needs a running process. If the process has exited, the operation's error tells the test so,
@@ -132,38 +139,13 @@ func onDisk(f func(*operation) error) handler {
 	}
 }
 
-// onBoard wraps an operation that needs an instrumented node.
-func onBoard(f func(context.Context, *operation, *preempt.Board) error) handler {
-	return func(ctx context.Context, o *operation) error {
-		board, err := o.node.runner.Board()
-		if err != nil {
-			return err
-		}
-		return f(ctx, o, board)
-	}
-}
-
-func park(ctx context.Context, o *operation, b *preempt.Board) (err error) {
-	o.reply.Parked, err = b.Park(ctx, preemptionOf(o.Fault))
-	return err
-}
-
-func unpark(_ context.Context, o *operation, b *preempt.Board) error {
-	b.Release(o.Fault.Undoes)
-	return nil
-}
-
-func preemptionOf(op fault.Op) preempt.Request {
-	return preempt.Request{ID: op.ID, Sites: op.Sites, Fraction: op.Args.Fraction, Rare: op.Args.Rare, Limit: op.Args.Goroutines, Window: op.Args.Window, Seed: op.Seed}
-}
-
 // check fails unless the node has what a fault needs.
 func check(ctx context.Context, o *operation) error {
 	switch o.Fault.Kind {
 	case fault.Move:
 		return checkMove(o)
 	case fault.Preempt, fault.Release:
-		return onBoard(func(_ context.Context, o *operation, b *preempt.Board) error { return b.Check(preemptionOf(o.Fault)) })(ctx, o)
+		return byFeature(ctx, o)
 	}
 	return o.node.noDisk
 }
@@ -248,10 +230,6 @@ func markDamaged(_ context.Context, o *operation, c *supervisor.Control) error {
 	return nil
 }
 
-func awaitDebugger(ctx context.Context, o *operation, c *supervisor.Control) error {
-	return o.node.runner.AwaitDebugger(ctx, c)
-}
-
 func wait(ctx context.Context, o *operation) error {
 	p := o.node.supervisor.Current()
 	if p == nil {
@@ -280,47 +258,6 @@ func probe(ctx context.Context, o *operation) error {
 		return o.failed("ask "+o.node.Name+" whether it is healthy", err)
 	}
 	return err
-}
-
-func changeClock(_ context.Context, o *operation) (err error) {
-	s := o.node.supervisor
-	switch {
-	case o.Clock.Check != nil:
-		err = clock.Check(*o.Clock.Check, s.PID())
-	case o.Clock.Set != nil:
-		err = s.SetClock(*o.Clock.Set)
-	}
-	o.reply.Clock = s.Clock().Status()
-	return err
-}
-
-func setFailpoint(ctx context.Context, o *operation) error {
-	err := o.node.supervisor.Do(func(c *supervisor.Control) error {
-		points, err := o.node.runner.Failpoints()
-		if err != nil {
-			return err
-		}
-		return points.Set(ctx, c, o.Fault.Args.Name, o.Fault.Args.Terms)
-	})
-	return o.failed(o.Title(o.node.Name), err)
-}
-
-func failpointHits(ctx context.Context, o *operation) error {
-	points, err := o.node.runner.Failpoints()
-	if err == nil {
-		o.reply.Hits = points.Hits(ctx, o.node.supervisor, o.Name)
-	}
-	return err
-}
-
-func failpointNames(ctx context.Context, o *operation) error {
-	return o.node.supervisor.TryDo(func(c *supervisor.Control) error {
-		points, err := o.node.runner.Failpoints()
-		if err == nil {
-			o.reply.Names, err = points.Names(ctx, c)
-		}
-		return err
-	})
 }
 
 func powerOff(o *operation) error {

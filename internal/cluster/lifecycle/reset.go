@@ -70,12 +70,11 @@ func (c *Cluster) commandPrograms(ctx context.Context, g *group, f func(*runner.
 	})
 }
 
-// NeedsRepair reports whether a node is down or paused, runs another program, or has settings, failpoints or a
-// clock of its own.
+// NeedsRepair reports whether a node is down or paused, or a test has tainted its process.
 func (c *Cluster) NeedsRepair() bool {
 	return slices.ContainsFunc(c.nodes, func(n *node) bool {
 		s := n.state()
-		return !s.Up || s.Paused || s.As != "" || n.runner.Traits().HasSettings || s.Failpoints != nil || n.supervisor.Clock() != nil
+		return !s.Up || s.Paused || n.runner.Taint() != ""
 	})
 }
 

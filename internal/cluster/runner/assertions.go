@@ -16,9 +16,10 @@ import (
 // data, and the daemon can read it after an exit.
 const containerOutput = "/tmp/.dist-assertions"
 
-// assertions collects the assertions of a program's node.
+// assertions is the feature that collects what a node asserts with Antithesis' SDK.
 type assertions struct {
-	node   Node
+	passive
+	node   *Node
 	output *antithesis.Output
 
 	mu        sync.Mutex
@@ -26,7 +27,33 @@ type assertions struct {
 	silent    *config.Program // a program that wrote no file in its container; it is not checked again, because that is slow
 }
 
-// begin returns the SDK's file for a new process; "" if it gets none.
+func (a *assertions) prepare(ctx context.Context, s *startup) error {
+	if s.program == nil {
+		if a.output.Renew(); a.node.Site.Pod == nil {
+			s.env = a.output.Env(s.env)
+		}
+		s.ended = append(s.ended, func(engine.Node) { a.output.ClaimOwn() })
+		return nil
+	}
+	s.options.Assertions = a.begin(ctx, *s.program)
+	s.ended = append(s.ended, func(p engine.Node) {
+		if a.output.Claim(); p != nil {
+			a.spawned(*s.program)
+		}
+	})
+	return nil
+}
+
+func (a *assertions) taint() string {
+	if !a.output.Broken() {
+		return ""
+	}
+	return "it had broken an assertion, and would not report that again"
+}
+
+func (a *assertions) close() { a.output.Close() }
+
+// begin returns the SDK's file for a new process of a program; "" if it gets none.
 func (a *assertions) begin(ctx context.Context, spec program.Spec) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()

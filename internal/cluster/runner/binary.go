@@ -15,15 +15,12 @@ import (
 	"github.com/distkit/dist/internal/cluster/dump"
 	"github.com/distkit/dist/internal/cluster/embedded"
 	"github.com/distkit/dist/internal/cluster/engine"
-	"github.com/distkit/dist/internal/cluster/engine/antithesis"
-	"github.com/distkit/dist/internal/cluster/engine/launch"
 	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/workdir"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -39,19 +36,16 @@ type Channel struct {
 
 // A Binary runs the test binary as a node.
 type Binary struct {
-	node       Node
-	identity   func() nodeproto.Identity // with the addresses and the test of that moment
-	view       func() config.View        // for the templates in env
-	isDebugged bool
-	env        []string    // what the test has added; only commands use it
-	unready    atomic.Bool // nobody has waited for the services of its process
-	channel    Channel
-	debugger   debugger
-	isAborted  bool // its log explains why its cluster did not start
-	assertions *antithesis.Output
+	*features
+	node      Node
+	identity  func() nodeproto.Identity // with the addresses and the test of that moment
+	view      func() config.View        // for the templates in env
+	env       []string                  // what the test has added; only commands use it
+	unready   atomic.Bool               // nobody has waited for the services of its process
+	channel   Channel
+	isAborted bool // its log explains why its cluster did not start
 
 	instrumented *program.Executable // nil: the node runs the executable of this process
-	preemption   preemption
 
 	mu       sync.Mutex
 	served   []string // the last tests that have had the current process, and left it clean
@@ -60,16 +54,14 @@ type Binary struct {
 
 // NewBinary returns the runner of a node. instrumented, if not nil, is the build of the test binary that it runs.
 func NewBinary(n Node, instrumented *program.Executable, identity func() nodeproto.Identity, view func() config.View, c Channel) *Binary {
-	debug := n.Request.Binary.Debug
-	return &Binary{
-		node: n, identity: identity, view: view, isDebugged: slices.Contains(debug.Nodes, n.Name), channel: c, instrumented: instrumented,
-		debugger: debugger{node: n.Name, test: n.Request.Test, tell: debug.Tell, engine: n.Host.Engine}, assertions: n.Host.OwnAssertions.Output(),
-	}
+	r := &Binary{node: n, identity: identity, view: view, channel: c, instrumented: instrumented}
+	r.features = newFeatures(&r.node, n.Host.OwnAssertions)
+	return r
 }
 
 // Traits implements [Runner].
 func (r *Binary) Traits() supervisor.Traits {
-	t := supervisor.Traits{Debugged: r.isDebugged}
+	t := supervisor.Traits{Debugged: r.debugger.isWanted()}
 	if r.node.Request.Binary.CoverDir != "" {
 		t.KillStatus = nodeproto.ExitKilled
 	}
@@ -92,23 +84,21 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (s supervisor.S
 	r.mu.Lock()
 	r.served = nil
 	r.mu.Unlock()
+	up := &startup{env: slices.Concat(site.Env(r.node.Request.Binary.Env()), added)}
+	if r.instrumented != nil && !isEmbedded {
+		up.executable, up.options.Binary = r.instrumented, r.instrumented.Path
+	}
+	if err := r.prepare(ctx, up); err != nil {
+		return s, err
+	}
+	up.options.Trace = site.PrepareLinks()
 	spec := engine.Spec{
-		Env: slices.Concat(site.Env(r.node.Request.Binary.Env()), added), Log: l.Log, Handler: r.channel.Handler(),
+		Env: up.env, Launch: up.options, Log: l.Log, Handler: r.channel.Handler(),
 		Host: site.Namespace, Disk: r.node.Disk, Away: site.Pod, Embedded: isEmbedded,
-		Launch: launch.Options{Clock: l.Clock.ForStart(), Trace: site.PrepareLinks()},
 		Spawned: func(p engine.Node) {
 			s.Node = p
 			l.Spawned(p)
 		},
-	}
-	if r.instrumented != nil && !isEmbedded {
-		if spec.Env, err = r.preemption.begin(&r.node, nil, r.instrumented, spec.Env); err != nil {
-			return s, err
-		}
-		spec.Launch.Binary = r.instrumented.Path
-	}
-	if r.assertions.Renew(); site.Pod == nil {
-		spec.Env = r.assertions.Env(spec.Env)
 	}
 	e := site.Engine
 	if isEmbedded && !simulated.On {
@@ -120,16 +110,13 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (s supervisor.S
 	s.Began = time.Now()
 	p, err := e.Start(limited, spec)
 	s.Took = time.Since(s.Began)
-	if r.assertions.ClaimOwn(); err != nil {
+	if up.end(s.Node); err != nil {
 		return s, err
 	}
 	if s.Node == nil { // the engine does not call Spawned
 		spec.Spawned(p)
 	}
-	if err = r.assign(ctx, p, l.Life); err == nil && l.Life > 0 && r.isDebugged {
-		err = r.debugger.await(ctx, p)
-	}
-	if err != nil {
+	if err = r.assign(ctx, p, l.Life); err != nil {
 		p.Kill()
 	}
 	return s, err
@@ -138,7 +125,7 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (s supervisor.S
 // assign tells a process that is ready which node it is, and of which test.
 func (r *Binary) assign(ctx context.Context, p engine.Node, life int) error {
 	id := r.identity()
-	id.Life, id.Debug = life, r.isDebugged
+	id.Life, id.Debug = life, r.debugger.isWanted()
 	body, err := wire.Marshal(id)
 	if err == nil {
 		err = p.Conn().TellFirst(ctx, nodeproto.MethodAssign, body) // it reads the message together with the test's first call
@@ -174,11 +161,6 @@ func followTests(ctx context.Context, n engine.Node) error {
 	return err
 }
 
-// Assertions implements [Runner].
-func (r *Binary) Assertions(context.Context) ([]antithesis.Assertion, error) {
-	return r.assertions.Take()
-}
-
 // Probe implements [Runner].
 func (r *Binary) Probe(ctx context.Context, p *supervisor.Process) error {
 	if !r.unready.Load() || !r.channel.Serves() {
@@ -202,7 +184,7 @@ const exitTimeout = 2 * time.Second
 // Kill implements [Runner]. A killed process writes no coverage data, so a process that collects coverage is first asked to
 // call os.Exit. To other processes, this looks like a kill a few milliseconds later.
 func (r *Binary) Kill(p *supervisor.Process) error {
-	r.debugger.detach() // a killed process is gone only when its debugger has noticed
+	r.debugger.close() // a killed process is gone only when its debugger has noticed
 	if r.node.Request.Binary.CoverDir != "" && !p.Paused() {
 		ctx, cancel := context.WithTimeout(context.Background(), exitTimeout)
 		defer cancel()
@@ -218,11 +200,10 @@ func (r *Binary) Kill(p *supervisor.Process) error {
 
 // Stop implements [Runner]. With discard, a process that does not stop is diagnosed as hung.
 func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) (s supervisor.Shutdown, err error) {
-	defer r.preemption.board.Load().Stopping()()
+	defer r.stopping()()
 	if p.Paused() {
 		p.Resume()
 	}
-	defer r.debugger.detach()
 	var grace []byte
 	if !discard {
 		limit := r.node.Request.Binary.Stop
@@ -241,7 +222,7 @@ func (r *Binary) Stop(ctx context.Context, p *supervisor.Process, discard bool) 
 		return supervisor.Shutdown{Unanswered: unanswered != nil && ctx.Err() == nil, Served: retired}, nil
 	case <-ctx.Done():
 	}
-	r.debugger.detach()
+	r.debugger.close()
 	select {
 	case <-p.Node.Done():
 		return s, nil
@@ -301,7 +282,6 @@ func (r *Binary) EndLease(ctx context.Context, s *supervisor.Supervisor) lease.R
 	s.Do(func(c *supervisor.Control) error {
 		c.Discard(ctx, "stopped: its lease has ended")
 		c.Close()
-		r.debugger.detach()
 		return nil
 	})
 	return lease.Report{Problems: r.takeProblems()}
@@ -335,8 +315,7 @@ func (r *Binary) Abort(_ context.Context, c *supervisor.Control) {
 
 // Remove implements [Runner]. The node's directory is removed with the cluster's directory.
 func (r *Binary) Remove(log string) {
-	r.preemption.board.Load().Close()
-	if r.assertions.Close(); !r.isAborted {
+	if r.close(); !r.isAborted {
 		os.Remove(log)
 	}
 }
@@ -360,21 +339,4 @@ func (r *Binary) Wipe(ctx context.Context, _ *supervisor.Control) error {
 // Successor implements [Runner]. It fails.
 func (r *Binary) Successor(context.Context, lease.As) (func(context.Context, *supervisor.Control) error, []string, error) {
 	return nil, nil, errors.New("the node runs the test binary, and only a node that runs a program can be restarted as another program: use program= in the directive, or dist.Program")
-}
-
-// Failpoints implements [Runner]. It fails.
-func (r *Binary) Failpoints() (*Failpoints, error) {
-	return nil, errors.New("the node runs the test binary, and only programs have failpoints: let it run one with failpoints = true in its [program.NAME]")
-}
-
-// Board implements [Runner].
-func (r *Binary) Board() (*preempt.Board, error) { return r.preemption.get(&r.node) }
-
-// AwaitDebugger implements [Runner].
-func (r *Binary) AwaitDebugger(ctx context.Context, c *supervisor.Control) error {
-	p := c.Current()
-	if p == nil {
-		return supervisor.ErrNotStarted
-	}
-	return r.debugger.await(ctx, p.Node)
 }

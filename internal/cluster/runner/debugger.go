@@ -7,12 +7,15 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/engine"
+	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/node/nodeproto"
+	"github.com/distkit/dist/internal/cluster/supervisor"
 )
 
 const (
@@ -21,22 +24,52 @@ const (
 	debuggerTail = 40              // lines of Delve's output
 )
 
-// A debugger attaches Delve to the processes of a node. Delve cannot start them: it would not pass
+// debugger is the feature that attaches Delve to the processes of a node. Delve cannot start them: it would not pass
 // on the descriptors that a node inherits, and a node checks which process its parent is.
 type debugger struct {
-	node   string
-	test   string
-	tell   func(string)
-	engine engine.Engine
-	delve  atomic.Pointer[engine.Node]
+	passive
+	node  *Node
+	delve atomic.Pointer[engine.Node]
 }
+
+// isWanted reports whether the user has named the node, and it can wait for a debugger.
+func (d *debugger) isWanted() bool {
+	return d.node.Group.Program == nil && slices.Contains(d.node.Request.Binary.Debug.Nodes, d.node.Name)
+}
+
+func (d *debugger) tell(text string) { d.node.Request.Binary.Debug.Tell(text) }
+
+// attach makes a restarted node wait. The first process waits when the test has its cluster, so that all nodes wait at once.
+func (d *debugger) attach(ctx context.Context, p *supervisor.Process) error {
+	if p.Life == 0 || !d.isWanted() {
+		return nil
+	}
+	return d.await(ctx, p.Node)
+}
+
+func (d *debugger) do(ctx context.Context, s *supervisor.Supervisor, op lease.Op, _ *lease.Reply) (bool, error) {
+	if op.Kind != lease.AwaitDebugger {
+		return false, nil
+	}
+	if p := d.node.Group.Program; p != nil {
+		return true, fmt.Errorf("the node runs program %s, and only the test binary waits for a debugger", p.Name)
+	}
+	return true, s.Do(func(c *supervisor.Control) error {
+		if c.Current() == nil {
+			return supervisor.ErrNotStarted
+		}
+		return d.await(ctx, c.Current().Node)
+	})
+}
+
+func (d *debugger) stopping() (done func()) { return d.close }
 
 // await attaches Delve to a process, or waits until the user attaches a debugger. It returns when the process has continued.
 func (d *debugger) await(ctx context.Context, p engine.Node) error {
-	who := fmt.Sprintf("%s of %s (pid %d)", d.node, d.test, p.PID())
+	who := fmt.Sprintf("%s of %s (pid %d)", d.node.Name, d.node.Request.Test, p.PID())
 	var err error
 	if dlv, missing := exec.LookPath("dlv"); missing == nil {
-		err = d.attach(ctx, dlv, who, p)
+		err = d.startDelve(ctx, dlv, who, p)
 	} else {
 		err = d.awaitAny(ctx, who, p)
 	}
@@ -75,9 +108,9 @@ func (d *debugger) awaitAny(ctx context.Context, who string, p engine.Node) erro
 	}
 }
 
-// attach starts Delve, and returns when Delve has stopped the process.
-func (d *debugger) attach(ctx context.Context, dlv, who string, p engine.Node) error {
-	delve, err := d.engine.Run(ctx, engine.Command{
+// startDelve starts Delve, and returns when Delve has stopped the process.
+func (d *debugger) startDelve(ctx context.Context, dlv, who string, p engine.Node) error {
+	delve, err := d.node.Host.Engine.Run(ctx, engine.Command{
 		Path: dlv, Args: []string{"attach", fmt.Sprint(p.PID()), "--headless", "--accept-multiclient", "--api-version=2", "--listen=127.0.0.1:0"},
 		Env: os.Environ(),
 	})
@@ -107,8 +140,8 @@ func (d *debugger) attach(ctx context.Context, dlv, who string, p engine.Node) e
 	}
 }
 
-// detach kills Delve, which releases the process if it is still running.
-func (d *debugger) detach() {
+// close kills Delve, which releases the process if it is still running.
+func (d *debugger) close() {
 	if delve := d.delve.Swap(nil); delve != nil {
 		(*delve).Kill()
 	}

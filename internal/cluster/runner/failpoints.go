@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -16,11 +17,13 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/network"
 	"github.com/distkit/dist/internal/cluster/supervisor"
+	"github.com/distkit/dist/internal/fault"
 )
 
-// Failpoints holds the failpoints of a program's current process. They are reset for each new process.
-type Failpoints struct {
-	node Node
+// failpoints is the feature that sets the failpoints of a program's current process. They are reset for each new process.
+type failpoints struct {
+	passive
+	node *Node
 
 	// Only commands of the supervisor use these.
 	addr  *network.Lease // where the program serves gofail's API; nil until a process needs it
@@ -33,22 +36,52 @@ type Failpoints struct {
 	hits  map[string]int64  // by name, when the process was last asked
 }
 
-// begin resets the failpoints for a new process, and returns its program.Spec.Gofail.
-func (f *Failpoints) begin(spec program.Spec) (addr string, err error) {
+func (f *failpoints) prepare(_ context.Context, s *startup) (err error) {
+	spec := s.program
+	if spec == nil {
+		return nil
+	}
 	if spec.Program.Failpoints {
 		if spec.Gofail, err = f.address(); err != nil {
-			return "", err
+			return err
 		}
 	}
 	f.names = nil
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.spec, f.terms, f.hits = spec, make(map[string]string), make(map[string]int64)
+	f.spec, f.terms, f.hits = *spec, make(map[string]string), make(map[string]int64)
 	f.armed = make(map[string]bool)
-	return spec.Gofail, nil
+	return nil
 }
 
-func (f *Failpoints) address() (string, error) {
+func (f *failpoints) do(ctx context.Context, s *supervisor.Supervisor, op lease.Op, r *lease.Reply) (bool, error) {
+	switch p := f.process().Program; {
+	case op.Fault.Kind != fault.Failpoint && op.Kind != lease.FailpointHits && op.Kind != lease.FailpointNames:
+		return false, nil
+	case p == nil:
+		return true, errors.New("the node runs the test binary, and only programs have failpoints: let it run one with failpoints = true in its [program.NAME]")
+	case !p.Failpoints:
+		return true, fmt.Errorf("program %s was not started for that: add failpoints = true to [program.%[1]s]", p.Name)
+	case op.Kind == lease.FailpointHits:
+		r.Hits = f.count(ctx, s, op.Name)
+		return true, nil
+	case op.Kind == lease.FailpointNames:
+		return true, s.TryDo(func(c *supervisor.Control) (err error) {
+			r.Names, err = f.allNames(ctx, c)
+			return err
+		})
+	}
+	return true, s.Do(func(c *supervisor.Control) error { return f.set(ctx, c, op.Fault.Args.Name, op.Fault.Args.Terms) })
+}
+
+func (f *failpoints) taint() string {
+	if f.list() == nil {
+		return ""
+	}
+	return "a test had set failpoints" // they may have changed the process's state, or left a part of it asleep
+}
+
+func (f *failpoints) address() (string, error) {
 	const port = "gofail"
 	if f.addr == nil {
 		settings := f.node.Request.Network
@@ -68,20 +101,20 @@ func (f *Failpoints) address() (string, error) {
 	return addr, nil
 }
 
-func (f *Failpoints) close() {
+func (f *failpoints) close() {
 	if f.addr != nil {
 		f.addr.Release()
 	}
 }
 
-func (f *Failpoints) process() *program.Spec {
+func (f *failpoints) process() *program.Spec {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return new(f.spec)
 }
 
 // list returns the failpoints that are set, as "beforeSave=panic".
-func (f *Failpoints) list() (all []string) {
+func (f *failpoints) list() (all []string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for name, terms := range f.terms {
@@ -92,7 +125,7 @@ func (f *Failpoints) list() (all []string) {
 }
 
 // mayPanic returns the names of the failpoints that are set to panic or, if there are none, that ever were.
-func (f *Failpoints) mayPanic() []string {
+func (f *failpoints) mayPanic() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var now, ever []string
@@ -107,16 +140,16 @@ func (f *Failpoints) mayPanic() []string {
 	return ever
 }
 
-// Names returns all failpoints of the node's process; nil if the process cannot be asked.
-func (f *Failpoints) Names(ctx context.Context, c *supervisor.Control) (_ []string, err error) {
+// allNames returns all failpoints of the node's process; nil if the process cannot be asked.
+func (f *failpoints) allNames(ctx context.Context, c *supervisor.Control) (_ []string, err error) {
 	if p := c.Current(); f.names == nil && p.Running() && !p.Paused() {
 		f.names, err = f.process().Failpoints(ctx)
 	}
 	return slices.Clone(f.names), err
 }
 
-// Set sets a failpoint to the given terms. "off" or empty terms turn it off.
-func (f *Failpoints) Set(ctx context.Context, c *supervisor.Control, name, terms string) error {
+// set sets a failpoint to the given terms. "off" or empty terms turn it off.
+func (f *failpoints) set(ctx context.Context, c *supervisor.Control, name, terms string) error {
 	op := "set failpoint " + name + " of " + f.node.Name
 	p, err := c.Running(op)
 	if err != nil {
@@ -125,7 +158,7 @@ func (f *Failpoints) Set(ctx context.Context, c *supervisor.Control, name, terms
 	if p.Paused() {
 		return errors.New("the node is paused: resume it first")
 	}
-	names, err := f.Names(ctx, c)
+	names, err := f.allNames(ctx, c)
 	if err == nil {
 		name, err = program.FindFailpoint(name, names)
 	}
@@ -140,7 +173,7 @@ func (f *Failpoints) Set(ctx context.Context, c *supervisor.Control, name, terms
 }
 
 // send sets a failpoint, whose panic may come before the answer.
-func (f *Failpoints) send(ctx context.Context, name, terms string) error {
+func (f *failpoints) send(ctx context.Context, name, terms string) error {
 	if strings.Contains(terms, "panic") {
 		f.mu.Lock()
 		f.armed[name] = true
@@ -158,17 +191,20 @@ func (f *Failpoints) send(ctx context.Context, name, terms string) error {
 	return nil
 }
 
-// disable tries to switch all failpoints off. They still count as set.
-func (f *Failpoints) disable(ctx context.Context) {
+// restore tries to switch all failpoints off, so that the process can stop. They still count as set.
+func (f *failpoints) restore(ctx context.Context, p *supervisor.Process) {
+	if !p.Running() {
+		return
+	}
 	for _, point := range f.list() {
 		name, _, _ := strings.Cut(point, "=")
 		f.process().SetFailpoint(ctx, name, "off")
 	}
 }
 
-// Hits returns how often the process has evaluated the terms that a failpoint has now, or
+// count returns how often the process has evaluated the terms that a failpoint has now, or
 // lease.UnknownHits. If the failpoint has ended the process, the count is a lower bound.
-func (f *Failpoints) Hits(ctx context.Context, s *supervisor.Supervisor, name string) int64 {
+func (f *failpoints) count(ctx context.Context, s *supervisor.Supervisor, name string) int64 {
 	p := s.Current()
 	f.mu.Lock()
 	name, err := program.FindFailpoint(name, slices.Collect(maps.Keys(f.terms)))

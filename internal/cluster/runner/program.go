@@ -13,26 +13,21 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/clustererr"
 	"github.com/distkit/dist/internal/cluster/engine"
-	"github.com/distkit/dist/internal/cluster/engine/antithesis"
-	"github.com/distkit/dist/internal/cluster/engine/launch"
 	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/fault/preempt"
 )
 
 // A Program runs the program of a node's group.
 type Program struct {
-	node       Node
-	own        program.Spec
-	setup      atomic.Pointer[setup] // never nil
-	view       func() config.View
-	unready    atomic.Pointer[time.Time] // when its process was started, unless that has been seen to become ready
-	dir        directory
-	failpoints *Failpoints
-	assertions assertions
-	preemption preemption
+	*features
+	node    Node
+	own     program.Spec
+	setup   atomic.Pointer[setup] // never nil
+	view    func() config.View
+	unready atomic.Pointer[time.Time] // when its process was started, unless that has been seen to become ready
+	dir     directory
 }
 
 // NewProgram returns the runner of a node whose templates see view, and whose output goes to log. The
@@ -43,10 +38,8 @@ func NewProgram(n Node, built *program.Executable, view func() config.View, log 
 		Ready: n.Group.Ready, Grace: n.Group.Grace,
 		Addr: n.Site.Container, Host: n.Site.Namespace, Disk: n.Disk, Away: n.Site.Pod, Dial: n.Site.Dial,
 	}
-	r := &Program{
-		node: n, own: own, view: view, dir: directory{node: n}, failpoints: &Failpoints{node: n, spec: own},
-		assertions: assertions{node: n, output: n.Host.Assertions.Output()},
-	}
+	r := &Program{node: n, own: own, view: view, dir: directory{node: n}}
+	r.features = newFeatures(&r.node, n.Host.Assertions)
 	r.resetSetup()
 	return r, own.Check()
 }
@@ -72,7 +65,7 @@ func (r *Program) spec() program.Spec {
 // Traits implements [Runner].
 func (r *Program) Traits() supervisor.Traits {
 	s := r.setup.Load()
-	t := supervisor.Traits{Program: r.own.Program.Name, Failpoints: r.failpoints.list(), MayPanic: r.failpoints.mayPanic(), HasSettings: s.hasSettings()}
+	t := supervisor.Traits{Program: r.own.Program.Name, Failpoints: r.failpoints.list(), MayPanic: r.failpoints.mayPanic()}
 	if s.as != nil {
 		t.Program, t.As = s.program.Name, s.program.Name
 	}
@@ -82,31 +75,28 @@ func (r *Program) Traits() supervisor.Traits {
 // Start implements [Runner].
 func (r *Program) Start(ctx context.Context, l supervisor.Launch) (s supervisor.Started, err error) {
 	n, spec := &r.node, r.spec()
-	output := r.assertions.begin(ctx, spec) // first: preparing a new directory removes the container
+	up := &startup{program: &spec, executable: spec.Executable, env: spec.Env}
+	if err := r.prepare(ctx, up); err != nil { // first: preparing a new directory removes the container, with its assertions
+		return s, err
+	}
 	if err := r.dir.prepare(ctx, r.base()); err != nil {
 		return s, err
 	}
-	if spec.Gofail, err = r.failpoints.begin(spec); err != nil {
-		return s, err
-	}
-	if spec.Env, err = r.preemption.begin(n, spec.Program, spec.Executable, spec.Env); err != nil {
-		return s, err
-	}
-	spec.Launch = launch.Options{Clock: l.Clock.ForStart(), Trace: n.Site.PrepareLinks(), Assertions: output}
+	up.options.Trace = n.Site.PrepareLinks()
+	spec.Env, spec.Launch = up.env, up.options
 	spec.NoWait = l.NoWait
 	if r.unready.Store(nil); l.NoWait {
 		r.unready.Store(new(time.Now()))
 	}
 	spec.Spawned = func(p engine.Node) {
 		s.Node = p
-		r.assertions.spawned(spec)
 		l.Spawned(p)
 	}
 	n.Site.FreePorts()
 	s.Began = time.Now()
 	_, err = program.Start(ctx, n.Site.Engine, spec)
 	s.Took = time.Since(s.Began)
-	r.assertions.output.Claim()
+	up.end(s.Node)
 	return s, err
 }
 
@@ -144,7 +134,7 @@ const discardGrace = 500 * time.Millisecond
 
 // Stop implements [Runner].
 func (r *Program) Stop(ctx context.Context, p *supervisor.Process, discard bool) (s supervisor.Shutdown, err error) {
-	defer r.preemption.board.Load().Stopping()()
+	defer r.stopping()()
 	spec := r.spec()
 	if discard && !r.node.Request.Flags.Has("-cover") && (spec.Grace <= 0 || spec.Grace > discardGrace) {
 		spec.Grace = discardGrace
@@ -202,11 +192,6 @@ func (r *Program) Wipe(ctx context.Context, _ *supervisor.Control) error {
 	return r.dir.wipe(ctx, r.base())
 }
 
-// Assertions implements [Runner].
-func (r *Program) Assertions(ctx context.Context) ([]antithesis.Assertion, error) {
-	return r.assertions.update(ctx).Take()
-}
-
 // Successor implements [Runner].
 func (r *Program) Successor(ctx context.Context, as lease.As) (func(context.Context, *supervisor.Control) error, []string, error) {
 	if err := canReplace(r.own.Program, as.Program); err != nil {
@@ -255,22 +240,6 @@ func canReplace(own, p *config.Program) error {
 	return nil
 }
 
-// Failpoints implements [Runner].
-func (r *Program) Failpoints() (*Failpoints, error) {
-	if p := r.spec().Program; !p.Failpoints {
-		return nil, fmt.Errorf("program %s was not started for that: add failpoints = true to [program.%[1]s]", p.Name)
-	}
-	return r.failpoints, nil
-}
-
-// Board implements [Runner].
-func (r *Program) Board() (*preempt.Board, error) { return r.preemption.get(&r.node) }
-
-// AwaitDebugger implements [Runner]. It fails.
-func (r *Program) AwaitDebugger(context.Context, *supervisor.Control) error {
-	return fmt.Errorf("the node runs program %s, and only the test binary waits for a debugger", r.own.Program.Name)
-}
-
 // EndLease implements [Runner]. The program keeps running, because the cleanups of other nodes may need it.
 func (r *Program) EndLease(context.Context, *supervisor.Supervisor) lease.Report {
 	return lease.Report{}
@@ -289,41 +258,36 @@ func (r *Program) Abort(ctx context.Context, c *supervisor.Control) {
 
 // Remove implements [Runner].
 func (r *Program) Remove(log string) {
-	r.failpoints.close()
-	r.preemption.board.Load().Close()
-	r.assertions.output.Close()
+	r.close()
 	r.node.Site.Engine.Discard(r.node.Dir)
 	os.Remove(log)
+}
+
+// Taint implements [Runner].
+func (r *Program) Taint() string {
+	switch s := r.setup.Load(); {
+	case s.as != nil:
+		return "its cluster runs " + r.own.Program.Name
+	case s.hasSettings():
+		return "a test had started it with settings of its own"
+	}
+	return r.features.Taint()
 }
 
 // Repair makes the node run its own program, in the state that a new lease expects, whatever the previous lease did. The data
 // stays.
 func (r *Program) Repair(ctx context.Context, c *supervisor.Control) error {
-	why := ""
-	switch {
-	case c.ResetClock():
-		why = "stopped: a test had changed its clock"
-	case r.setup.Load().as != nil:
-		why = "stopped: its cluster runs " + r.own.Program.Name
-	case r.setup.Load().hasSettings():
-		why = "stopped: a test had started it with settings of its own"
-	case r.failpoints.list() != nil: // they may have changed the process's state, or left a part of it asleep
-		why = "stopped: a test had set failpoints"
-	case r.assertions.output.Broken():
-		why = "stopped: it had broken an assertion, and would not report that again"
-	}
-	if p := c.Current(); p.Running() {
-		switch err := p.Resume(); {
-		case errors.Is(err, os.ErrProcessDone):
+	why, p := r.Taint(), c.Current()
+	if p.Running() {
+		if err := p.Resume(); errors.Is(err, os.ErrProcessDone) {
 			<-p.Exited()
-		case err != nil || why == "":
+		} else if err != nil || why == "" {
 			return err
-		default:
-			r.failpoints.disable(ctx) // so that it can stop
-			if err := c.Stop(ctx, why); err != nil {
-				return err
-			}
 		}
+	}
+	r.restore(ctx, p)
+	if err := c.Stop(ctx, "stopped: "+why); err != nil {
+		return err
 	}
 	r.resetSetup()
 	return c.Start(ctx)
@@ -333,7 +297,7 @@ func (r *Program) Repair(ctx context.Context, c *supervisor.Control) error {
 func (r *Program) StartOver(ctx context.Context, c *supervisor.Control) error {
 	r.resetSetup()
 	r.dir.preparedFor = nil
-	c.ResetClock()
+	r.restore(ctx, c.Current())
 	if err := os.Truncate(r.own.Log, 0); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return clustererr.Prepare("empty the log of "+r.node.Name, r.own.Log, err)
 	}

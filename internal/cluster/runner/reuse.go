@@ -18,7 +18,7 @@ import (
 // Reset ends the lease on the node's process, and reports whether that is provably clean. If it is not, EndLease reports why.
 func (r *Binary) Reset(ctx context.Context, s *supervisor.Supervisor) bool {
 	p := s.Current()
-	if !p.Running() || p.Signaled() || p.Life > 0 || s.Clock() != nil {
+	if !p.Running() || p.Signaled() || p.Life > 0 {
 		return false
 	}
 	end, err := r.runCleanups(ctx, p, nodeproto.MethodReset, nil)
@@ -43,7 +43,7 @@ func (r *Binary) Reset(ctx context.Context, s *supervisor.Supervisor) bool {
 	leaked(diagnostics.LeftChild, end.Children)
 	// After a race it would exit with the detector's status, and blame a later test.
 	hasRaced := r.node.Request.Flags.Has("-race") && engine.RaceReport(p.Node.LogFile(), 0) != nil
-	return end.Clean() && end.Errors == nil && !hasRaced && !r.assertions.Broken()
+	return end.Clean() && end.Errors == nil && !hasRaced && r.Taint() == ""
 }
 
 // Clear removes the files and the log that the last test has left to a clean process.

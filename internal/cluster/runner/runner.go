@@ -12,7 +12,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/placement"
 	"github.com/distkit/dist/internal/cluster/supervisor"
-	"github.com/distkit/dist/internal/fault/preempt"
 )
 
 // A Runner extends supervisor.Runner with the methods that a lease and a cluster need. A method that takes a Control runs as a
@@ -29,13 +28,10 @@ type Runner interface {
 	// Successor builds another program for the node, and returns the files that the program is built from. start starts the
 	// program on the node, which must be down. The node keeps the program until the lease ends.
 	Successor(ctx context.Context, as lease.As) (start func(context.Context, *supervisor.Control) error, inputs []string, err error)
-	// Failpoints returns the node's failpoints, or an error if the node cannot have any.
-	Failpoints() (*Failpoints, error)
-	// Board returns the Board that preempts the node's goroutines, or an error if the node has none.
-	Board() (*preempt.Board, error)
-	// AwaitDebugger returns when the node has continued under a debugger.
-	AwaitDebugger(ctx context.Context, c *supervisor.Control) error
-
+	// Do executes an operation of a clock, a failpoint, a preemption or a debugger.
+	Do(ctx context.Context, s *supervisor.Supervisor, op lease.Op, r *lease.Reply) error
+	// Taint says why the node's process cannot serve another test; "" if it can, as far as the runner knows.
+	Taint() string
 	// Assertions returns what the node's processes have asserted since the last call. An error means that the result may be
 	// incomplete.
 	Assertions(ctx context.Context) ([]antithesis.Assertion, error)

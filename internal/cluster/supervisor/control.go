@@ -81,14 +81,14 @@ func (c *Control) Launch(ctx context.Context, noWait bool) error {
 		n.Disk.Await() // what the last process has written to mapped memory must arrive first
 	}
 	n.disk.reset()
-	started, err := n.Runner.Start(ctx, Launch{Life: c.lives, Log: n.logFile(), Clock: n.clock.Load(), NoWait: noWait, Spawned: func(p engine.Node) {
+	started, err := n.Runner.Start(ctx, Launch{Life: c.lives, Log: n.logFile(), NoWait: noWait, Spawned: func(p engine.Node) {
 		n.newest.Store(&p)
 		n.Listener.Spawned(p)
 	}})
 	if err == nil {
 		n.Listener.Started(started, nil)
 		c.adopt(started.Node)
-		return n.checkClock(started.Node)
+		return n.Runner.Attach(ctx, n.current())
 	}
 	if trigger := n.disk.trigger(started.Node); trigger != "" {
 		n.Listener.Started(started, &LostError{Node: n.Name, Op: op, Reason: trigger})
@@ -228,6 +228,3 @@ func (c *Control) Quiesce() error {
 
 // SetDamaged says whether later processes start on damaged files, which excuses their exits.
 func (c *Control) SetDamaged(damaged bool) { c.damaged = damaged }
-
-// ResetClock gives later processes the machine's clock, and reports whether the node had its own.
-func (c *Control) ResetClock() bool { return c.node.clock.Swap(nil) != nil }

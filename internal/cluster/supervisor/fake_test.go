@@ -156,6 +156,7 @@ func (m *machine) Kill(process *Process) error {
 	return nil
 }
 
+func (m *machine) Attach(context.Context, *Process) error    { return nil }
 func (m *machine) Probe(_ context.Context, p *Process) error { return p.Node.Resume() }
 func (m *machine) Traits() Traits                            { return Traits{Program: "kv"} }
 

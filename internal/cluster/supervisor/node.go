@@ -13,7 +13,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/engine/program"
 	"github.com/distkit/dist/internal/cluster/wire"
-	"github.com/distkit/dist/internal/fault/clock"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -21,7 +20,6 @@ import (
 type node struct {
 	Config
 	disk    *diskWatch
-	clock   atomic.Pointer[clock.Clock] // nil until a lease changes it
 	newest  atomic.Pointer[engine.Node] // see Supervisor.Spawned
 	last    atomic.Pointer[entry]
 	unswept atomic.Pointer[entry] // Unswept has seen the entries before it

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/engine"
-	"github.com/distkit/dist/internal/fault/clock"
 )
 
 // A Runner knows how to run one node: a program, or the test binary. It reports what it observes,
@@ -13,6 +12,8 @@ import (
 type Runner interface {
 	// Start starts a process, and returns when it is ready. After an error the node has no process.
 	Start(ctx context.Context, l Launch) (Started, error)
+	// Attach is called when that process has become the current one. Its error is that of the start, but the process keeps running.
+	Attach(ctx context.Context, p *Process) error
 	// Probe checks once whether a process is healthy.
 	Probe(ctx context.Context, p *Process) error
 	// Stop shuts a process down, and kills it if that takes too long. With discard, the node's
@@ -30,7 +31,6 @@ type Runner interface {
 type Launch struct {
 	Life    int               // how many processes the node has had
 	Log     string            // the node's log file; "" if it has none yet
-	Clock   *clock.Clock      // the node's own; nil if it has the machine's
 	NoWait  bool              // return without waiting until the process is ready
 	Spawned func(engine.Node) // to be called as soon as a process exists
 }
@@ -45,12 +45,11 @@ type Started struct {
 
 // Traits describe what a node runs.
 type Traits struct {
-	Program     string   // "" for the test binary
-	As          string   // the program that it has been restarted as; "" if it runs its own
-	HasSettings bool     // a test has added arguments or variables
-	Failpoints  []string // the failpoints that are set: "beforeSave=panic"
-	MayPanic    []string // the failpoints that would account for a panic of the process
-	History     []string // what the process did before this lease, for diagnoses
-	KillStatus  int      // the exit status that stands for SIGKILL after Kill; 0 if there is none
-	Debugged    bool     // a debugger controls the process
+	Program    string   // "" for the test binary
+	As         string   // the program that it has been restarted as; "" if it runs its own
+	Failpoints []string // the failpoints that are set: "beforeSave=panic"
+	MayPanic   []string // the failpoints that would account for a panic of the process
+	History    []string // what the process did before this lease, for diagnoses
+	KillStatus int      // the exit status that stands for SIGKILL after Kill; 0 if there is none
+	Debugged   bool     // a debugger controls the process
 }
