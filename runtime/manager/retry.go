@@ -19,16 +19,18 @@ import (
 // An attempt is one try at a lease of size nodes. It returns how many failed.
 type attempt func(ctx context.Context, r Request, d Decision, size int) (l *Lease, failed int, err error)
 
-// measured makes the attempt, and returns a hang if a node has timed out although the machine has not starved it.
-func (try attempt) measured(ctx context.Context, r Request, d Decision, size int) (*Lease, int, error) {
+// watchAttempt follows the machine's load during one attempt. The function that it returns takes the attempt's error, and turns
+// it into a hang if a node has timed out although the machine has not starved it.
+func watchAttempt(r Request) (end func(error) error) {
 	begin := time.Now()
 	watch := load.Follow(r.StartTimeout(), func() ([]int, bool) { return nil, !isAway(r.Config) }) // it finds local nodes by itself
-	defer watch.Stop()
-	l, failed, err := try(ctx, r, d, size)
-	if err != nil && slices.Contains(timeouts, whatIs(err).Code) && watch.Judge(min(time.Since(begin), r.StartTimeout())) != load.Starved {
-		err = hang{err}
+	return func(err error) error {
+		defer watch.Stop()
+		if err != nil && slices.Contains(timeouts, whatIs(err).Code) && watch.Judge(min(time.Since(begin), r.StartTimeout())) != load.Starved {
+			return hang{err}
+		}
+		return err
 	}
-	return l, failed, err
 }
 
 // timeouts are the codes of a node that runs, but does not answer.
@@ -62,8 +64,9 @@ func build(ctx context.Context, r Request, d Decision, try attempt) (l *Lease, t
 	size, decision := d.Nodes, d
 	for {
 		var failed int
-		l, failed, err = try.measured(ctx, r, decision, size)
-		if err == nil {
+		end := watchAttempt(r)
+		l, failed, err = try(ctx, r, decision, size)
+		if err = end(err); err == nil {
 			return l, tried, nil
 		}
 		why := whatIs(err)

@@ -28,22 +28,17 @@ import (
 	"github.com/distkit/dist/internal/text/secret"
 )
 
-// A Spec describes a cluster to be created.
-type Spec struct {
+// A Cluster is a fixed set of nodes. Its exported fields are set before Place, and do not change. The methods that start or stop
+// all nodes must not overlap; the others are safe for concurrent use.
+type Cluster struct {
 	ID       string
 	Dir      string // for the directories of its nodes, and the logs of programs
 	Request  *lease.Request
 	Built    []*program.Executable // by group
 	Recorder *lease.Recorder
 	Retired  context.Context // done when the cluster must stop, which cancels operations on its nodes
+	Host     *placement.Host
 
-	Host *placement.Host
-}
-
-// A Cluster is a fixed set of nodes. The methods that start or stop all of them must not overlap;
-// the others are safe for concurrent use.
-type Cluster struct {
-	spec      Spec
 	placement *placement.Placement
 	groups    []*group
 	nodes     []*node                     // of all groups
@@ -59,9 +54,9 @@ type Cluster struct {
 	crashes []lease.Problem // see TakeCrashes
 }
 
-// New creates and places a cluster, but starts no node. The caller must Remove it.
-func New(ctx context.Context, s Spec) (*Cluster, error) {
-	r := s.Request
+// Place gives the nodes their addresses and directories, but starts none. Unless it fails, the caller must Remove the cluster.
+func (c *Cluster) Place(ctx context.Context) error {
+	r := c.Request
 	secret.Learn(r.Env...) // the request may come from another process
 	for _, g := range r.Groups {
 		if g.Program != nil {
@@ -69,12 +64,12 @@ func New(ctx context.Context, s Spec) (*Cluster, error) {
 		}
 	}
 	if r.Pods != nil || r.Containers() > 0 { // no local process will start the guard
-		s.Host.Guard()
+		c.Host.Guard()
 	}
-	c := &Cluster{spec: s, witness: witness.For(r)}
+	c.witness = witness.For(r)
 	var populated atomic.Bool
 	var err error
-	c.placement, err = s.Host.Place(ctx, placement.Cluster{ID: s.ID, Request: r, Built: s.Built, PIDs: func() []int {
+	c.placement, err = c.Host.Place(ctx, placement.Cluster{ID: c.ID, Request: r, Built: c.Built, PIDs: func() []int {
 		pids := make([]int, r.Size())
 		if populated.Load() {
 			for i, n := range c.nodes {
@@ -84,7 +79,7 @@ func New(ctx context.Context, s Spec) (*Cluster, error) {
 		return pids
 	}})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	c.layOut()
 	err = c.populate()
@@ -92,21 +87,21 @@ func New(ctx context.Context, s Spec) (*Cluster, error) {
 	if err != nil {
 		c.Abort(ctx)
 		c.Remove()
-		return nil, err
+		return err
 	}
-	return c, nil
+	return nil
 }
 
 // layOut gives each node its name, site and directory.
 func (c *Cluster) layOut() {
-	r := c.spec.Request
+	r := c.Request
 	for _, spec := range r.Groups {
 		g := &group{Group: spec}
 		for index := range spec.Nodes {
 			name := nodeproto.NodeName(spec.Name, index)
 			n := &node{index: index, Node: runner.Node{
-				Name: name, Dir: filepath.Join(c.spec.Dir, name), Site: c.placement.Site(len(c.nodes), spec.Ports),
-				Group: spec, Late: index >= spec.Nodes-spec.Late, Request: r, Host: c.spec.Host,
+				Name: name, Dir: filepath.Join(c.Dir, name), Site: c.placement.Site(len(c.nodes), spec.Ports),
+				Group: spec, Late: index >= spec.Nodes-spec.Late, Request: r, Host: c.Host,
 			}}
 			// Without disks the cluster still starts, and disk faults are refused.
 			if n.Disk, n.noDisk = c.placement.Disk(len(c.nodes), n.Dir); n.Disk != nil {
@@ -131,17 +126,17 @@ func (c *Cluster) populate() (err error) {
 			log, place := "", len(supervisors)
 			view := func() config.View { return c.peers.Load().view(i, n) }
 			if g.Program != nil {
-				log = filepath.Join(c.spec.Dir, n.Name+".log")
-				p, invalid := runner.NewProgram(n.Node, c.spec.Built[i], view, log)
+				log = filepath.Join(c.Dir, n.Name+".log")
+				p, invalid := runner.NewProgram(n.Node, c.Built[i], view, log)
 				if n.runner, g.programs = p, append(g.programs, p); err == nil {
 					err = invalid
 				}
 			} else {
 				if n.Late { // the test learns the name now, and the directory is created only on demand
-					log = c.spec.Dir + "." + n.Name + ".log"
+					log = c.Dir + "." + n.Name + ".log"
 				}
-				identity := func() nodeproto.Identity { return c.peers.Load().identity(i, n, c.spec.Recorder.Test()) }
-				b := runner.NewBinary(n.Node, c.spec.Built[i], identity, view, runner.Channel{
+				identity := func() nodeproto.Identity { return c.peers.Load().identity(i, n, c.Recorder.Test()) }
+				b := runner.NewBinary(n.Node, c.Built[i], identity, view, runner.Channel{
 					Handler: func() wire.Handler { return control.Handler(c.hub.Load, place) },
 					Pending: func() []dump.Pending { return c.hub.Load().Pending(place) },
 					Serves:  func() bool { return c.hub.Load().Serves(place) },
@@ -149,13 +144,13 @@ func (c *Cluster) populate() (err error) {
 				})
 				n.runner, g.binaries = b, append(g.binaries, b)
 			}
-			n.supervise(c.spec.Recorder, c.witness, log)
+			n.supervise(c.Recorder, c.witness, log)
 			supervisors = append(supervisors, n.supervisor)
 		}
 	}
-	if r := c.spec.Request; r.Binary != nil {
+	if r := c.Request; r.Binary != nil {
 		c.hub.Store(control.NewHub(control.Config{
-			Who: r.Who, Groups: r.Groups, Nodes: supervisors, Recorder: c.spec.Recorder, Say: r.Binary.Say, Guard: c.spec.Host.Guard,
+			Who: r.Who, Groups: r.Groups, Nodes: supervisors, Recorder: c.Recorder, Say: r.Binary.Say, Guard: c.Host.Guard,
 			Debugged: len(r.Binary.Debug.Nodes) > 0,
 		}))
 	}
@@ -165,7 +160,7 @@ func (c *Cluster) populate() (err error) {
 // Start starts all nodes except the late ones. After an error the caller must call Abort. The error is a *lease.Incomplete if
 // only nodes of the test binary have failed.
 func (c *Cluster) Start(ctx context.Context) error {
-	c.isIdleBinary.Store(c.spec.Request.TakesTurns())
+	c.isIdleBinary.Store(c.Request.TakesTurns())
 	return c.inOrder(ctx, (*group).start)
 }
 
@@ -187,14 +182,14 @@ func (c *Cluster) Stop(ctx context.Context) {
 	}
 	c.commandAll(c.nodes, func(_ *node, control *supervisor.Control) error {
 		defer control.Close()
-		if c.spec.Request.Disposable {
+		if c.Request.Disposable {
 			return control.Discard(ctx, why)
 		}
 		return control.Stop(ctx, why)
 	})
 	c.sweep()
 	for _, n := range c.nodes {
-		c.assertions(ctx, n, c.unreported(n), cmp.Or(c.spec.Recorder.Test(), "cluster "+c.spec.ID), &r)
+		c.assertions(ctx, n, c.unreported(n), cmp.Or(c.Recorder.Test(), "cluster "+c.ID), &r)
 	}
 	r.Problems = append(r.Problems, c.witness.Review()...)
 	c.mu.Lock()
@@ -211,7 +206,7 @@ func (c *Cluster) Remove() {
 		}
 		n.runner.Remove(n.supervisor.LogFile())
 	}
-	c.spec.Host.Engine.Discard(c.spec.Dir)
+	c.Host.Engine.Discard(c.Dir)
 }
 
 // command runs one of the cluster's own commands on a node. No lease is responsible for a process that crashes while such a
@@ -224,7 +219,7 @@ func (c *Cluster) command(n *node, f func(*supervisor.Control) error) error {
 		}
 		err := f(control)
 		if e := p.Exit(); e != nil && e.Verdict.IsCrash() {
-			end := n.ending(e, supervisor.Holder{Test: c.spec.Recorder.Test()})
+			end := n.ending(e, supervisor.Holder{Test: c.Recorder.Test()})
 			end.Moment = exit.InTeardown
 			if !c.witness.Unexpected(end) {
 				return err
@@ -268,13 +263,13 @@ func (c *Cluster) sweep() []string {
 // Damaged reports whether a lease has damaged the files of a node, or moved one. Other nodes may have copied
 // those files, or stored the address, so no reset can be trusted. Nodes of the test binary cannot be repaired either.
 func (c *Cluster) Damaged() bool {
-	return c.spoiled.Load() || c.spec.Request.Binary != nil && c.NeedsRepair()
+	return c.spoiled.Load() || c.Request.Binary != nil && c.NeedsRepair()
 }
 
 // Describe returns the cluster's programs and nodes as they are now.
 func (c *Cluster) Describe() lease.Info {
-	info := lease.Info{ID: c.spec.ID, Program: c.spec.Request.Programs(), Build: lease.BuildID(c.spec.Built), Secrets: secret.Known()}
-	for _, x := range c.spec.Built {
+	info := lease.Info{ID: c.ID, Program: c.Request.Programs(), Build: lease.BuildID(c.Built), Secrets: secret.Known()}
+	for _, x := range c.Built {
 		if x != nil {
 			info.Inputs = append(info.Inputs, x.Inputs...)
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/runner"
-	"github.com/distkit/dist/internal/cluster/supervisor"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -27,20 +26,14 @@ type group struct {
 func (g *group) start(ctx context.Context) error {
 	ctx, cancel := WithLimit(ctx, g.Start)
 	defer cancel()
-	start := func(ctx context.Context, i int) error {
-		if g.nodes[i].Late {
-			return nil
-		}
-		return g.nodes[i].supervisor.Do(func(c *supervisor.Control) error { return c.Start(ctx) })
-	}
 	if g.Program != nil {
-		return g.allOrNone(ctx, start)
+		return g.allOrNone(ctx, func(ctx context.Context, i int) error { return g.nodes[i].supervisor.Begin(ctx) })
 	}
 	// Some nodes of the test binary may be enough for the test, so one that fails stops no other.
 	errs := make([]error, len(g.nodes))
 	var wg sync.WaitGroup
-	for i := range g.nodes {
-		wg.Go(func() { errs[i] = start(ctx, i) })
+	for i, n := range g.nodes {
+		wg.Go(func() { errs[i] = n.supervisor.Begin(ctx) })
 	}
 	wg.Wait()
 	if err := fold(g.nodes, errs); err != nil {
@@ -73,7 +66,7 @@ func (c *Cluster) inOrder(ctx context.Context, f func(*group, context.Context) e
 	for i, g := range c.groups {
 		go func() {
 			defer close(done[i])
-			for _, first := range predecessors(c.spec.Request.Groups, i) {
+			for _, first := range predecessors(c.Request.Groups, i) {
 				if <-done[first]; errs[first] != nil {
 					errs[i] = context.Canceled // so that the predecessor's error is reported
 					return
@@ -113,7 +106,7 @@ func predecessors(groups []lease.Group, index int) (first []int) {
 	return first
 }
 
-// CheckOrder returns an error if groups wait for each other in a cycle. Call it before New.
+// CheckOrder returns an error if groups wait for each other in a cycle. Call it before Place.
 func CheckOrder(groups []lease.Group) error {
 	acyclic := make([]bool, len(groups))
 	var cycle func(path []string, i int) []string

@@ -46,7 +46,7 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 	ends := make([]lease.Report, len(c.nodes))
 	if endsNodes {
 		c.retire(ctx, retired) // again, for processes that an operation has started or resumed meanwhile
-		keep = keep && c.spec.Request.IsReusable()
+		keep = keep && c.Request.IsReusable()
 		stays := keep && c.resetBinaries(ctx)
 		if c.isIdleBinary.Store(stays); keep && !stays {
 			r.Replaced = len(c.nodes)
@@ -88,8 +88,8 @@ func (t *Tenancy) End(ctx context.Context, keep bool) (r lease.Report) {
 // endIdle ends nodes of the test binary that have outlasted their tests, as the lease of other nodes would. It returns the problems
 // that fail the run: those of their cleanups, and whatever has happened since their last test.
 func (c *Cluster) endIdle(ctx context.Context) []lease.Problem {
-	last := *c.spec.Request
-	last.Shared, last.Who, last.Test = false, "the tests that share cluster "+c.spec.ID, c.spec.Recorder.Test()
+	last := *c.Request
+	last.Shared, last.Who, last.Test = false, "the tests that share cluster "+c.ID, c.Recorder.Test()
 	ctx, cancel := WithLimit(ctx, last.Binary.Stop)
 	defer cancel()
 	_, t := c.Lease(&last)

@@ -34,7 +34,7 @@ func (c *Cluster) Clear() bool {
 
 // Reassign tells the processes of a reusable cluster that they belong to another test.
 func (c *Cluster) Reassign(ctx context.Context, test string) error {
-	c.spec.Recorder.SetTest(test)
+	c.Recorder.SetTest(test)
 	for _, n := range c.nodes { // waking another thread would take longer
 		if err := n.runner.(*runner.Binary).Reassign(ctx, n.supervisor); err != nil {
 			c.isIdleBinary.Store(false) // an exit between two tests is not the fault of either

@@ -43,7 +43,7 @@ func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
 		cluster: c, holder: supervisor.Holder{Who: r.Who, Test: r.Test}, shared: r.Shared, witness: witness.For(r),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	recorder := c.spec.Recorder
+	recorder := c.Recorder
 	recorder.SetTest(r.Test)
 	for _, n := range c.nodes {
 		t.marks = append(t.marks, mark{cursor: n.supervisor.Cursor(), log: n.reviewed.Load(), broken: c.unreported(n)})
@@ -55,7 +55,7 @@ func (c *Cluster) Lease(r *lease.Request) (*lease.Lease, *Tenancy) {
 	l.Network, l.NoNetwork = c.placement.Faults()
 	l.Calls = lease.NoCalls(l.Info.Nodes)
 	if hub := c.hub.Load(); hub != nil {
-		if c.spec.Request.TakesTurns() {
+		if c.Request.TakesTurns() {
 			defer hub.Close()
 			hub = hub.Successor(r)
 		} else if c.isIdleBinary.Load() {
@@ -116,7 +116,7 @@ func (t *Tenancy) begin(ctx context.Context, kind lease.Kind, change bool) (_ co
 	ctx, cancel := context.WithCancel(ctx)
 	withCluster, withLease := func() bool { return false }, func() bool { return false }
 	if kind != lease.Wait { // a Wait is not canceled: it returns the exit of a node that stops with its cluster
-		withCluster = context.AfterFunc(t.cluster.spec.Retired, cancel)
+		withCluster = context.AfterFunc(t.cluster.Retired, cancel)
 	}
 	if !change {
 		withLease = context.AfterFunc(t.ctx, func() {

@@ -19,7 +19,7 @@ type peers struct {
 func (c *Cluster) describePeers() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := &peers{cluster: c.spec.ID, beside: c.spec.Request.Dir}
+	p := &peers{cluster: c.ID, beside: c.Request.Dir}
 	for _, g := range c.groups {
 		view := config.GroupView{Name: g.Name}
 		id := nodeproto.GroupIdentity{Group: g.Name, Size: g.Nodes, Addrs: make(map[string][]string)}

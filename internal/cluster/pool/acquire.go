@@ -11,13 +11,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/clustererr"
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/lease"
-	"github.com/distkit/dist/internal/cluster/lifecycle"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -30,16 +28,14 @@ const maxNodes = 4096
 // Acquire implements [lease.Owner]. A request gets an idle cluster that fits or, if it is shared, a cluster that other shared
 // requests are using. Otherwise it waits until there is quota for a new cluster, or until a cluster becomes idle.
 func (p *Pool) Acquire(ctx context.Context, r lease.Request) (*lease.Lease, error) {
-	l, _, err := p.acquire(ctx, &order{Request: &r})
-	return l, err
+	return p.acquire(ctx, &claim{Request: &r})
 }
 
 // AcquireForPeer is Acquire for another process. That process detects its own deadlocks, and then withdraws the request.
 // Processes take turns on a cluster that keeps its data, since otherwise a test would not find the data of the previous test.
 func (p *Pool) AcquireForPeer(ctx context.Context, r lease.Request) (*lease.Lease, error) {
 	r.Stuck = func() bool { return false }
-	l, _, err := p.acquire(ctx, &order{Request: &r, queues: r.KeepsData()})
-	return l, err
+	return p.acquire(ctx, &claim{Request: &r, queues: r.KeepsData()})
 }
 
 // Up starts a cluster unless it is already up. It does not lease the cluster, so the first lease needs no reset. The cluster is
@@ -48,8 +44,8 @@ func (p *Pool) Up(ctx context.Context, r lease.Request) (lease.Info, error) {
 	if r.Shared = false; r.SingleUse() {
 		return lease.Info{}, fmt.Errorf("keep a cluster up for %s: one with late nodes, or with nodes of the test binary, ends with its only lease", r.Who)
 	}
-	_, c, err := p.acquire(ctx, &order{Request: &r, queues: true, warmUp: true})
-	if err != nil {
+	c := &claim{Request: &r, queues: true, warmUp: true}
+	if _, err := p.acquire(ctx, c); err != nil {
 		return lease.Info{}, err
 	}
 	p.table.pin(c.slot)
@@ -66,45 +62,57 @@ var (
 	errMoved   = errors.New("another cluster has become free")
 )
 
-// acquire returns a claim whose cluster is ready, and its lease unless the order is a warm-up.
-func (p *Pool) acquire(ctx context.Context, o *order) (*lease.Lease, *claim, error) {
-	invalid := func(g lease.Group) bool { return g.Nodes < 1 || g.Program == nil && o.Binary == nil }
-	if n := o.Size(); n > maxNodes || len(o.Groups) == 0 || slices.ContainsFunc(o.Groups, invalid) {
-		return nil, nil, fmt.Errorf("lease a cluster for %s: a cluster has programs and 1 to %d nodes, not %d", o.Who, maxNodes, n)
+// acquire waits until the cluster of a claim is ready. It returns the lease; nil for a warm-up.
+func (p *Pool) acquire(ctx context.Context, c *claim) (*lease.Lease, error) {
+	if err := p.admit(c); err != nil {
+		return nil, err
 	}
-	o.Groups, o.queues = slices.Clone(o.Groups), o.queues || p.Quota == nil || o.TakesTurns()
-	if o.Sinks == nil {
-		o.Sinks = &p.Sinks
-	}
-	if o.Programs() != "" {
-		if o.Env == nil {
-			o.Env = os.Environ()
-		}
-		o.Env = Without(o.Env, EnvOwner)
-	}
-	if !o.SingleUse() {
-		o.key = keyOf(o.Request)
-	}
-	var c *claim
 	for {
-		if c == nil {
-			var err error
-			if c, err = p.table.enqueue(o, func() (*slot, error) { return p.newSlot(o) }); err != nil {
-				return nil, nil, err
+		if c.slot == nil {
+			if err := p.table.enqueue(c, func() (*slot, error) { return p.newSlot(c) }); err != nil {
+				return nil, err
 			}
 		}
-		l, err := p.serve(ctx, c)
+		err := p.awaitTurn(ctx, c)
 		if err == nil {
-			return l, c, nil
+			began := time.Now()
+			var l *lease.Lease
+			if l, err = c.prepare(ctx); err == nil {
+				return l, nil
+			}
+			err = c.unprepared(err, time.Since(began))
 		}
 		p.leave(ctx, c, true)
 		if err == errStuck {
-			o.queues = false // it gets a cluster of its own
+			c.queues = false // it gets a cluster of its own
 		}
-		if c = c.moved; c == nil && err != errRetired && err != errStuck {
-			return nil, nil, err
+		if c.moved.slot == nil && err != errRetired && err != errStuck {
+			return nil, err
 		}
+		c.place, c.moved = c.moved, place{}
 	}
+}
+
+// admit checks the request of a new claim, and fills in what it leaves to the pool.
+func (p *Pool) admit(c *claim) error {
+	invalid := func(g lease.Group) bool { return g.Nodes < 1 || g.Program == nil && c.Binary == nil }
+	if n := c.Size(); n > maxNodes || len(c.Groups) == 0 || slices.ContainsFunc(c.Groups, invalid) {
+		return fmt.Errorf("lease a cluster for %s: a cluster has programs and 1 to %d nodes, not %d", c.Who, maxNodes, n)
+	}
+	c.pool, c.Groups, c.queues = p, slices.Clone(c.Groups), c.queues || p.Quota == nil || c.TakesTurns()
+	if c.Sinks == nil {
+		c.Sinks = &p.Sinks
+	}
+	if c.Programs() != "" {
+		if c.Env == nil {
+			c.Env = os.Environ()
+		}
+		c.Env = Without(c.Env, EnvOwner)
+	}
+	if !c.SingleUse() {
+		c.key = keyOf(c.Request)
+	}
+	return nil
 }
 
 // Without returns a copy of an environment that lacks a variable.
@@ -134,40 +142,22 @@ func keyOf(r *lease.Request) string {
 	return string(key)
 }
 
-func (p *Pool) newSlot(o *order) (*slot, error) {
+func (p *Pool) newSlot(c *claim) (*slot, error) {
 	root, err := p.Host.Engine.Root()
 	if err != nil {
 		return nil, clustererr.Prepare("create the directory of this run", "", err)
 	}
 	seq := strconv.FormatInt(p.seq.Add(1), 10)
 	id := strings.TrimPrefix(filepath.Base(root), "dist-") + "-" + seq
-	if o.Binary == nil {
-		id = o.Programs() + "-" + id
+	if c.Binary == nil {
+		id = c.Programs() + "-" + id
 	}
-	s := &slot{id: id, key: o.key, dir: filepath.Join(root, seq), request: *o.Request, created: time.Now()}
+	s := &slot{id: id, key: c.key, dir: filepath.Join(root, seq), request: *c.Request, created: time.Now()}
 	s.request.Announce, s.request.Stuck = nil, nil // their test may have ended before they would be called
-	s.recorder = &lease.Recorder{Sinks: *o.Sinks, Cluster: id}
+	s.recorder = &lease.Recorder{Sinks: *c.Sinks, Cluster: id}
 	s.retired, s.retire = context.WithCancel(context.Background())
 	s.occupant.busy = make(chan struct{}, 1)
 	return s, nil
-}
-
-// serve waits for a claim's turn, and prepares its cluster.
-func (p *Pool) serve(ctx context.Context, c *claim) (*lease.Lease, error) {
-	if err := p.awaitTurn(ctx, c); err != nil {
-		return nil, err
-	}
-	began := time.Now()
-	l, err := (&preparation{pool: p, claim: c}).run(ctx)
-	switch {
-	case err == nil:
-		return l, nil
-	case c.slot.isRetired() && !c.slot.occupant.hung.Load(): // if this cluster hung, a new one would hang too
-		return nil, errRetired
-	}
-	return nil, clustererr.Wrap(err, diagnostics.Failure{
-		Phase: diagnostics.PhasePrepare, Op: "prepare cluster " + c.slot.id, Name: c.Programs(), Limit: c.StartTimeout(), Elapsed: time.Since(began),
-	})
 }
 
 // announceAfter is how long a request waits in a queue before its test is told why.
@@ -251,30 +241,4 @@ func (p *Pool) awaitStart(ctx context.Context, c *claim) (done func(), err error
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-}
-
-// A backend is the [lease.Backend] of a cluster in this process.
-type backend struct {
-	pool    *Pool
-	claim   *claim
-	cluster *lifecycle.Cluster
-	tenancy *lifecycle.Tenancy
-	once    sync.Once
-}
-
-func (b *backend) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error) {
-	switch op.Kind {
-	case lease.End:
-		r.Report = b.tenancy.End(ctx, op.Keep)
-	case lease.GiveBack:
-		b.once.Do(func() {
-			b.tenancy.End(ctx, op.Keep) // a peer may have skipped that
-			keep := op.Keep && (!b.claim.IsReusable() || b.cluster.Clear())
-			r.Report.Problems = b.pool.leave(ctx, b.claim, keep)
-			r.Report.Ended = b.tenancy.Exited()
-		})
-	default:
-		return b.tenancy.Do(ctx, op)
-	}
-	return r, nil
 }

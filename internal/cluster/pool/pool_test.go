@@ -126,7 +126,7 @@ func borrow(t *testing.T, p *Pool, r lease.Request) string {
 	return l.Info.ID
 }
 
-func slotOf(l *lease.Lease) *slot { return l.Backend.(*backend).claim.slot }
+func slotOf(l *lease.Lease) *slot { return l.Backend.(*claim).slot }
 
 func wantClusters(t *testing.T, p *Pool, want ...string) {
 	t.Helper()
@@ -304,15 +304,15 @@ func (silentContext) Done() <-chan struct{} { return nil }
 // A forced Down may come between a request's turn and its start. Nodes started then would never be stopped.
 func TestRetiredSlotStartsNothing(t *testing.T) {
 	p, e := newPool(t)
-	o := &order{Request: new(request(t, 1))}
-	o.Sinks = &p.Sinks
-	c, err := p.table.enqueue(o, func() (*slot, error) { return p.newSlot(o) })
+	c := &claim{Request: new(request(t, 1)), pool: p}
+	c.Sinks = &p.Sinks
+	err := p.table.enqueue(c, func() (*slot, error) { return p.newSlot(c) })
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.slot.retired = silentContext{c.slot.retired}
 	p.Down(t.Context(), ByID(nil), true)
-	_, err = (&preparation{pool: p, claim: c}).run(bounded(t))
+	_, err = c.prepare(bounded(t))
 	if _, peak := e.count(); err != errRetired || peak > 0 {
 		t.Errorf("%d nodes were started; error: %v", peak, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/distkit/dist/internal/cluster/clustererr"
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/lease"
 	"github.com/distkit/dist/internal/cluster/lifecycle"
@@ -16,20 +17,14 @@ import (
 // its peers.
 const recoveryTimeout = 5 * time.Second
 
-// A preparation gets the cluster of a claim ready for a lease: running, healthy and, if the lease is exclusive, with fresh
-// data.
-type preparation struct {
-	pool  *Pool
-	claim *claim
-}
-
-// run returns the claim's lease; nil for a warm-up.
-func (p *preparation) run(ctx context.Context) (*lease.Lease, error) {
-	s := p.claim.slot
+// prepare gets the cluster of a claim ready: running, healthy and, if the lease is exclusive, with fresh data. It returns the
+// lease; nil for a warm-up.
+func (c *claim) prepare(ctx context.Context) (*lease.Lease, error) {
+	s := c.slot
 	o := &s.occupant
 	ctx, cancel := s.until(ctx)
 	defer cancel()
-	if p.startsOver() {
+	if c.startsOver() {
 		o.abortRepair() // its nodes would be stopped again at once
 	}
 	if err := o.lock(ctx); err != nil {
@@ -39,127 +34,136 @@ func (p *preparation) run(ctx context.Context) (*lease.Lease, error) {
 	if s.isRetired() { // ctx ends only later, and the slot may have been vacated already
 		return nil, errRetired
 	}
-	if c := o.cluster.Load(); c != nil {
-		if p.claim.IsReusable() {
-			if c.Reassign(ctx, p.claim.Test) == nil {
-				return p.begin(true), nil
+	if cluster := o.cluster.Load(); cluster != nil {
+		if c.IsReusable() {
+			if cluster.Reassign(ctx, c.Test) == nil {
+				return c.begin(true), nil
 			}
-		} else if !c.Damaged() {
-			if replace, err := p.reuse(ctx, c); err == nil {
-				return p.begin(true), nil
+		} else if !cluster.Damaged() {
+			if replace, err := c.reuse(ctx, cluster); err == nil {
+				return c.begin(true), nil
 			} else if !replace {
 				return nil, err
 			}
 		}
-		if err := p.pool.boundedStop(s, 0, func() { p.pool.charge(s, o.remove(ctx)) }); err != nil {
+		if err := c.pool.boundedStop(s, 0, func() { c.pool.charge(s, o.remove(ctx)) }); err != nil {
 			return nil, err
 		}
 	}
-	if err := p.start(ctx); err != nil {
+	if err := c.start(ctx); err != nil {
 		return nil, err
 	}
-	return p.begin(false), nil
+	return c.begin(false), nil
+}
+
+// unprepared returns the error of a claim whose prepare has failed with err.
+func (c *claim) unprepared(err error, elapsed time.Duration) error {
+	if c.slot.isRetired() && !c.slot.occupant.hung.Load() { // if this cluster hung, a new one would hang too
+		return errRetired
+	}
+	return clustererr.Wrap(err, diagnostics.Failure{
+		Phase: diagnostics.PhasePrepare, Op: "prepare cluster " + c.slot.id, Name: c.Programs(), Limit: c.StartTimeout(), Elapsed: elapsed,
+	})
 }
 
 // startsOver reports whether the claim's reset restarts all nodes on empty directories.
-func (p *preparation) startsOver() bool {
-	return !p.claim.Shared && lifecycle.ResetsByRestart(&p.claim.slot.request)
+func (c *claim) startsOver() bool {
+	return !c.Shared && lifecycle.ResetsByRestart(&c.slot.request)
 }
 
 // hasCompany reports whether other tests are using the cluster, which must then stay as it is.
-func (p *preparation) hasCompany() bool { return p.pool.table.holders(p.claim.slot) > 1 }
+func (c *claim) hasCompany() bool { return c.pool.table.holders(c.slot) > 1 }
 
 // start creates and starts a cluster. If any node fails to start, the cluster is removed.
-func (p *preparation) start(ctx context.Context) error {
-	pool, s := p.pool, p.claim.slot
+func (c *claim) start(ctx context.Context) error {
+	pool, s := c.pool, c.slot
 	if err := lifecycle.CheckOrder(s.request.Groups); err != nil {
 		return err
 	}
-	built, err := pool.Host.Builder().BuildAll(ctx, p.claim.Request)
+	built, err := pool.Host.Builder().BuildAll(ctx, c.Request)
 	if err != nil {
 		return err
 	}
-	done, err := pool.awaitCapacity(ctx, p.claim)
+	done, err := pool.awaitCapacity(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer done()
 	pool.table.markStart(s)
-	s.recorder.SetTest(p.claim.Test)
-	c, err := lifecycle.New(ctx, lifecycle.Spec{
-		ID: s.id, Dir: s.dir, Request: &s.request, Built: built, Recorder: s.recorder, Retired: s.retired,
-		Host: pool.Host,
-	})
-	if err != nil {
+	s.recorder.SetTest(c.Test)
+	cluster := &lifecycle.Cluster{ID: s.id, Dir: s.dir, Request: &s.request, Built: built, Recorder: s.recorder, Retired: s.retired, Host: pool.Host}
+	if err := cluster.Place(ctx); err != nil {
 		return err
 	}
-	s.occupant.cluster.Store(c)
-	err = p.boundedStart(func() error { return c.Start(ctx) })
+	s.occupant.cluster.Store(cluster)
+	err = c.bounded(cluster.Start)(ctx)
 	if err != nil && !s.occupant.hung.Load() {
 		pool.boundedStop(s, 0, func() {
-			c.Abort(ctx)
+			cluster.Abort(ctx)
 			s.occupant.cluster.Store(nil)
-			c.Remove()
-			pool.charge(s, c.TakeCrashes())
+			cluster.Remove()
+			pool.charge(s, cluster.TakeCrashes())
 		})
 	}
 	s.occupant.fresh, s.occupant.repairErr, s.occupant.resetErr = err == nil, nil, nil
 	return err
 }
 
-// boundedStart runs a start or a reset, and abandons it if it hangs. For programs, both have a timeout, but they also stop
+// bounded returns a start or a reset that is abandoned if it hangs. For programs, both have a timeout, but they also stop
 // nodes, which can hang: the nodes of the last lease, and nodes that do not become ready.
-func (p *preparation) boundedStart(f func() error) error {
-	timeout := p.claim.StartTimeout()
-	if p.claim.Programs() == "" || timeout == 0 {
-		return f()
+func (c *claim) bounded(f func(context.Context) error) func(context.Context) error {
+	timeout := c.StartTimeout()
+	if c.Programs() == "" || timeout == 0 {
+		return f
 	}
-	var err error
-	if hang := p.pool.boundedStop(p.claim.slot, timeout, func() { err = f() }); hang != nil {
-		return hang
+	return func(ctx context.Context) error {
+		var err error
+		if hang := c.pool.boundedStop(c.slot, timeout, func() { err = f(ctx) }); hang != nil {
+			return hang
+		}
+		return err
 	}
-	return err
 }
 
 // reuse prepares a cluster that is running. After an error, replace reports whether a new cluster might succeed.
-func (p *preparation) reuse(ctx context.Context, c *lifecycle.Cluster) (replace bool, err error) {
-	s := p.claim.slot
+func (c *claim) reuse(ctx context.Context, cluster *lifecycle.Cluster) (replace bool, err error) {
+	s := c.slot
 	if err, s.occupant.resetErr = s.occupant.resetErr, nil; isProgramsFault(err) { // a second try might hide it
 		return false, err
 	}
 	done := func() {}
-	if !p.claim.Shared { // a reset may cost as much as a start
-		if done, err = p.pool.awaitStart(ctx, p.claim); err != nil {
+	if !c.Shared { // a reset may cost as much as a start
+		if done, err = c.pool.awaitStart(ctx, c); err != nil {
 			return false, err
 		}
 	}
-	limited, cancel := lifecycle.WithLimit(ctx, p.claim.StartTimeout())
+	limited, cancel := lifecycle.WithLimit(ctx, c.StartTimeout())
 	defer cancel()
 	err, s.occupant.repairErr = s.occupant.repairErr, nil
-	if !p.blockedByData(err) || p.hasCompany() { // otherwise it would wait in vain again
-		err = p.boundedStart(func() error { return p.refresh(limited, c) })
+	if !c.blockedByData(err) || c.hasCompany() { // otherwise it would wait in vain again
+		err = c.bounded(func(ctx context.Context) error { return c.refresh(ctx, cluster) })(limited)
 	}
 	done()
-	p.pool.charge(s, c.TakeCrashes())
+	c.pool.charge(s, cluster.TakeCrashes())
 	switch {
-	case err == nil, ctx.Err() != nil, s.occupant.hung.Load(), p.hasCompany():
+	case err == nil, ctx.Err() != nil, s.occupant.hung.Load(), c.hasCompany():
 		return false, err
-	case p.startsOver() && isProgramsFault(err): // it was a start like the first, so a new cluster would be a retry without evidence
+	case c.startsOver() && isProgramsFault(err): // it was a start like the first, so a new cluster would be a retry without evidence
 		return false, err
 	case hasCode(err, diagnostics.ProgramReset):
 		// If the nodes are healthy the command is at fault, and a new cluster would only hide that.
 		probing, cancel := context.WithTimeout(limited, recoveryTimeout)
 		defer cancel()
-		if c.Probe(probing) == nil {
+		if cluster.Probe(probing) == nil {
 			return false, err
 		}
 	}
-	return limited.Err() == nil || p.blockedByData(err), err // after a timeout, a new cluster would take just as long
+	return limited.Err() == nil || c.blockedByData(err), err // after a timeout, a new cluster would take just as long
 }
 
 // blockedByData reports whether a node failed to become ready on old data. It may succeed on an empty directory.
-func (p *preparation) blockedByData(err error) bool {
-	return hasCode(err, diagnostics.ProgramNotReady) && !p.startsOver()
+func (c *claim) blockedByData(err error) bool {
+	return hasCode(err, diagnostics.ProgramNotReady) && !c.startsOver()
 }
 
 // isProgramsFault reports whether a node has not become ready, or has exited with nothing that points to the machine.
@@ -173,36 +177,37 @@ func hasCode(err error, code diagnostics.Code) bool {
 	return ok && e.Code == code
 }
 
-func (p *preparation) refresh(ctx context.Context, c *lifecycle.Cluster) error {
-	if p.claim.TakesTurns() { // such nodes are replaced, not repaired
-		return c.Probe(ctx)
+func (c *claim) refresh(ctx context.Context, cluster *lifecycle.Cluster) error {
+	if c.TakesTurns() { // such nodes are replaced, not repaired
+		return cluster.Probe(ctx)
 	}
-	if o := &p.claim.slot.occupant; !p.claim.Shared && !p.claim.warmUp && !o.fresh {
-		if err := c.Reset(ctx); err != nil {
+	if o := &c.slot.occupant; !c.Shared && !c.warmUp && !o.fresh {
+		if err := cluster.Reset(ctx); err != nil {
 			return err
 		}
-		o.fresh = p.startsOver()
+		o.fresh = c.startsOver()
 	}
-	err := c.Recover(ctx, recoveryTimeout)
-	if err == nil || ctx.Err() != nil || p.hasCompany() {
+	err := cluster.Recover(ctx, recoveryTimeout)
+	if err == nil || ctx.Err() != nil || c.hasCompany() {
 		return err
 	}
-	return c.Restart(ctx) // a restart may help where waiting did not
+	return cluster.Restart(ctx) // a restart may help where waiting did not
 }
 
 // begin begins the lease of a cluster that is ready.
-func (p *preparation) begin(reused bool) *lease.Lease {
-	pool, claim, s := p.pool, p.claim, p.claim.slot
-	if claim.warmUp {
+func (c *claim) begin(reused bool) *lease.Lease {
+	pool, s := c.pool, c.slot
+	if c.warmUp {
 		return nil
 	}
 	s.occupant.fresh = false
-	l, tenancy := s.occupant.cluster.Load().Lease(claim.Request)
+	c.cluster = s.occupant.cluster.Load()
+	l, tenancy := c.cluster.Lease(c.Request)
+	c.tenancy, l.Backend = tenancy, c
 	l.Abandon = func() { pool.abandon(s) }
-	l.Backend = &backend{pool: pool, claim: claim, cluster: s.occupant.cluster.Load(), tenancy: tenancy}
 	pool.table.describe(s, &l.Info)
 	if l.Info.Reused = reused; reused {
-		claim.Sinks.RecordRunning(claim.Test, l.Info)
+		c.Sinks.RecordRunning(c.Test, l.Info)
 	} else if g := s.grant.Load(); g != nil {
 		l.Info.Over = g.Over
 	}

@@ -89,22 +89,3 @@ func (s *slot) releaseGrant() {
 		g.Release()
 	}
 }
-
-// A claim is a request in the queue of a slot.
-type claim struct {
-	*order
-	slot   *slot
-	ticket *ticket
-
-	// These are guarded by the table, while the claim waits to start its cluster.
-	interrupt context.CancelFunc
-	moved     *claim // the same order in a slot that has become free meanwhile
-}
-
-// An order is a request together with the pool's options for it.
-type order struct {
-	*lease.Request
-	key    string // see slot
-	queues bool   // it waits for the first cluster of its key, and never starts a second one
-	warmUp bool   // it only starts the cluster, and takes no lease
-}

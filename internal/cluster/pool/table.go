@@ -34,54 +34,57 @@ type table struct {
 	closed   bool
 }
 
-// enqueue puts an order into the queue of the slot that suits it best, or else of a new slot from create.
-func (t *table) enqueue(o *order, create func() (*slot, error)) (*claim, error) {
+// enqueue puts a claim into the queue of the slot that suits it best, or else of a new slot from create.
+func (t *table) enqueue(c *claim, create func() (*slot, error)) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {
-		return nil, clustererr.Gone("lease a cluster of "+o.Programs(), "", errors.New("it is ending"))
+		return clustererr.Gone("lease a cluster of "+c.Programs(), "", errors.New("it is ending"))
 	}
-	if o.Cluster != "" {
-		i := slices.IndexFunc(t.slots, func(s *slot) bool { return s.id == o.Cluster && s.key != "" })
+	if c.Cluster != "" {
+		i := slices.IndexFunc(t.slots, func(s *slot) bool { return s.id == c.Cluster && s.key != "" })
 		if i < 0 {
-			return nil, clustererr.Gone("lease cluster "+o.Cluster, o.Cluster, nil)
+			return clustererr.Gone("lease cluster "+c.Cluster, c.Cluster, nil)
 		}
-		if reason := o.Mismatch(t.slots[i].request.Shape(), "", ""); reason != "" {
-			return nil, clustererr.Unfit(o.Cluster, reason)
+		if reason := c.Mismatch(t.slots[i].request.Shape(), "", ""); reason != "" {
+			return clustererr.Unfit(c.Cluster, reason)
 		}
-		return join(t.slots[i], o), nil
+		c.place = join(t.slots[i], c)
+		return nil
 	}
-	if s := t.pick(o, func(*slot) bool { return true }); s != nil {
-		return join(s, o), nil
+	if s := t.pick(c, func(*slot) bool { return true }); s != nil {
+		c.place = join(s, c)
+		return nil
 	}
 	s, err := create()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	t.slots = append(t.slots, s)
-	return join(s, o), nil
+	c.place = join(s, c)
+	return nil
 }
 
-func join(s *slot, o *order) *claim {
+func join(s *slot, c *claim) place {
 	if g := s.grant.Load(); g != nil && len(s.queue.holders) == 0 {
 		g.Use()
 	}
-	return &claim{order: o, slot: s, ticket: s.queue.add(o.Request)}
+	return place{slot: s, ticket: s.queue.add(c.Request)}
 }
 
-// pick returns a slot that admits an order at once: a slot that other requests share, or else the oldest idle slot, so that
+// pick returns a slot that admits a claim at once: a slot that other requests share, or else the oldest idle slot, so that
 // serial tests stay on one cluster. It returns nil if there is none. t.mu is held.
-func (t *table) pick(o *order, eligible func(*slot) bool) (idle *slot) {
+func (t *table) pick(c *claim, eligible func(*slot) bool) (idle *slot) {
 	for _, s := range t.slots {
 		switch {
-		case o.key == "" || s.key != o.key || !eligible(s):
-		case o.queues:
+		case c.key == "" || s.key != c.key || !eligible(s):
+		case c.queues:
 			return s
 		case s.queue.idle():
 			if idle == nil {
 				idle = s
 			}
-		case len(s.queue.waiting) == 0 && s.queue.admits(o.Shared):
+		case len(s.queue.waiting) == 0 && s.queue.admits(c.Shared):
 			return s
 		}
 	}
@@ -97,7 +100,7 @@ func (t *table) beginStart(c *claim, interrupt context.CancelFunc) (moved bool) 
 		return false
 	}
 	c.interrupt = interrupt
-	if s := t.pick(c.order, func(s *slot) bool { return s != c.slot && s.occupant.cluster.Load() != nil }); s != nil {
+	if s := t.pick(c, func(s *slot) bool { return s != c.slot && s.occupant.cluster.Load() != nil }); s != nil {
 		c.move(s)
 		return true
 	}
@@ -106,7 +109,7 @@ func (t *table) beginStart(c *claim, interrupt context.CancelFunc) (moved bool) 
 }
 
 func (c *claim) move(to *slot) {
-	c.moved = join(to, c.order)
+	c.moved = join(to, c)
 	c.interrupt()
 }
 
@@ -115,7 +118,7 @@ func (t *table) endStart(c *claim) (moved bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.starters = slices.DeleteFunc(t.starters, func(other *claim) bool { return other == c })
-	return c.moved != nil
+	return c.moved.slot != nil
 }
 
 // A fate is what becomes of a cluster when a claim leaves it.

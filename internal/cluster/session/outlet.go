@@ -11,6 +11,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/artifacts"
+	"github.com/distkit/dist/runtime/manager"
 )
 
 // An outlet receives all output about a test: its recording, artifacts and report. Ordinary tests share the session's outlet, and
@@ -20,8 +21,7 @@ type outlet struct {
 	artifacts artifacts.Store
 	report    *leaselog.Writer // nil unless distkit test has asked for a report
 	told      told
-	leases    *atomic.Int32                           // counts the leases of this kind of scope: ordinary tests, or trials
-	ask       func(acquire func(stalled func() bool)) // see stalls
+	leases    *atomic.Int32 // counts the leases of this kind of scope: ordinary tests, or trials
 	terms     lease.Terms
 }
 
@@ -41,7 +41,7 @@ func (s *Session) outletOf(sc *scope.Scope) *outlet {
 		return o
 	}
 	o := &outlet{
-		leases: &s.stalls.trials, ask: s.stalls.askAsTrial,
+		leases: &s.stalls.trials,
 		terms: lease.Terms{
 			Disposable: true, Preemptible: true, AllRaces: true, FinishBuilds: true, MayMiss: sc.MayMiss, Search: path.Dir(sc.Name),
 			Witness: Witness.Get(sc), Sinks: new(lease.Sinks), Sometimes: sc.Tally.Sometimes,
@@ -72,21 +72,20 @@ func (s *Session) recordingOf(h *tenant.Tenant) *recording.Recording {
 	return s.Recording(h.Scope)
 }
 
-// isolate makes a Need ask for new processes and empty directories, and gives its scope a recording.
-func (s *Session) isolate(n *Need) error {
-	sc := n.request.Scope
-	if name := n.merged.Program; n.config.Programs[name] == nil && n.config.Attach[name] != nil {
+// isolate makes a request ask for new processes and empty directories, and gives its scope a recording.
+func (s *Session) isolate(sc *scope.Scope, r *manager.Request) error {
+	if name := r.Requirement.Program; r.Config.Programs[name] == nil && r.Config.Attach[name] != nil {
 		return fmt.Errorf("dist: get a cluster for %s: a trial needs new processes, but [attach.%s] is already running: use a [program.NAME]", sc.Name, name)
 	}
-	fresh := *n.config
+	fresh := *r.Config
 	fresh.Cluster.Reuse = "never"
 	if sc.Discard {
 		fresh.Artifacts.Keep = "never"
 	}
-	n.config, n.merged.Shared = &fresh, false
+	r.Config, r.Requirement.Shared = &fresh, false
 	if o := s.outletOf(sc); o.recording == nil {
-		o.place(n.config.Artifacts.Dir, s.plans.Package())
-		if o.recording = recording.NewOwn(sc, s.plans.Package(), n.config, &o.artifacts, s.shared.report); o.recording != nil {
+		o.place(r.Config.Artifacts.Dir, s.plans.Package())
+		if o.recording = recording.NewOwn(sc, s.plans.Package(), r.Config, &o.artifacts, s.shared.report); o.recording != nil {
 			o.terms.Sinks.Events, o.terms.Sinks.Logs = o.recording.Sinks()
 		}
 	}

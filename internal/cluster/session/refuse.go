@@ -23,8 +23,8 @@ func (s *Session) CheckBubble(test string) error {
 
 // Refuse records that a test gets no cluster. It returns the message for the test, and whether
 // the test is skipped rather than failed.
-func (s *Session) Refuse(r Request, err error) (text string, skip bool) {
-	test, o := r.Name, s.outletOf(r.Scope)
+func (s *Session) Refuse(c Caller, err error) (text string, skip bool) {
+	test, o := c.Name, s.outletOf(c.Scope)
 	o.recording.Refused(test, err)
 	u, ok := errors.AsType[*manager.Unavailable](err)
 	skip = ok && u.Skip()
@@ -43,13 +43,13 @@ func (s *Session) Refuse(r Request, err error) (text string, skip bool) {
 }
 
 // misuse returns the diagnosis of an incorrect call, as an error.
-func (r Request) misuse(code diagnostics.Code, f diagnostics.Failure) error {
-	f.Phase, f.Code, f.Pos = diagnostics.PhaseBootstrap, code, r.At
+func (c Caller) misuse(code diagnostics.Code, f diagnostics.Failure) error {
+	f.Phase, f.Code, f.Pos = diagnostics.PhaseBootstrap, code, c.At
 	if f.Op == "" {
-		f.Op = "get a cluster for " + r.Name
+		f.Op = "get a cluster for " + c.Name
 	}
 	if f.Name == "" {
-		f.Name = r.Name
+		f.Name = c.Name
 	}
 	if code == diagnostics.BootstrapMissing || code == diagnostics.BootstrapStale {
 		builtFrom(&f)

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/cluster/lease"
-	"github.com/distkit/dist/internal/cluster/node/nodeproto"
 	"github.com/distkit/dist/internal/cluster/node/profile"
 	"github.com/distkit/dist/internal/cluster/session/bootstrap"
 	"github.com/distkit/dist/internal/cluster/session/scope"
@@ -25,111 +23,101 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// A Request is one call of Require.
-type Request struct {
+// A Caller is a test that calls Require.
+type Caller struct {
 	scope.ID
-	Options requirement.Requirement
-	At      string // file:line of the call
+	At string // file:line of the call
 }
 
-// Check returns a diagnosis if no cluster can be requested in the context from which r was made.
-func (s *Session) Check(r Request) error {
+// Check returns a diagnosis if no cluster can be requested in the caller's context.
+func (s *Session) Check(c Caller) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case !s.began && s.plans.OwnMain():
-		return r.misuse(diagnostics.BootstrapTestMain, diagnostics.Failure{OwnTestMain: true})
+		return c.misuse(diagnostics.BootstrapTestMain, diagnostics.Failure{OwnTestMain: true})
 	case !s.began: // otherwise the generated TestMain would have called Begin
-		return r.misuse(diagnostics.BootstrapMissing, diagnostics.Failure{})
-	case r.FuzzInput:
-		return r.misuse(diagnostics.UseFuzz, diagnostics.Failure{})
+		return c.misuse(diagnostics.BootstrapMissing, diagnostics.Failure{})
+	case c.FuzzInput:
+		return c.misuse(diagnostics.UseFuzz, diagnostics.Failure{})
 	}
 	return nil
 }
 
-// Conflict returns a diagnosis if r cannot share the cluster that its test, or a parent, has.
-func (r Request) Conflict(h *tenant.Tenant) error {
-	err := h.Admits(r.Options)
+// Conflict returns a diagnosis if the cluster that the caller or a parent has does not fit the options.
+func (c Caller) Conflict(h *tenant.Tenant, options requirement.Requirement) error {
+	err := h.Admits(options)
 	if err == nil {
 		return nil
 	}
-	return r.misuse(diagnostics.UseConflict, diagnostics.Failure{Err: err, Details: []string{
+	return c.misuse(diagnostics.UseConflict, diagnostics.Failure{Err: err, Details: []string{
 		fmt.Sprintf("%s: %s has %s", h.At, h.Test(), bootstrap.Describe(h.Request.Requirement, h.Size())),
-		fmt.Sprintf("%s: %s asks for %s", r.At, r.Path, bootstrap.Describe(r.Options, 0)),
+		fmt.Sprintf("%s: %s asks for %s", c.At, c.Path, bootstrap.Describe(options, 0)),
 	}})
 }
 
-// LateParallel returns the diagnosis for a test that has called t.Parallel after r.
-func (r Request) LateParallel() error {
-	return r.misuse(diagnostics.UseParallel, diagnostics.Failure{})
+// LateParallel returns the diagnosis for a test that has called t.Parallel after Require.
+func (c Caller) LateParallel() error {
+	return c.misuse(diagnostics.UseParallel, diagnostics.Failure{})
 }
 
-// A Need is what a test asks for, merged from its plan, its Require and the configuration.
-type Need struct {
+// Notes are what Resolve has to say in the test's log.
+type Notes struct {
 	Warnings []string // about the configuration; only the first test gets them
-	Advice   string   // for the test's log, once it has its cluster
-	Debugged []string // nodes that are to wait for a debugger
-
-	request Request
-	merged  requirement.Requirement
-	faults  bool // the test may inject network faults
-	disks   bool // the test may inject disk faults
-	config  *config.Config
+	Advice   string   // for when the test has its cluster
 }
 
-// Resolve finds out what a test needs. It must run on the test's goroutine, whose stack leads
-// to the directive. An error is a diagnosis; Warnings are valid even then.
-func (s *Session) Resolve(ctx context.Context, r Request) (Need, error) {
-	n := Need{request: r}
+// Resolve merges a test's plan, the options of its Require and the configuration into a request. It must run on the test's
+// goroutine, whose stack leads to the directive. An error is a diagnosis; the warnings are valid even then.
+func (s *Session) Resolve(ctx context.Context, c Caller, options requirement.Requirement) (request manager.Request, notes Notes, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.plans.All()) == 0 {
-		return n, r.misuse(diagnostics.BootstrapMissing, diagnostics.Failure{OwnTestMain: true})
+		return request, notes, c.misuse(diagnostics.BootstrapMissing, diagnostics.Failure{OwnTestMain: true})
 	}
-	plan, ok := s.plans.Find(r.Top)
+	plan, ok := s.plans.Find(c.Top)
 	isEmbedded := needs.Embeds(plan.Requirement)
 	if !ok {
-		if plan, ok = unplanned(r.Top, r.Options); !ok {
-			return n, r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: r.Top})
+		if plan, ok = unplanned(c.Top, options); !ok {
+			return request, notes, c.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: c.Top})
 		}
-		n.Advice = adviseDirective(r.Top, r.Options)
+		notes.Advice = adviseDirective(c.Top, options)
 	}
-	if needs.Embeds(r.Options) && !isEmbedded { // it has not been built for them
+	if needs.Embeds(options) && !isEmbedded { // it has not been built for them
 		err := errors.New("the test asks for embedded nodes, and its plan has none: add the word embedded to its directive")
-		return n, r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: r.Top, Err: err})
+		return request, notes, c.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: c.Top, Err: err})
 	}
-	if err := s.plans.Outdated(s.dir, plan, r.At); err != nil {
-		return n, r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: r.Top, Err: err})
+	if err := s.plans.Outdated(s.dir, plan, c.At); err != nil {
+		return request, notes, c.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Name: c.Top, Err: err})
 	}
-	err := s.noteRealCluster(r, plan)
-	if err != nil {
-		return n, err
+	if err := s.noteRealCluster(c, plan); err != nil {
+		return request, notes, err
 	}
 	s.prepare()
-	if n.config, err = s.configured(ctx, r.Name, slices.Concat(needs.Programs(plan.Requirement), needs.Programs(r.Options))); err != nil {
-		return n, err
+	if request.Config, err = s.configured(ctx, c.Name, slices.Concat(needs.Programs(plan.Requirement), needs.Programs(options))); err != nil {
+		return request, notes, err
 	}
 	if !s.warned {
-		s.warned, n.Warnings = true, n.config.Warnings
+		s.warned, notes.Warnings = true, request.Config.Warnings
 	}
-	if n.Debugged, err = readDebug(); err != nil {
-		return n, err
+	if request.Debug.Nodes, err = readDebug(); err != nil {
+		return request, notes, err
 	}
 	takesAnyFault := simulated.On && needs.Embeds(plan.Requirement) // whether or not distgen has seen it
-	n.faults, n.disks = plan.Faults || takesAnyFault, plan.Disks || takesAnyFault
-	if n.merged, err = bootstrap.Effective(plan.Requirement, r.Options); err != nil {
-		return n, r.misuse(diagnostics.UseConflict, diagnostics.Failure{Err: err, Source: diagnostics.SourceDirective, Details: []string{
+	request.Faults, request.Disks = plan.Faults || takesAnyFault, plan.Disks || takesAnyFault
+	if request.Requirement, err = bootstrap.Effective(plan.Requirement, options); err != nil {
+		return request, notes, c.misuse(diagnostics.UseConflict, diagnostics.Failure{Err: err, Source: diagnostics.SourceDirective, Details: []string{
 			"the plan of this package: " + bootstrap.Describe(plan.Requirement, 0),
-			fmt.Sprintf("%s: asks for %s", r.At, bootstrap.Describe(r.Options, 0)),
+			fmt.Sprintf("%s: asks for %s", c.At, bootstrap.Describe(options, 0)),
 		}})
 	}
-	if len(n.Debugged) > 0 {
-		n.config, n.merged.Timeout = patient(n.config), 0
+	if len(request.Debug.Nodes) > 0 {
+		request.Config, request.Requirement.Timeout = patient(request.Config), 0
 	}
-	if r.Scope.Isolated {
-		err = s.isolate(&n)
+	if c.Scope.Isolated {
+		err = s.isolate(c.Scope, &request)
 	}
-	return n, err
+	return request, notes, err
 }
 
 // configured returns the configuration for a test that runs some programs. s.mu is held.
@@ -145,39 +133,23 @@ func (s *Session) configured(ctx context.Context, test string, programs []string
 	return c, nil
 }
 
-// Acquire waits for the cluster that a test needs. It calls announce with the reason for a long wait. During the lease, say
-// receives what nodes log through dist.T.
-func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason string), say func(node string, w nodeproto.Words) error) (*tenant.Tenant, error) {
-	name, o := n.request.Path, s.outletOf(n.request.Scope)
-	began := time.Now()
+// Acquire waits for the cluster of a request from Resolve. The caller has set its Announce and Say.
+func (s *Session) Acquire(ctx context.Context, c Caller, request manager.Request) (_ *tenant.Tenant, err error) {
+	o := s.outletOf(c.Scope)
+	h := &tenant.Tenant{At: c.At, Began: time.Now(), Scope: c.Scope}
 	standby.Hold() // until the lease is released
 	s.inspector.ListenSoon(s.plans.Package())
-	report := o.report
-	report.Wants(name)
-	flags := gobuild.OwnFlags
-	if needs.Programs(n.merged) != nil || o.terms.Preemptible && len(n.config.Instrument) > 0 {
-		flags = gobuild.TestFlags
+	o.report.Wants(c.Path)
+	s.complete(&request, c.Path, o)
+	if c.Scope.Isolated {
+		h.Lease, err = s.acquireAsTrial(ctx, request)
+	} else {
+		request.Stalled = testsAreStalled()
+		h.Lease, err = s.manager.Acquire(ctx, request)
 	}
-	request := manager.Request{
-		Test: name, Package: s.plans.Package(), Requirement: n.merged, Faults: n.faults, Disks: n.disks, Config: n.config, Short: testing.Short(), OwnTestMain: s.plans.OwnMain(),
-		Flags: flags(testing.CoverMode()), CoverDir: s.cover.Nodes, ProgramCoverDir: s.cover.Programs, Profiled: profile.Requested(),
-		Debug: lease.Debug{Nodes: n.Debugged, Tell: Tell},
-		Say:   say,
-		Terms: o.terms,
-		Announce: func(reason string) {
-			report.Waits(name, reason)
-			o.recording.Print(name, "dist: waiting: "+reason)
-			announce(reason)
-		},
+	if err == nil {
+		o.leases.Add(1)
 	}
-	h := &tenant.Tenant{At: n.request.At, Began: began, Scope: n.request.Scope}
-	var err error
-	o.ask(func(stalled func() bool) {
-		request.Stalled = stalled
-		if h.Lease, err = s.manager.Acquire(ctx, request); err == nil {
-			o.leases.Add(1)
-		}
-	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
@@ -187,14 +159,32 @@ func (s *Session) Acquire(ctx context.Context, n Need, announce func(reason stri
 	tenant.Current.Set(h.Scope, h)
 	scope.Nodes.Set(h.Scope, h.PIDs)
 	s.inspector.Add(h)
-	s.shared.place(n.config.Artifacts.Dir, s.plans.Package())
+	s.shared.place(request.Config.Artifacts.Dir, s.plans.Package())
 	s.recordingOf(h).Began(h)
 	s.recordingOf(h).OpenSoon()
-	report.Leased(h.Lease)
+	o.report.Leased(h.Lease)
 	if mayRest(h) {
 		standby.Release()
 	}
 	return h, nil
+}
+
+// complete adds to the request of a test what this test binary and the test's outlet determine.
+func (s *Session) complete(request *manager.Request, test string, o *outlet) {
+	flags := gobuild.OwnFlags
+	if needs.Programs(request.Requirement) != nil || o.terms.Preemptible && len(request.Config.Instrument) > 0 {
+		flags = gobuild.TestFlags
+	}
+	request.Test, request.Package, request.OwnTestMain = test, s.plans.Package(), s.plans.OwnMain()
+	request.Short, request.Flags, request.Profiled = testing.Short(), flags(testing.CoverMode()), profile.Requested()
+	request.CoverDir, request.ProgramCoverDir = s.cover.Nodes, s.cover.Programs
+	request.Debug.Tell, request.Terms = Tell, o.terms
+	announce := request.Announce
+	request.Announce = func(reason string) {
+		o.report.Waits(test, reason)
+		o.recording.Print(test, "dist: waiting: "+reason)
+		announce(reason)
+	}
 }
 
 // mayRest reports whether a lease lets dist enter standby. With only embedded nodes on real Go, a test was written without dist, and

@@ -79,7 +79,7 @@ func (s *Session) Begin() {
 	standby.Enable(engine)
 	s.dir, s.configDir = directories()
 	s.shared.report = leaselog.Open(s.plans.All())
-	s.shared.leases, s.shared.ask = &s.stalls.tests, s.stalls.ask
+	s.shared.leases = &s.stalls.tests
 	owner := runsOwner()
 	s.cover = readCoverDirs()
 	s.manager = manager.New(engine, func() []string { return inputs.NodeEnv(s.cover.NodeEnv()) })

@@ -75,9 +75,9 @@ func (s *Session) outdated(test, file string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	plan, _ := s.plans.Find(test)
-	r := Request{ID: scope.ID{Name: test}, At: file + ":1"}
-	if err := s.plans.Outdated(s.dir, plan, r.At); err != nil {
-		return r.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Err: err})
+	c := Caller{ID: scope.ID{Name: test}, At: file + ":1"}
+	if err := s.plans.Outdated(s.dir, plan, c.At); err != nil {
+		return c.misuse(diagnostics.BootstrapStale, diagnostics.Failure{Err: err})
 	}
 	return nil
 }
@@ -98,9 +98,9 @@ func (s *Session) recordHang() {
 }
 
 // noteRealCluster remembers a test that asks for real processes although it may be meant for simulation. s.mu is held.
-func (s *Session) noteRealCluster(r Request, plan requirement.Test) error {
+func (s *Session) noteRealCluster(c Caller, plan requirement.Test) error {
 	mode, err := simulation.ReadMode()
-	if simulated.On || r.Scope.Isolated {
+	if simulated.On || c.Scope.Isolated {
 		return nil
 	}
 	unused.NoteTest()
@@ -110,10 +110,10 @@ func (s *Session) noteRealCluster(r Request, plan requirement.Test) error {
 	if s.onReal == nil {
 		s.onReal = make(map[string]bool)
 	}
-	if simulation.WordOf(plan.Requirement) != simulation.NoWord && s.plans.SaysSimulate(s.dir, r.Top, r.At) {
-		s.onReal[r.Top] = true
+	if simulation.WordOf(plan.Requirement) != simulation.NoWord && s.plans.SaysSimulate(s.dir, c.Top, c.At) {
+		s.onReal[c.Top] = true
 	} else if mode.IsAll() {
-		s.onReal[r.Top] = false
+		s.onReal[c.Top] = false
 	}
 	return err
 }

@@ -1,10 +1,12 @@
 package session
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
 	"github.com/distkit/dist/internal/failure/stack"
+	"github.com/distkit/dist/runtime/manager"
 )
 
 // stalls tells the tests that wait for capacity when no other test is going to free any.
@@ -13,24 +15,25 @@ type stalls struct {
 	tests  atomic.Int32 // the number of leases that ordinary tests hold now
 }
 
-// askAsTrial is like ask, for a trial. A trial waits as long as another trial is going to free capacity. An ordinary test that
+// acquireAsTrial waits for the cluster of a trial, as long as another trial is going to free capacity. An ordinary test that
 // holds a cluster may be the enclosing test, or may be waiting for it. To other tests, the enclosing test counts as running.
-func (w *stalls) askAsTrial(acquire func(stalled func() bool)) {
-	acquire(func() bool { return w.trials.Load() == 0 && w.tests.Load() > 0 })
+func (s *Session) acquireAsTrial(ctx context.Context, r manager.Request) (*manager.Lease, error) {
+	r.Stalled = func() bool { return s.stalls.trials.Load() == 0 && s.stalls.tests.Load() > 0 }
+	return s.manager.Acquire(ctx, r)
 }
 
 const (
-	askFrame      stack.Symbol = "session.(*stalls).ask" // on each goroutine on which an ordinary test asks for a cluster
+	acquireFrame  stack.Symbol = "session.(*Session).Acquire"
+	trialFrame    stack.Symbol = "session.(*Session).acquireAsTrial"
 	teardownFrame stack.Symbol = "teardown.Run"
 )
 
-// ask calls acquire. stalled reports whether the tests of this process are deadlocked unless a waiting test gets its cluster. It
-// is not safe for concurrent use.
-func (*stalls) ask(acquire func(stalled func() bool)) {
+// testsAreStalled returns the [manager.Request.Stalled] of an ordinary test. That function is not safe for concurrent use.
+func testsAreStalled() func() bool {
 	// Each check stops the world, so checks become less and less frequent.
 	var next time.Time
 	pause := 20 * time.Millisecond
-	acquire(func() bool {
+	return func() bool {
 		if time.Now().Before(next) {
 			return false
 		}
@@ -39,7 +42,7 @@ func (*stalls) ask(acquire func(stalled func() bool)) {
 		}
 		next, pause = time.Now().Add(pause), min(2*pause, time.Second)
 		return false
-	})
+	}
 }
 
 // blocked reports, given the stacks of all goroutines, whether every test either waits for a cluster or is blocked by package
@@ -52,7 +55,7 @@ func blocked(goroutines []stack.Goroutine) bool {
 	running := false
 	for i, g := range goroutines {
 		test := g.Creator.Function == "testing.(*T).Run"
-		switch asks := g.In(askFrame); {
+		switch asks := g.In(acquireFrame) && !g.In(trialFrame); {
 		case asks && !test:
 			return true
 		case asks: // the first goroutine is the caller; a goroutine that builds or starts waits for a WaitGroup, or with a timeout

@@ -77,6 +77,16 @@ func (s *Supervisor) Do(command func(*Control) error) error {
 	return command(c)
 }
 
+// Begin is the command that starts the node together with its cluster. A late node stays down.
+func (s *Supervisor) Begin(ctx context.Context) error {
+	if s.node.Late {
+		return nil
+	}
+	c := <-s.control
+	defer func() { s.control <- c }()
+	return c.Launch(ctx, false)
+}
+
 // ErrBusy is returned by TryDo while another command runs.
 var ErrBusy = errors.New("the node is being started or stopped")
 

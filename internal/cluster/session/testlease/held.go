@@ -29,7 +29,7 @@ import (
 type Held struct {
 	*tenant.Tenant
 	t        testing.TB
-	request  session.Request
+	caller   session.Caller
 	parallel bool        // the test was already parallel when it called Require
 	alarm    *time.Timer // fires shortly before the deadline; nil if there is no deadline
 
@@ -103,7 +103,7 @@ func (h *Held) Fail(err error) {
 		return
 	}
 	if errors.Is(err, fault.ErrNotSimulated) {
-		if !simulation.RunAgain(h.request.Top) {
+		if !simulation.RunAgain(h.caller.Top) {
 			scope.Skipped(h.t.Name(), err.Error())
 			account.SkipAtEnd(h.t)
 		}

@@ -32,7 +32,7 @@ func (h *Held) release() {
 	defer h.Scope.Pause()()
 	defer inputs.Collect() // after the cleanups on the nodes
 	if !h.parallel && scope.IsParallel(t) {
-		t.Error(h.request.LateParallel().Error())
+		t.Error(h.caller.LateParallel().Error())
 	}
 	holder.Delete(h.Scope)
 	if h.alarm != nil {

@@ -43,30 +43,30 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	}
 
 	// Identify the test. The session receives this as data, and never sees t.
-	r := session.Request{ID: scope.Identify(t), Options: options, At: caller()}
-	if err := s.Check(r); err != nil {
-		return refuse(t, r, err)
+	c := session.Caller{ID: scope.Identify(t), At: caller()}
+	if err := s.Check(c); err != nil {
+		return refuse(t, c, err)
 	}
 
 	// A test shares the cluster that it, or a parent, already has.
-	if h := holder.Inherited(r.Scope); h != nil {
-		if err := r.Conflict(h.Tenant); err != nil {
-			return refuse(t, r, err)
+	if h := holder.Inherited(c.Scope); h != nil {
+		if err := c.Conflict(h.Tenant, options); err != nil {
+			return refuse(t, c, err)
 		}
 		h.share(t)
 		return h
 	}
 
 	// The wait for a cluster has its own timeouts.
-	defer r.Scope.Pause()()
+	defer c.Scope.Pause()()
 
 	// Merge the plan, the options and the configuration.
-	need, err := s.Resolve(t.Context(), r)
-	for _, w := range need.Warnings {
+	request, notes, err := s.Resolve(t.Context(), c, options)
+	for _, w := range notes.Warnings {
 		t.Logf("dist: %s", w)
 	}
 	if err != nil {
-		return refuse(t, r, err)
+		return refuse(t, c, err)
 	}
 
 	// Wait for the cluster.
@@ -74,15 +74,15 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 	ctx, cancel := scope.UntilEnd(t.Context(), t, deadlineMargin, 0)
 	defer cancel()
 	var held atomic.Pointer[Held]
-	leased, err := s.Acquire(ctx, need,
-		func(reason string) { announce(t, reason) },
-		func(node string, w nodeproto.Words) error { return held.Load().say(node, w) })
+	request.Announce = func(reason string) { announce(t, reason) }
+	request.Say = func(node string, w nodeproto.Words) error { return held.Load().say(node, w) }
+	leased, err := s.Acquire(ctx, c, request)
 	if err != nil {
-		return refuse(t, r, err)
+		return refuse(t, c, err)
 	}
-	h := &Held{Tenant: leased, t: t, request: r, parallel: scope.IsParallel(t)}
+	h := &Held{Tenant: leased, t: t, caller: c, parallel: scope.IsParallel(t)}
 	held.Store(h)
-	holder.Set(r.Scope, h)
+	holder.Set(c.Scope, h)
 
 	account.Open(t)
 
@@ -109,26 +109,26 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 
 	// Tell the test which cluster it has.
 	attributes(t, h.Lease)
-	h.logLease(need.Advice)
+	h.logLease(notes.Advice)
 	h.logUnheard()
-	if len(need.Debugged) > 0 {
+	if len(request.Debug.Nodes) > 0 {
 		if err := session.AwaitDebugger(t.Context(), leased, deadline); err != nil {
-			return refuse(t, r, err)
+			return refuse(t, c, err)
 		}
 	}
 	return h
 }
 
 // refuse skips or fails a test that gets no cluster. It returns only if t.Fatal does.
-func refuse(t testing.TB, r session.Request, err error) *Held {
+func refuse(t testing.TB, c session.Caller, err error) *Held {
 	t.Helper()
-	text, skip := session.Current.Refuse(r, err)
+	text, skip := session.Current.Refuse(c, err)
 	text = inert.Text(text)
 	refusal(t, err)
 	if skip {
 		t.Skip(text)
 	}
-	attribute(t, attrArtifacts, session.Current.Recording(r.Scope).Dir())
+	attribute(t, attrArtifacts, session.Current.Recording(c.Scope).Dir())
 	f := finding.Refusal(err)
 	simulated.NoteFinding(f.Signature)
 	t.Fatal(f.Text(text))
