@@ -3,6 +3,7 @@ package nemesis
 import (
 	"runtime"
 	"strings"
+	"sync/atomic"
 
 	"github.com/distkit/dist/internal/failure/source"
 )
@@ -17,14 +18,30 @@ func callerOfRun() callSite {
 	return callSite{frame}
 }
 
-// dropsResult reports whether the call definitely discards the error from Run. That takes the
-// source file; if the file is missing, it returns false.
-func (c callSite) dropsResult() bool {
+// dropsResult reports whether the call discards the error from Run. isKnown is false if the source is missing, or calls Run by
+// another name.
+func (c callSite) dropsResult() (drops, isKnown bool) {
 	if c.Function == "runtime.goexit" { // a go statement
-		return true
+		return true, true
 	}
 	lines := source.Lines(c.File)
-	return c.Line >= 2 && c.Line <= len(lines) && isStatement(lines[c.Line-2], lines[c.Line-1])
+	if c.Line < 2 || c.Line > len(lines) || !strings.Contains(lines[c.Line-1], "nemesis.Run(") {
+		return false, false
+	}
+	return isStatement(lines[c.Line-2], lines[c.Line-1]), true
+}
+
+// A watchedError records whether anybody has looked at its text or its cause.
+type watchedError struct {
+	err  error
+	seen atomic.Bool
+}
+
+func (e *watchedError) Error() string { return e.Unwrap().Error() }
+
+func (e *watchedError) Unwrap() error {
+	e.seen.Store(true)
+	return e.err
 }
 
 // isStatement reports whether the call to Run in line is a statement by itself. Package go/parser

@@ -30,11 +30,12 @@ func init() {
 			{Name: "TestReleasedSchedule", Requirement: requirement.Requirement{Nodes: 5}, Faults: true, Disks: true},
 			{Name: "TestPreflight", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"tcp"}}, Faults: true, Disks: true},
 			{Name: "TestDroppedErrors", Requirement: requirement.Requirement{Nodes: 1}},
+			{Name: "TestDroppedErrorsOfUnknownCalls", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestTwoMinorities", Requirement: requirement.Requirement{Nodes: 5}},
 			{Name: "TestLateNodesDoNotCount", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "joiner", Nodes: 4, Late: true}, {Name: "member", Nodes: 3}}}, Faults: true},
 			{Name: "TestNoHiddenTimeout", Requirement: requirement.Requirement{Nodes: 1}},
 		},
-		Digest: "cfd8846d787caa75",
+		Digest: "89f3d29f856183f9",
 	})
 	runtime.Func("github.com/distkit/dist/nemesis_test.answer", answer)                     // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/nemesis_test.answerDatagrams", answerDatagrams)   // undefined? run: go generate

@@ -212,6 +212,7 @@ func Run(t testing.TB, c *dist.Cluster, o Options, faults ...Fault) error {
 		cancel()
 		<-over
 		stopAlarm()
+		s.failIfUnseen()
 		if t.Failed() || scope.Panics(t) {
 			capture.Notef(t, "%s", s.story())
 		}
@@ -242,6 +243,8 @@ func (s *schedule) tellIfHung() (stop func()) {
 
 // A schedule is one Run.
 type schedule struct {
+	returned *watchedError // see failIfDropped
+
 	t       testing.TB
 	c       *dist.Cluster
 	o       Options

@@ -57,8 +57,8 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 	case s.stalled != nil && len(s.strikes) == 1:
 		return s.fail(fmt.Errorf("nemesis: the deadline expired before the first round completed: %w", s.stalled))
 	case err == nil, ctx.Err() == context.Canceled, sleep.HasEnded(ctx) && s.o.Rounds == 0: // the schedule ended as the test intended
-	case s.site.dropsResult(): // otherwise the test handles the error: some tests end a schedule by returning one
-		s.fail(err)
+	default:
+		err = s.failIfDropped(err)
 	}
 	if unreached := errors.Join(s.unreached(), s.outOfReach(), s.undamaged(), s.wasted()); unreached != nil && scope.Of(s.t).MayMiss {
 		capture.Notef(s.t, "%v", unreached)
@@ -66,6 +66,28 @@ func (s *schedule) judge(ctx context.Context, err error) error {
 		return errors.Join(err, s.fail(unreached))
 	}
 	return err
+}
+
+// failIfDropped fails the test with an error from its own function, unless the test handles that error: some tests end a schedule
+// by returning one. It returns the error for the caller of Run.
+func (s *schedule) failIfDropped(err error) error {
+	s.t.Helper()
+	switch drops, isKnown := s.site.dropsResult(); {
+	case !isKnown:
+		s.returned = &watchedError{err: err}
+		return s.returned
+	case drops:
+		s.fail(err)
+	}
+	return err
+}
+
+// failIfUnseen fails a test that has ended without looking at the error that failIfDropped has left to it.
+func (s *schedule) failIfUnseen() {
+	s.t.Helper()
+	if e := s.returned; e != nil && !e.seen.Load() {
+		s.fail(fmt.Errorf("%w\nRun has returned this error, and the test has not looked at it: if you expect it, check it with errors.Is", e.err))
+	}
 }
 
 func (s *schedule) fail(err error) error {

@@ -94,6 +94,18 @@ func TestDroppedErrors(t *testing.T) {
 	nemesis.Run(mustFail(t, "no fault was injected"), c, nemesis.Options{Context: ctx}, nemesis.Nothing())
 }
 
+// The source says nothing about a call by another name, as it says nothing if it is missing.
+//
+//dist:nodes=1
+func TestDroppedErrorsOfUnknownCalls(t *testing.T) {
+	c, run := dist.Require(t), nemesis.Run
+	ends := nemesis.Options{During: func(context.Context) error { return io.EOF }}
+	run(mustFail(t, "EOF\nRun has returned this error"), c, ends, nemesis.Nothing())
+	if err := run(t, c, ends, nemesis.Nothing()); !errors.Is(err, io.EOF) {
+		t.Errorf("Run = %v, want the error of During", err)
+	}
+}
+
 // A draw that leaves no nodes for the second fault is repeated.
 //
 //dist:nodes=5
