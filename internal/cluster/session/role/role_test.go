@@ -71,8 +71,9 @@ func TestAwaitNoticesAHolderWithin30ms(t *testing.T) {
 func TestTimeoutListsTheAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, _, err := await(t, false, yes, yes, no, down, silent)
-		const want = "node-1: yes\nnode-2: yes\nnode-3: no\nnode-4: it is down\nnode-5: context deadline exceeded"
-		if !errors.Is(err, ErrVacant) || !strings.HasSuffix(err.Error(), want) {
+		const want = "node-1: yes\nnode-2: yes\nnode-3: no\nnode-4: it is down\nnode-5: "
+		// The last answer of the silent node is the timeout of either its question or the wait.
+		if !errors.Is(err, ErrVacant) || !strings.Contains(err.Error(), want) || !strings.HasSuffix(err.Error(), "context deadline exceeded") {
 			t.Errorf("Await = %v, want the answers\n%s", err, want)
 		}
 	})
