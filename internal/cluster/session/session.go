@@ -47,8 +47,6 @@ type Session struct {
 	inspector inspector
 	onReal    map[string]bool // by top-level test: whether it has the word simulate; see noteRealCluster
 
-	usesTempDir func() bool // see UsesTempDir
-
 	config    *config.Config // as last read
 	configDir string         // where the search for distributed.toml begins
 	configErr error
@@ -101,17 +99,12 @@ func (s *Session) Begin() {
 	}
 }
 
-// tempDirDelay postpones the scan for TempDir, to leave the CPUs to the first nodes while they start.
-const tempDirDelay = 2 * time.Millisecond
-
 // prepare gets everything ready for the first test that needs a cluster. s.mu is held.
 func (s *Session) prepare() {
 	if s.prepared {
 		return
 	}
 	s.prepared = true
-	s.usesTempDir = sync.OnceValue(func() bool { return lookForTempDir(s.dir) })
-	time.AfterFunc(tempDirDelay, func() { s.usesTempDir() })
 	process.WatchParent()
 	s.manager.Prepare()
 	// Require reads the configuration again, at a time when Go's test cache records the read, and
