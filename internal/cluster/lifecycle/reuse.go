@@ -9,9 +9,18 @@ import (
 
 // This file passes a cluster of the test binary from one test to the next; see lease.Request.IsReusable.
 
+// binaries returns the runner of each node, if all of them run the test binary.
+func (c *Cluster) binaries() (all []*runner.Binary) {
+	for _, g := range c.groups {
+		all = append(all, g.binaries...)
+	}
+	return all
+}
+
 // eachBinary calls f for all nodes at once, which must all run the test binary.
 func (c *Cluster) eachBinary(f func(*runner.Binary, *node) error) error {
-	return each(c.nodes, func(i int) error { return f(c.nodes[i].runner.(*runner.Binary), c.nodes[i]) })
+	binaries := c.binaries()
+	return each(c.nodes, func(i int) error { return f(binaries[i], c.nodes[i]) })
 }
 
 // resetBinaries ends the lease on all processes, and reports whether they are all clean.
@@ -35,8 +44,8 @@ func (c *Cluster) Clear() bool {
 // Reassign tells the processes of a reusable cluster that they belong to another test.
 func (c *Cluster) Reassign(ctx context.Context, test string) error {
 	c.Recorder.SetTest(test)
-	for _, n := range c.nodes { // waking another thread would take longer
-		if err := n.runner.(*runner.Binary).Reassign(ctx, n.supervisor); err != nil {
+	for i, b := range c.binaries() { // waking another thread would take longer
+		if err := b.Reassign(ctx, c.nodes[i].supervisor); err != nil {
 			c.isIdleBinary.Store(false) // an exit between two tests is not the fault of either
 			return err
 		}

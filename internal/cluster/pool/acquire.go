@@ -77,7 +77,7 @@ func (p *Pool) acquire(ctx context.Context, c *claim) (*lease.Lease, error) {
 		if err == nil {
 			began := time.Now()
 			var l *lease.Lease
-			if l, err = c.prepare(ctx); err == nil {
+			if l, err = p.prepare(ctx, c); err == nil {
 				return l, nil
 			}
 			err = c.unprepared(err, time.Since(began))
@@ -99,7 +99,7 @@ func (p *Pool) admit(c *claim) error {
 	if n := c.Size(); n > maxNodes || len(c.Groups) == 0 || slices.ContainsFunc(c.Groups, invalid) {
 		return fmt.Errorf("lease a cluster for %s: a cluster has programs and 1 to %d nodes, not %d", c.Who, maxNodes, n)
 	}
-	c.pool, c.Groups, c.queues = p, slices.Clone(c.Groups), c.queues || p.Quota == nil || c.TakesTurns()
+	c.Groups, c.queues = slices.Clone(c.Groups), c.queues || p.Quota == nil || c.TakesTurns()
 	if c.Sinks == nil {
 		c.Sinks = &p.Sinks
 	}

@@ -11,7 +11,6 @@ import (
 // A claim follows a request from its arrival until its lease ends. It is the [lease.Backend] of that lease.
 type claim struct {
 	*lease.Request
-	pool   *Pool
 	key    string // see slot
 	queues bool   // it waits for the first cluster of its key, and never starts a second one
 	warmUp bool   // it only starts the cluster, and takes no lease
@@ -24,6 +23,7 @@ type claim struct {
 	// These are set when the lease begins.
 	cluster  *lifecycle.Cluster
 	tenancy  *lifecycle.Tenancy
+	leave    func(ctx context.Context, keep bool) []lease.Problem // see Pool.leave
 	returned sync.Once
 }
 
@@ -42,7 +42,7 @@ func (c *claim) Do(ctx context.Context, op lease.Op) (r lease.Reply, err error) 
 		c.returned.Do(func() {
 			c.tenancy.End(ctx, op.Keep) // a peer may have skipped that
 			keep := op.Keep && (!c.IsReusable() || c.cluster.Clear())
-			r.Report.Problems = c.pool.leave(ctx, c, keep)
+			r.Report.Problems = c.leave(ctx, keep)
 			r.Report.Ended = c.tenancy.Exited()
 		})
 	default:

@@ -304,7 +304,7 @@ func (silentContext) Done() <-chan struct{} { return nil }
 // A forced Down may come between a request's turn and its start. Nodes started then would never be stopped.
 func TestRetiredSlotStartsNothing(t *testing.T) {
 	p, e := newPool(t)
-	c := &claim{Request: new(request(t, 1)), pool: p}
+	c := &claim{Request: new(request(t, 1))}
 	c.Sinks = &p.Sinks
 	err := p.table.enqueue(c, func() (*slot, error) { return p.newSlot(c) })
 	if err != nil {
@@ -312,7 +312,7 @@ func TestRetiredSlotStartsNothing(t *testing.T) {
 	}
 	c.slot.retired = silentContext{c.slot.retired}
 	p.Down(t.Context(), ByID(nil), true)
-	_, err = c.prepare(bounded(t))
+	_, err = p.prepare(bounded(t), c)
 	if _, peak := e.count(); err != errRetired || peak > 0 {
 		t.Errorf("%d nodes were started; error: %v", peak, err)
 	}

@@ -19,7 +19,7 @@ const recoveryTimeout = 5 * time.Second
 
 // prepare gets the cluster of a claim ready: running, healthy and, if the lease is exclusive, with fresh data. It returns the
 // lease; nil for a warm-up.
-func (c *claim) prepare(ctx context.Context) (*lease.Lease, error) {
+func (p *Pool) prepare(ctx context.Context, c *claim) (*lease.Lease, error) {
 	s := c.slot
 	o := &s.occupant
 	ctx, cancel := s.until(ctx)
@@ -37,23 +37,23 @@ func (c *claim) prepare(ctx context.Context) (*lease.Lease, error) {
 	if cluster := o.cluster.Load(); cluster != nil {
 		if c.IsReusable() {
 			if cluster.Reassign(ctx, c.Test) == nil {
-				return c.begin(true), nil
+				return p.begin(c, true), nil
 			}
 		} else if !cluster.Damaged() {
-			if replace, err := c.reuse(ctx, cluster); err == nil {
-				return c.begin(true), nil
+			if replace, err := p.reuse(ctx, c, cluster); err == nil {
+				return p.begin(c, true), nil
 			} else if !replace {
 				return nil, err
 			}
 		}
-		if err := c.pool.boundedStop(s, 0, func() { c.pool.charge(s, o.remove(ctx)) }); err != nil {
+		if err := p.boundedStop(s, 0, func() { p.charge(s, o.remove(ctx)) }); err != nil {
 			return nil, err
 		}
 	}
-	if err := c.start(ctx); err != nil {
+	if err := p.start(ctx, c); err != nil {
 		return nil, err
 	}
-	return c.begin(false), nil
+	return p.begin(c, false), nil
 }
 
 // unprepared returns the error of a claim whose prepare has failed with err.
@@ -72,37 +72,37 @@ func (c *claim) startsOver() bool {
 }
 
 // hasCompany reports whether other tests are using the cluster, which must then stay as it is.
-func (c *claim) hasCompany() bool { return c.pool.table.holders(c.slot) > 1 }
+func (p *Pool) hasCompany(c *claim) bool { return p.table.holders(c.slot) > 1 }
 
 // start creates and starts a cluster. If any node fails to start, the cluster is removed.
-func (c *claim) start(ctx context.Context) error {
-	pool, s := c.pool, c.slot
+func (p *Pool) start(ctx context.Context, c *claim) error {
+	s := c.slot
 	if err := lifecycle.CheckOrder(s.request.Groups); err != nil {
 		return err
 	}
-	built, err := pool.Host.Builder().BuildAll(ctx, c.Request)
+	built, err := p.Host.Builder().BuildAll(ctx, c.Request)
 	if err != nil {
 		return err
 	}
-	done, err := pool.awaitCapacity(ctx, c)
+	done, err := p.awaitCapacity(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer done()
-	pool.table.markStart(s)
+	p.table.markStart(s)
 	s.recorder.SetTest(c.Test)
-	cluster := &lifecycle.Cluster{ID: s.id, Dir: s.dir, Request: &s.request, Built: built, Recorder: s.recorder, Retired: s.retired, Host: pool.Host}
+	cluster := &lifecycle.Cluster{ID: s.id, Dir: s.dir, Request: &s.request, Built: built, Recorder: s.recorder, Retired: s.retired, Host: p.Host}
 	if err := cluster.Place(ctx); err != nil {
 		return err
 	}
 	s.occupant.cluster.Store(cluster)
-	err = c.bounded(cluster.Start)(ctx)
+	err = p.bounded(c, cluster.Start)(ctx)
 	if err != nil && !s.occupant.hung.Load() {
-		pool.boundedStop(s, 0, func() {
+		p.boundedStop(s, 0, func() {
 			cluster.Abort(ctx)
 			s.occupant.cluster.Store(nil)
 			cluster.Remove()
-			pool.charge(s, cluster.TakeCrashes())
+			p.charge(s, cluster.TakeCrashes())
 		})
 	}
 	s.occupant.fresh, s.occupant.repairErr, s.occupant.resetErr = err == nil, nil, nil
@@ -111,14 +111,14 @@ func (c *claim) start(ctx context.Context) error {
 
 // bounded returns a start or a reset that is abandoned if it hangs. For programs, both have a timeout, but they also stop
 // nodes, which can hang: the nodes of the last lease, and nodes that do not become ready.
-func (c *claim) bounded(f func(context.Context) error) func(context.Context) error {
+func (p *Pool) bounded(c *claim, f func(context.Context) error) func(context.Context) error {
 	timeout := c.StartTimeout()
 	if c.Programs() == "" || timeout == 0 {
 		return f
 	}
 	return func(ctx context.Context) error {
 		var err error
-		if hang := c.pool.boundedStop(c.slot, timeout, func() { err = f(ctx) }); hang != nil {
+		if hang := p.boundedStop(c.slot, timeout, func() { err = f(ctx) }); hang != nil {
 			return hang
 		}
 		return err
@@ -126,27 +126,27 @@ func (c *claim) bounded(f func(context.Context) error) func(context.Context) err
 }
 
 // reuse prepares a cluster that is running. After an error, replace reports whether a new cluster might succeed.
-func (c *claim) reuse(ctx context.Context, cluster *lifecycle.Cluster) (replace bool, err error) {
+func (p *Pool) reuse(ctx context.Context, c *claim, cluster *lifecycle.Cluster) (replace bool, err error) {
 	s := c.slot
 	if err, s.occupant.resetErr = s.occupant.resetErr, nil; isProgramsFault(err) { // a second try might hide it
 		return false, err
 	}
 	done := func() {}
 	if !c.Shared { // a reset may cost as much as a start
-		if done, err = c.pool.awaitStart(ctx, c); err != nil {
+		if done, err = p.awaitStart(ctx, c); err != nil {
 			return false, err
 		}
 	}
 	limited, cancel := lifecycle.WithLimit(ctx, c.StartTimeout())
 	defer cancel()
 	err, s.occupant.repairErr = s.occupant.repairErr, nil
-	if !c.blockedByData(err) || c.hasCompany() { // otherwise it would wait in vain again
-		err = c.bounded(func(ctx context.Context) error { return c.refresh(ctx, cluster) })(limited)
+	if !c.blockedByData(err) || p.hasCompany(c) { // otherwise it would wait in vain again
+		err = p.bounded(c, func(ctx context.Context) error { return p.refresh(ctx, c, cluster) })(limited)
 	}
 	done()
-	c.pool.charge(s, cluster.TakeCrashes())
+	p.charge(s, cluster.TakeCrashes())
 	switch {
-	case err == nil, ctx.Err() != nil, s.occupant.hung.Load(), c.hasCompany():
+	case err == nil, ctx.Err() != nil, s.occupant.hung.Load(), p.hasCompany(c):
 		return false, err
 	case c.startsOver() && isProgramsFault(err): // it was a start like the first, so a new cluster would be a retry without evidence
 		return false, err
@@ -177,7 +177,7 @@ func hasCode(err error, code diagnostics.Code) bool {
 	return ok && e.Code == code
 }
 
-func (c *claim) refresh(ctx context.Context, cluster *lifecycle.Cluster) error {
+func (p *Pool) refresh(ctx context.Context, c *claim, cluster *lifecycle.Cluster) error {
 	if c.TakesTurns() { // such nodes are replaced, not repaired
 		return cluster.Probe(ctx)
 	}
@@ -188,15 +188,15 @@ func (c *claim) refresh(ctx context.Context, cluster *lifecycle.Cluster) error {
 		o.fresh = c.startsOver()
 	}
 	err := cluster.Recover(ctx, recoveryTimeout)
-	if err == nil || ctx.Err() != nil || c.hasCompany() {
+	if err == nil || ctx.Err() != nil || p.hasCompany(c) {
 		return err
 	}
 	return cluster.Restart(ctx) // a restart may help where waiting did not
 }
 
 // begin begins the lease of a cluster that is ready.
-func (c *claim) begin(reused bool) *lease.Lease {
-	pool, s := c.pool, c.slot
+func (p *Pool) begin(c *claim, reused bool) *lease.Lease {
+	s := c.slot
 	if c.warmUp {
 		return nil
 	}
@@ -204,8 +204,9 @@ func (c *claim) begin(reused bool) *lease.Lease {
 	c.cluster = s.occupant.cluster.Load()
 	l, tenancy := c.cluster.Lease(c.Request)
 	c.tenancy, l.Backend = tenancy, c
-	l.Abandon = func() { pool.abandon(s) }
-	pool.table.describe(s, &l.Info)
+	c.leave = func(ctx context.Context, keep bool) []lease.Problem { return p.leave(ctx, c, keep) }
+	l.Abandon = func() { p.abandon(s) }
+	p.table.describe(s, &l.Info)
 	if l.Info.Reused = reused; reused {
 		c.Sinks.RecordRunning(c.Test, l.Info)
 	} else if g := s.grant.Load(); g != nil {
