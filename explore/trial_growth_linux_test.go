@@ -194,7 +194,7 @@ ready = { log = "ready" }`), 0o600)); err != nil {
 	}
 	defer func(rate int) { runtime.MemProfileRate = rate }(runtime.MemProfileRate)
 	runtime.MemProfileRate = 1
-	runUpTo(4) // fills the warm pool and the caches with objects that the profile sees
+	runUpTo(4) // fills the caches with objects that the profile sees
 	objects := liveObjects()
 	before := measureUsage(root, artifacts)
 

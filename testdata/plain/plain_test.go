@@ -56,7 +56,7 @@ func dial(t *testing.T) *dist.Node {
 	return n
 }
 
-// The warm pool is starting meanwhile.
+// dist has prepared for the first cluster by now.
 func TestFirst(t *testing.T) {
 	defer func(args []string) { os.Args = args }(os.Args)
 	os.Args = []string{"changed"}
@@ -136,7 +136,7 @@ func TestOwnCheck(t *testing.T) {
 	call(t)
 }
 
-// The warm pool starts nodes for it, which it never takes.
+// It is planned, but may never ask for its nodes.
 //
 //dist:nodes=2
 func TestNever(t *testing.T) {
