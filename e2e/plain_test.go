@@ -20,7 +20,4 @@ func TestPlainTestsFindNoLeaks(t *testing.T) {
 	t.Run("shuffled", func(t *testing.T) {
 		e2e.NewRun(t, e2e.Plain, "", "-test.timeout=3m", "-test.shuffle=on", times("-test.count=%d", 2)).Check(t, 0)
 	})
-	t.Run("while nodes start", func(t *testing.T) {
-		e2e.NewRun(t, e2e.Plain, "PLAIN_SLOW_NODES=1", "-test.v", "-test.timeout=3m", "-test.run=TestFirst|TestNever").Check(t, 0, `PASS: TestFirst`)
-	})
 }

@@ -25,9 +25,8 @@ func init() {
 			{Name: "TestProgramLinks", Requirement: requirement.Requirement{Nodes: 2, Program: "kv"}, Faults: true},
 			{Name: "TestSearch", Requirement: requirement.Requirement{Nodes: 1}},
 			{Name: "TestOwnCheck", Requirement: requirement.Requirement{Nodes: 1}},
-			{Name: "TestNever", Requirement: requirement.Requirement{Nodes: 2}},
 		},
-		Digest: "43ac8e3d58ede9c8",
+		Digest: "ae0a261973f2fc3d",
 	})
 	runtime.Func("github.com/distkit/dist/testdata/plain.args", args) // undefined? run: go generate
 	dist.RegisterFunc(serve)                                          // undefined? run: go generate

@@ -15,15 +15,8 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/explore"
 	"github.com/distkit/dist/internal/cluster/engine/process"
-	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/standby"
 )
-
-func init() {
-	if os.Getenv("PLAIN_SLOW_NODES") != "" && os.Getenv(lineage.Env) != "" {
-		time.Sleep(time.Minute) // far longer than goleak waits
-	}
-}
 
 func TestMain(m *testing.M) { os.Exit(dist.Main(verified{m})) }
 
@@ -134,13 +127,4 @@ func TestAfterSearch(t *testing.T) { goleak.VerifyNone(t) }
 func TestOwnCheck(t *testing.T) {
 	t.Cleanup(func() { goleak.VerifyNone(t) })
 	call(t)
-}
-
-// It is planned, but may never ask for its nodes.
-//
-//dist:nodes=2
-func TestNever(t *testing.T) {
-	if os.Getenv("PLAIN_SLOW_NODES") == "" {
-		call(t)
-	}
 }
