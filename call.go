@@ -122,13 +122,13 @@ type (
 // contains that answer, for example who was missing at a barrier.
 //
 // errors.Is finds an error that fn has returned, wrapped or joined, such as a
-// package's ErrNotFound. It compares types, texts and values. Two pointers with
-// the same type and text are told apart if the compiler has allocated one of
-// them, as it usually does for a package's errors.New, and the node is not
-// instrumented.
+// package's ErrNotFound. For that, the node sends the name of each error's type, its text and its
+// value. Two pointers with the same type and text are told apart only if one of them is statically
+// allocated, as a package-level errors.New usually is, and the node was not built with the setting
+// "instrument".
 //
-// The error's type and methods do not cross. So errors.As does not find it, and
-// its Is method counts only for these targets:
+// The test does not get a value of the error's own type. So errors.As does not find it, and its Is
+// method counts only for these targets:
 //
 //   - context.Canceled, context.DeadlineExceeded
 //   - io.EOF, io.ErrUnexpectedEOF

@@ -13,7 +13,8 @@ import (
 // [Node.Exec] are not affected.
 //
 // [Cluster.Partition] and [Cluster.Isolate] neither cut nor heal the client's links; [Cluster.Heal]
-// heals them. With either backend, they behave as with "links". Links to pods are not supported.
+// heals them. They are always implemented by dist's proxy, even if the network faults of the nodes
+// use namespaces. Links to pods are not supported.
 type Client struct{ c *Cluster }
 
 // Client returns the test's own end of the network:

@@ -15,9 +15,9 @@ import (
 //	n.Clock().Step(-30 * time.Second)
 //	c.Clock().Rate(5)
 //
-// The node's time readings and absolute deadlines follow this clock. The test log lists the times
-// that the kernel does not shift, such as file timestamps. The test's own clock and dist's
-// deadlines inside the node are not affected.
+// The node's time readings and absolute deadlines follow this clock. Some times that the kernel
+// reports, such as file timestamps, do not follow it; the test log lists them. The test's own clock
+// and dist's deadlines inside the node are not affected.
 //
 // Clock faults need Linux on amd64 or arm64, nodes that are local processes, and permission to
 // ptrace them. As with other faults, an error also fails the test. See docs/reference/clocks.md for

@@ -147,11 +147,12 @@ func (c *Cluster) Barrier(ctx context.Context, name string) error {
 	return c.held.Barrier(ctx, c.group, name)
 }
 
-// Leave has barriers no longer wait for some nodes, for example because the test is going to kill
-// them. Without Leave, the end of a node fails a barrier for all who wait there. A node
-// that has left and comes to a barrier all the same waits for the others.
+// Leave removes nodes from the set that barriers wait for, for example because the test is going to
+// kill them. Without Leave, a node's exit fails the barrier for everyone who waits there. A removed
+// node that still reaches a barrier waits for the others.
 //
-// If the test ends such a node while [CallAll] waits for it, that is no error of CallAll.
+// If the test kills or stops a removed node while [CallAll] waits for it, CallAll does not return
+// an error for that.
 func (c *Cluster) Leave(nodes ...*Node) { c.held.Leave(placesOf(nodes)...) }
 
 // A BarrierError reports a failed barrier. Use errors.As to find it, on a node or in the test. If a

@@ -22,18 +22,21 @@ import (
 //   - File data, after fsync or fdatasync. Until then a file keeps its old contents and size, and a
 //     new file is empty. An O_SYNC or O_DSYNC write, or an msync, syncs only its own blocks.
 //   - Changes made by the test itself.
-//   - Names, in order, as on ext4. Syncing any directory commits all of them, and syncing a file
-//     commits those up to its own last change. Syncing an overwrite commits no rename. A file
-//     renamed before it is synced can end up empty under its new name.
-//   - The size that ftruncate or fallocate gives a new file before any write or sync, like a name.
+//   - Directory operations, such as creating and renaming, in order, as on ext4. Syncing any
+//     directory makes all of them durable. Syncing a file does so for those before its own last
+//     change, unless the file has only been overwritten in place. A file renamed before it is
+//     synced can end up empty under its new name.
+//   - The size that ftruncate or fallocate gives a new file before any write or sync, under the
+//     same rules as a directory operation.
 //   - Everything, after sync(2) or syncfs(2).
 //   - Possibly the first sectors of the last write, depending on the test's seed (DIST_SEED).
 //
 // The test log and [Disk.Lost] report what was lost. A node that was already killed also loses its
 // unsynced writes.
 //
-// Peers see the node's connections close, unless its links to them are cut or severed. What it had
-// sent into those is lost, which leaves half-open connections; see docs/reference/network.md.
+// Peers see the node's connections close, unless its links to them are cut or severed. Data that it
+// had sent into such a link is lost, which leaves half-open connections; see
+// docs/reference/network.md.
 //
 // PowerOff needs Linux with FUSE, and user namespaces, root or fusermount3; see
 // docs/reference/disks.md. A test's nodes are set up for it only if distgen has seen the call.
@@ -51,8 +54,8 @@ func (n *Node) PowerOff(ctx context.Context) error {
 // Once a fault has failed one of its operations, a process may exit without failing the test. Use
 // [Node.Wait] and [Node.Restart] to bring it back.
 //
-// As with other faults, an error also fails the test. Except for damage, disk faults have the
-// requirements of [Node.PowerOff].
+// As with other faults, an error also fails the test. Except for [Disk.FlipBits] and
+// [Disk.Truncate], disk faults have the requirements of [Node.PowerOff].
 type Disk struct {
 	n        *Node
 	selected fault.Args
@@ -125,8 +128,8 @@ func (d *Disk) Slow(delay time.Duration) error {
 
 // Reorder makes power failures keep some unsynced changes, as ext4's writeback might: a prefix of
 // the name and size changes, a prefix of each file's appends, and any of its overwritten blocks.
-// The test's seed chooses which. One power failure in three keeps all names and no unsynced data,
-// which loses a file replaced before its replacement was synced.
+// The test's seed chooses which. One power failure in three keeps all directory operations and no
+// unsynced data. A file that was replaced by renaming an unsynced file over it is then empty.
 //
 // Reorder lasts until [Disk.Heal], and takes no selectors. [Lost] reports what survived.
 func (d *Disk) Reorder() error {

@@ -23,8 +23,9 @@ import (
 //	stores.On(c.Node(0)).Put("k", "v")
 //
 // start has to construct the server, leave it running in the background, and return. It runs again after each restart. The goroutines,
-// timers, sockets, files and objects that it creates belong to the node, and so do those that they create in turn. A method of such an
-// object runs as the node even if the test calls it. So each fault reaches all of the server, whatever ports it chooses.
+// timers, sockets, files and objects that it creates belong to the node, and so do those that they create in turn. A method
+// of such an object counts as the node's code even if the test calls it: it waits while the node is paused, and returns an
+// error, if it can, while the node is down. So each fault reaches all of the server, whatever ports it chooses.
 //
 // ctx bounds only the wait. The context of start lasts until the node is stopped or the test ends. Then the functions that start has
 // passed to Self(ctx).Cleanup run too, which they never do after a kill.
@@ -32,7 +33,8 @@ import (
 // If start returns an error, panics or calls t.Fatal, the node is down, and the test stops as after t.Fatal. With [Cluster.Try] or
 // [Node.Try], [Servers.Err] has the error instead.
 //
-// A node of a cluster that is down, as a late one is, calls start when it is started. For one node, Embed is like [Node.Embed].
+// If one of a cluster's nodes is down, for example because it is late, it calls start when it is started. For one node,
+// Embed is like [Node.Embed].
 func Embed[On *Cluster | *Node, S any](ctx context.Context, on On, start func(context.Context, *Node) (S, error)) *Servers[S] {
 	keep := func(ctx context.Context, n *Node) error {
 		s, err := start(ctx, n)
@@ -79,8 +81,8 @@ type Servers[S any] struct{ err error }
 // On returns the server of a node's latest start, even if the node is down by now, or the zero S if it has had none. Ask again after
 // each restart, since the old server is dead.
 //
-// The servers are kept with their nodes. So any Servers finds them, even a zero one, as in a harness that calls Embed
-// for each member, or a transport that is busy before Embed has returned.
+// Each server is stored in its [Node], so On also works on a zero Servers. That helps a harness that calls Embed for
+// each member, and a transport that already sends before Embed has returned.
 func (s *Servers[S]) On(n *Node) (server S) {
 	n.called()
 	simulated.LookUp()
@@ -95,7 +97,8 @@ func (s *Servers[S]) On(n *Node) (server S) {
 	return server
 }
 
-// Err returns the error of the starts, for a cluster or a node from Try.
+// Err returns the errors of the start functions, if [Embed] was given the result of [Cluster.Try]
+// or [Node.Try].
 func (s *Servers[S]) Err() error { return s.err }
 
 // Spare returns the first [Embedded] node that has no server, and that Spare has not returned before. It is for a harness that adds its
@@ -116,7 +119,8 @@ func (c *Cluster) Spare() *Node {
 // Embed is like the function [Embed], for a harness that keeps track of the server itself. start has to leave the new server where the
 // test is going to look for it after a restart.
 //
-// A second call replaces the closure, as for a server that the test has shut down itself. If the node is down, it also restarts it.
+// A second call replaces the start function and runs the new one, for example after the test has shut the server down
+// itself. If the node is down, Embed restarts it.
 func (n *Node) Embed(ctx context.Context, start func(context.Context) error) error {
 	n.held.T().Helper()
 	defer simulated.ActAsTest()()
@@ -148,8 +152,9 @@ func (n *Node) startServer(start func() error) error {
 	return err
 }
 
-// Run calls fn as an [Embedded] node, and returns its error. Like a remote call, it returns early when ctx ends, and with a *[LostError] if
-// the node is down or dies. A direct call of a method would wait for a paused node.
+// Run calls fn on an [Embedded] node, and returns its error. Like a remote call, it returns early when ctx ends, and with a
+// *[LostError] if the node is down or dies. Calling a method of the server directly would instead block for as long as the
+// node is paused.
 //
 // fn runs on a goroutine of the node, and may still do so after Run has returned an error.
 func (n *Node) Run(ctx context.Context, fn func(context.Context) error) error {

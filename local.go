@@ -54,8 +54,9 @@ func Self(ctx context.Context) *Local { return (*Local)(node.Self(ctx)) }
 func T(ctx context.Context) testing.TB { return node.T(ctx) }
 
 // Emit sends a value from a function on a node to the test, which reads it by [Events]. Values of one
-// goroutine arrive in their order. If the test has not read 1,024 values of this type, Emit waits until it reads one, or until ctx ends. ctx must be
-// the context that the function was given, or a context derived from it. T is restricted as the results of [Call] are.
+// goroutine arrive in their order. If 1,024 values of this type are waiting to be read, Emit blocks until the test reads
+// one, or until ctx ends. ctx must be the context that the function was given, or a context derived from it. T is restricted
+// as the results of [Call] are.
 func Emit[T any](ctx context.Context, v T) error { return node.Emit(ctx, v) }
 
 // Events returns the values of type T that functions on a node emit, also those from before the
@@ -66,8 +67,8 @@ func Emit[T any](ctx context.Context, v T) error { return node.Emit(ctx, v) }
 //	}
 //
 // A function that returns does not end the loop: another one may emit more. When ctx, the test or the
-// node's process has ended, the loop still returns the values that are there, and ends. So a test that
-// wants all values of one call ends ctx after that:
+// node's process has ended, the loop still returns the values that are there, and ends. So to collect
+// all values that one function emits, cancel ctx when that function has returned:
 //
 //	seen, over := context.WithCancel(ctx)
 //	go func() {

@@ -109,8 +109,8 @@ func (l *Link) Cut() error {
 
 // Sever stops all traffic in the direction of the link, as [Link.Cut] does. When the link heals, what
 // was sent meanwhile is lost, instead of arriving late: connections between the two nodes end in a
-// reset, at both ends, and new ones work. So a node comes back with nothing but what the others
-// send it then. TCP keep-alives fail across a severed link. A connection that [Node.PowerOff] has
+// reset, at both ends, and new ones work. So a node receives only the messages that the others send
+// after healing. TCP keep-alives fail across a severed link. A connection that [Node.PowerOff] has
 // left half-open is not reset until its remaining end sends something.
 //
 // Whole sides are severed by the links between them, and a node by its links to all:
@@ -118,13 +118,13 @@ func (l *Link) Cut() error {
 //	c.Links(c.Nodes()[:2], c.Nodes()[2:]).Both().Sever()
 //	c.Links([]*dist.Node{n}, c.Nodes()).Both().Sever()
 //
-// A later cut of the same link does not change that.
+// A severed link stays severed if it is cut later.
 func (l *Link) Sever() error {
 	l.c.held.T().Helper()
 	return l.apply(fault.Sever, fault.Args{})
 }
 
-// Heal ends all faults of this link. For that of [Client.Link], they include those of its
+// Heal ends all faults of this link. Healing a link from [Client.Link] also heals its
 // [Link.Replies].
 func (l *Link) Heal() error {
 	l.c.held.T().Helper()
@@ -153,14 +153,13 @@ func (l *Link) Bandwidth(bytesPerSecond int64) error {
 // Loss drops a fraction of the packets at random: 0.3 is 30 %, and 0 is none.
 //
 // With the backend "links" the packets are datagrams, and connections lose
-// nothing: a connection would only get slower, which [Link.Delay] does. While
-// no node receives datagrams at its ports, Loss is an error, so start the
-// receivers first. With "namespaces" connections lose packets as well and send
-// them again.
+// nothing. TCP would only become slower, and [Link.Delay] has that effect. While no node receives
+// datagrams at its ports, Loss is an error, so start the receivers first. With "namespaces"
+// connections lose packets as well and send them again.
 //
 // The test's log has the seed. With DIST_SEED set to that seed, the same
-// packets are lost again, as far as the nodes send the same. "namespaces" needs
-// Linux 6.7 for that.
+// packets are lost again, as long as the nodes send the same packets. "namespaces" needs Linux 6.7
+// for that.
 func (l *Link) Loss(fraction float64) error {
 	l.c.held.T().Helper()
 	return l.apply(fault.Loss, fault.Args{Fraction: fraction})

@@ -16,20 +16,22 @@ type Observation[S any] struct {
 	observer *observe.Observer
 }
 
-// Observe asks the nodes of a cluster or a group for their state, until the test ends. The report then has a lane of states for each
-// node, a failure shows their last states, and checks can run during faults:
+// Observe asks the nodes of a cluster or a group for their state, until the test ends. The HTML report of a failed test then
+// shows each node's states over time, a failure shows their last states, and checks can run during faults:
 //
 //	status := dist.Observe(c, "raft", func(ctx context.Context, n *dist.Node) (Status, error) { … })
 //	status.Always("one leader in a term", func(seen map[*dist.Node]Status) error { … })
 //
 // dist asks in rounds: about every 10 ms, less often in a search, and around each fault. ask is called for several nodes at once,
 // but never for one that is down, paused or starting. An error or a silence leaves a node out of that round. A panic fails the test.
-// ask runs as the test, and has to return a copy of anything that the node goes on changing. Its context ends after two seconds, or after
-// a quarter of the shortest time to converge if that is longer, but after 30 seconds at most.
+// ask runs in the test's process, where no fault of a node affects it, and has to return a copy of anything that the node
+// goes on changing. Its context ends after two seconds, or after a quarter of the shortest duration given to
+// [Observation.Converges] if that is longer, but after 30 seconds at most.
 //
 // On simulated embedded nodes, a round is one instant unless ask blocks. Elsewhere, its answers are a little apart.
 //
-// Each change is recorded as text, so keep the state small. The report follows the fields of a struct separately.
+// Each change is recorded as text, so keep the state small. The report shows the changes of each field of a struct
+// separately.
 func Observe[S any](c *Cluster, name string, ask func(ctx context.Context, n *Node) (S, error)) *Observation[S] {
 	if c == nil || ask == nil || name == "" {
 		misuse.Panic(fmt.Sprintf("dist: Observe(%q): it needs a cluster, a name and a function", name))
@@ -46,19 +48,22 @@ func Observe[S any](c *Cluster, name string, ask func(ctx context.Context, n *No
 // Always fails the test if check returns an error for any round. seen has the nodes that have answered, by the pointers of
 // [Cluster.Nodes]. All checks of an observation run on one goroutine, so they may remember earlier rounds. They must not block.
 //
-// The test fails as "not checked" if check never gets two of several nodes at once, never gets some running node, or never runs after a fault.
+// The test fails as "not checked" in three cases: the cluster has several nodes, but seen never holds more than one; one of
+// the running nodes never appears in seen; or check never runs after a fault.
 func (o *Observation[S]) Always(name string, check func(seen map[*Node]S) error) {
 	o.add("Always", name, 0, check)
 }
 
 // Converges is like Always, for something that may take a while to become true. check gets each set of nodes that have been up and
-// undisturbed for the time within, and have reached each other and no other node meanwhile. That may be one side of a partition, or a
-// single node. From then on it has to hold, until a fault disturbs that set. A member that has not answered for that long fails it.
-// An action of a search disturbs all nodes, and so does a fault of a node that is not observed.
+// undisturbed for the given duration, and have reached each other and no other node meanwhile. That may be one side of a
+// partition, or a single node. From then on check has to return nil, until a fault disturbs that set. The test also fails if
+// a member has not answered for that long. An action of a search disturbs all nodes, and so does a fault of a node that is
+// not observed.
 //
-// A search makes some faults last that long, and waits that long after healing, so add the check before Faults. Any other test has to run
-// long enough after a fault itself, or it fails as "not checked". An overloaded machine gets more time, as in [Eventually]. Choose the
-// shortest time that a correct system needs: what goes wrong and is repaired within it stays unseen.
+// A search makes some faults last that long, and waits that long after healing, so call Converges before explore.T.Faults.
+// Any other test has to run long enough after a fault itself, or it fails as "not checked". An overloaded machine gets more
+// time, as in [Eventually]. Choose the shortest time that a correct system needs: what goes wrong and is repaired within it
+// stays unseen.
 func (o *Observation[S]) Converges(name string, within time.Duration, check func(seen map[*Node]S) error) {
 	if within <= 0 {
 		misuse.Panic(fmt.Sprintf("dist: Observation.Converges(%q, %v): the time must be positive: for a check without one, use Always", name, within))
@@ -83,8 +88,9 @@ func (o *Observation[S]) add(method, name string, within time.Duration, check fu
 }
 
 // NameMessages tells dist what the nodes say to each other. name gets the body of a request or a reply in HTTP, a message of gRPC, a
-// datagram, or else one write. It returns a text such as "MsgAppResp term=2 index=7", or "" if it does not know the bytes. The report's
-// diagram shows the whole name, and a search may delay or lose the messages of each first word, unless they are datagrams.
+// datagram, or, for other protocols, the bytes of one write to a socket. It returns a text such as "MsgAppResp term=2
+// index=7", or "" if it does not know the bytes. The report's diagram shows the whole name, and its first word is the kind
+// of the message. A search may delay or lose the messages of one kind, unless they are datagrams.
 //
 // name must depend on nothing but the bytes. A panic counts as "". It applies to all groups. If there are several functions, the latest
 // is tried first.

@@ -60,10 +60,10 @@ func Embedded() Option { return option(nil, func(r *requirement.Requirement) { r
 
 // Args adds arguments to those of the nodes' [program.NAME], for this test. They are templates as the
 // args in distributed.toml. The test gets a cluster that was started with the same ones. Where the test
-// has groups, all programs get them, or those of one [Group] alone. Flags go before the operands of a package or a command in Go, as
-// in "server [flags] DIR". A bare word counts as a subcommand, unless -h lists the flag.
-// For other commands and for images they go last, or before a final "{{.Dir}}" that follows "-flag=value".
-// [Node.Start] takes Args too.
+// has groups, all programs get them, or those of one [Group] alone. If the program is written in Go, flags go before its
+// operands, as in "server [flags] DIR". A bare word among its arguments may be an operand or a subcommand, so dist runs the
+// program with -h. A flag that the help text lists goes before that word, and any other after it. For other commands and for
+// images they go last, or before a final "{{.Dir}}" that follows "-flag=value". [Node.Start] takes Args too.
 func Args(args ...string) Option {
 	return option(nil, func(r *requirement.Requirement) { r.Args = append(r.Args, args...) })
 }
@@ -98,9 +98,9 @@ func Group(name string, opts ...Option) Option {
 	return option(err, func(all *requirement.Requirement) { all.Groups = append(all.Groups, needs.GroupOf(name, r)) })
 }
 
-// Reuse lets the test have nodes that served an earlier test, if they are
-// provably clean, and lets later tests have the nodes of this one: reuse in a
-// directive. Package variables are as the earlier test has left them.
+// Reuse is the word reuse of a directive. It lets the test take over the cluster of an earlier test
+// with the same nodes and ports, and lets later tests take over its own. That happens only if no
+// goroutine, socket or child process was left behind. Package variables keep their values.
 func Reuse() Option { return option(nil, func(r *requirement.Requirement) { r.Reuse = true }) }
 
 // Shared lets other tests use the cluster: shared in a directive. The test finds the data that other tests have left, and cannot

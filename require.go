@@ -61,6 +61,6 @@ func Require(t testing.TB, opts ...Option) *Cluster {
 // While no test has or awaits a cluster, dist keeps no goroutines in the test
 // process, so leak checks such as goleak.VerifyNone pass as before. A test whose
 // nodes are not all embedded must register its check with t.Cleanup before it calls Require: a deferred
-// check runs while the test still has its cluster. Engines for containers and pods
+// check runs while the test still has its cluster. The clients that dist uses for Docker and Kubernetes
 // are the exception: once used, they keep goroutines until Main returns.
 func Main(m interface{ Run() int }) int { return session.Main(m) }

@@ -82,8 +82,8 @@ func (r *Role) Wait(ctx context.Context, except ...*Node) (holder *Node) {
 // findTimeout keeps Find within the time that a search allows it.
 const findTimeout = 200 * time.Millisecond
 
-// Find is like Wait, but returns an error instead of waiting for an election. It takes at most 200 ms, and is made for explore.Role and
-// nemesis.Who.
+// Find is like Wait, but returns an error if no single node holds the role now. It takes at most 200 ms, and is made for
+// explore.Role and nemesis.Who.
 func (r *Role) Find(ctx context.Context) (*Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, realtime.Local(findTimeout))
 	defer cancel()

@@ -17,13 +17,14 @@ import (
 //		return Reply{}, syscall.ECONNREFUSED
 //	})
 //
-// handle runs as the node to, and Send returns its results. The request crosses the link between the nodes, and the reply the link
-// back. Both take time, wait and fail as over TCP, so give ctx a deadline. If Send fails for that, or because a node is down, handle
-// may have run, or may still run. Its own context ends once to learns that from has given up.
+// handle runs on a goroutine of the receiving node, and Send returns its results. The request crosses the link between the
+// nodes, and the reply the link back. Both take time, wait and fail as over TCP, so give ctx a deadline. If Send fails
+// because of the network or because a node is down, handle may have run, or may still run. The context of handle ends once
+// the receiver learns that the sender has given up.
 //
 // name is the kind of request. The report shows it, and a search may delay or lose the requests and the replies of each name.
 //
-// On real Go there are no faults, and Send only calls handle.
+// Outside a simulation there are no faults, and Send only calls handle.
 func Send[R any](ctx context.Context, from, to *Node, name string, handle func(context.Context) (R, error)) (R, error) {
 	var none R
 	for _, n := range []*Node{from, to} {

@@ -24,13 +24,13 @@ import (
 //	}
 //
 // fn must be a package-level function. It can block, or return nil and leave its server running in
-// the background. It runs again after every restart, whether by the test, a schedule, a search or a
-// workload's Check. On a late node, it first runs when the node is started.
+// the background. It runs again after every restart, whether by the test, nemesis.Run, explore.Run
+// or a workload's Check. On a late node, it first runs when the node is started.
 //
 // Serve returns once each node has bound all of its ports, by TCP or UDP, with
 // [runtime.Local.Listen] or on its [runtime.Local.ListenAddr]. It waits up to the configured
-// start_timeout. Calls block during a restart, and then run concurrently with fn, so shared state
-// needs a lock.
+// start_timeout. [Call] and [Node.Do] block during a restart, and then run concurrently with fn, so
+// shared state needs a lock.
 //
 // ctx bounds only the wait. When the node is stopped, or after the test and its cleanups finish, fn
 // gets SIGTERM if it has called signal.Notify. Its context is canceled once its signal handler is

@@ -76,8 +76,9 @@ func (n *Node) settings(opts []Option) (*fault.Settings, error) {
 // Move gives the node new addresses, as when a pod is scheduled on another machine. A node that is running is killed first. [Node.Start]
 // or [Node.Restart] brings it back with its old data.
 //
-// [Node.Addr] returns the new addresses at once, and nothing answers at the old ones. Each node gets them at its next start, in its
-// templates or from [Self]. Running nodes have to learn them from the system. Containers and pods cannot move.
+// [Node.Addr] returns the new addresses at once, and nothing answers at the old ones. Each node gets them at its next start,
+// through the templates in its program's arguments or from [Self]. dist does not tell running nodes: the system under test
+// has to. Containers and pods cannot move.
 //
 // The server of an embedded node without ports has to choose another address, since it can no longer bind its old ones.
 func (n *Node) Move() error {

@@ -20,8 +20,8 @@ import (
 //
 // A plan saves each choice as [fmt.Sprint] prints it, with the source line of its call. Call Choose on the trial's
 // goroutine, and do not let timing decide whether it is called. You can later add and reorder values and calls:
-// successive tries of a saved plan cycle through the values of a new call. The plan fails the test if a value that
-// it recorded is no longer offered.
+// a saved plan is replayed several times, and these replays cycle through the values of a call that it has not
+// recorded. The plan fails the test if a value that it recorded is no longer offered.
 func Choose[V any](t *T, values ...V) V {
 	if len(values) == 0 {
 		t.trial.Refuse("explore.Choose: nothing to choose from: pass at least one value")

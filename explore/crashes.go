@@ -29,9 +29,10 @@ import (
 //   - torn: a power failure that loses only the last sectors (512 bytes) of the last write.
 //   - reorder: a few random states in between: a prefix of the directory changes, a prefix of each
 //     file's appends, and any of its overwritten blocks (4 KiB). The seed is fixed unless DIST_SEED is set.
-//   - subsector: an append is torn near its start or its end, where other sizes of values could put a sector
-//     boundary. A store that checks whole sectors may reject that. So if real tears of that file pass, a
-//     failure only skips the test.
+//   - subsector: an append is torn near its start or its end, inside a sector. A disk would tear there only
+//     if the values had other sizes, and a store that checks whole sectors may reject such a state. So if
+//     the store survives the tears of that file at sector boundaries, a failure under this model only skips
+//     the test.
 //   - recovery: verify itself is recorded on some of these states, and crashed in the same ways. For that, it
 //     has to pass twice in a row on one directory.
 //
@@ -46,8 +47,8 @@ import (
 // Crashes continues after a failure. It calls t.Errorf once for each symptom, with the operations
 // before the crash, what was lost, and the command that verifies that state again. States with acknowledged
 // writes come first. Crashes also fails the test if fill fails, acknowledges nothing or changes no file,
-// if it calls Ack only after its last file operation, if verify passes without the data, and if -timeout
-// leaves too little time.
+// if it calls Ack only after its last file operation, if verify passes even when the store's data is
+// missing, and if -timeout leaves too little time.
 //
 // Two cases are only logged. One is a failure after a torn write while the store is being created in an
 // empty directory, before the first sync and the first Ack: no data is at risk yet. The other is a store
@@ -76,11 +77,12 @@ func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 //
 // Each run has a new process, outside the cluster, and a copy of the directory from before the call. The store may go on, return
 // errors, panic or exit. So fill should go on after a write that has failed, and merely not [Ack] it. The test fails as
-// "not checked" if fill hangs, or usually returns the error. verify then runs on what a
-// kill or a power failure would leave: soon after the error, and at the end. A write that has failed may or may not be present.
+// "not checked" if fill hangs, or returns the injected error in most runs. verify then runs on what a kill or a power
+// failure would leave: soon after the error, and at the end. A write that has failed may or may not be present.
 //
-// After a failed sync, verify also runs on what is left in the page cache, and the power fails after its own Acks. If your
-// machines are rebooted after a disk error, leave that out with Without("restart").
+// One more case, named "restart", follows a failed sync: verify opens the store on what is left in the page cache, and the
+// power fails after each [Ack] that verify calls. If your machines are rebooted after a disk error, leave this case out
+// with Without("restart").
 //
 // Last, verify gets the same errors while it recovers from some crash states. It may fail then, but the next verify has to pass.
 //

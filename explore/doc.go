@@ -33,5 +33,7 @@
 //
 //	explore.InProcess(t, openShop).Before(addShow).Interleavings(t, book, book, oneSeatSold)
 //
-// For details, see explore.md, plans.md, crashes.md, exchanges.md, interleavings.md and in-process.md in docs/reference.
+// Run is called a search. Each of its trials follows a plan, whose steps are faults and actions. The other functions are
+// called sweeps, because they try cases systematically. For details, see explore.md, plans.md, crashes.md, exchanges.md,
+// interleavings.md and in-process.md in docs/reference.
 package explore

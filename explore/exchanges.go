@@ -27,7 +27,8 @@ import (
 //   - held: the request waits while a second, concurrent call serves the same id.
 //   - outage, reply-outage: the request or the reply is lost, and the link stays down until the call returns.
 //   - late: the connection is reset, and the request arrives after the retry.
-//   - error-reply: the server refuses the request, with a 503 or a deadlock, if dist knows the protocol.
+//   - error-reply: the server refuses the request, with an error such as HTTP 503 or an SQL deadlock, if dist
+//     knows the protocol.
 //   - repeated-error: it also refuses the retries of the client library, until the call returns.
 //   - deadlock: MySQL refuses a statement, and rolls back its transaction.
 //   - partial-request, partial-reply: the connection is reset in the middle of the rows or the body.
@@ -37,9 +38,9 @@ import (
 // until the request succeeds. Then it calls check, and sends a new request to confirm that the node has recovered.
 //
 // It calls t.Errorf once for each symptom, with the list of exchanges and a command that replays the failing
-// exchange. It also fails the test if the scenario fails without a fault, if there are more than 200 exchanges, or if the
-// sweep could not have failed, as when the group dials a server that is not a node, or a way that [Only] names applies to no
-// exchange. If a busy machine keeps it from a verdict, the test is skipped at its end.
+// exchange. It also fails the test if the scenario fails without a fault, if there are more than 200 exchanges, or if it
+// could not have found a bug. That is the case if the group dials a server that is not a node, or if [Only] names a fault
+// that fits none of the exchanges. If a busy machine keeps it from a verdict, the test is skipped at its end.
 //
 // The options are [Lease], [AllowErrors], [Before], [Except], [Started], and [Only] with the names above. Exchanges needs
 // Linux, but neither root nor FUSE; [InProcess] needs no nodes. docs/services.md has an example, and docs/reference/exchanges.md the rules.
@@ -60,8 +61,8 @@ func AllowErrors() Option {
 }
 
 // Before calls f before each run of [Exchanges] or [Interleavings], with the run's id and the group's first node. Nothing is
-// broken or held meanwhile, so this is the place to log in, or to create what the request changes. If f fails after an earlier fault, it is
-// called again with a new id.
+// broken or held meanwhile, so this is the place to log in, or to create what the request changes. If f fails after the
+// fault of an earlier run, it is called again with a new id.
 func Before(f func(ctx context.Context, n *dist.Node, id string) error) Option {
 	return func(o *options) {
 		if o.before != nil || f == nil {

@@ -62,16 +62,18 @@ func Also(kinds ...string) Option {
 
 // Without leaves out kinds of fault that the system does not promise to survive, or whose failures are known. Unlike [Only], it
 // keeps the other defaults, those of later releases too. Leaving out "kill" or "power-off" also leaves out the same crash at a file
-// operation. Leaving out "partition" or "isolate" leaves out every default that blocks links: cuts, severed links, and the loss or
-// delay of a message's retries. Like Only, it takes ways for [Exchanges], and errors for [DiskErrors].
+// operation. Leaving out "partition" or "isolate" leaves out every default that blocks links: cuts, severed links, and
+// faults that keep losing or delaying a message when it is sent again. Like Only, it also takes the names that [Exchanges]
+// and [DiskErrors] list, such as "lost-reply" and "eio".
 func Without(kinds ...string) Option {
 	return func(o *options) { o.without = append(o.without, kinds...) }
 }
 
 // Lease declares how long the system's leases, locks or visibility timeouts last: up to two minutes of real time, or up
 // to a day in a simulation. Many trials then include an outage or a wait longer than d; without Lease, few outages
-// exceed three seconds. A trial that runs workload.Lock already knows a TTL of up to two minutes. In [Exchanges], retries
-// and held requests outlast d. In [Interleavings], only the timeouts grow by d.
+// exceed three seconds. A trial that runs workload.Lock with a TTL of up to two minutes does not need Lease. In
+// [Exchanges], retries and held requests outlast d. [Interleavings] only waits longer, by d, before it gives up on
+// a request.
 func Lease(d time.Duration) Option {
 	return func(o *options) {
 		o.lease = max(o.lease, d)
@@ -99,15 +101,17 @@ func leaseError(d time.Duration) error {
 // kills, pauses, power failures, stalled disks, cut, severed, reset and slow links, and late and lost messages.
 // Crashes may be timed to a file operation or to a message, and may hit all nodes at once.
 // If the nodes are instrumented, half of the trials preempt goroutines: see
-// docs/reference/explore.md#preemption. If the machine lacks one of the defaults, the search runs the others, and is
-// skipped unless it fails. A kind that [Only] or [Also] names has to hit something, and the search adds trials until it has.
+// docs/reference/explore.md#preemption. If the machine lacks one of the defaults, the search runs the others, and
+// reports a skip instead of a pass. A kind that [Only] or [Also] names has to affect something, and the search adds
+// trials until it has.
 //
-// A step that waits for an event, such as an election, gives up after two seconds. A slow system gets up to ten times as long: if its
-// first successful request or a restart took three seconds, the factor is three. The kind clock-step moves a clock by between one second
-// and one hour, clock-rate runs it at between half and twice its speed, and failpoint panics at any failpoint of the program.
+// A step that waits for an event, such as an election, gives up after two seconds. A slow system gets up to ten times as
+// long: three times, for example, if its first successful request or a restart took three seconds. The kind clock-step moves
+// a clock by between one second and one hour, clock-rate runs it at between half and twice its speed, and failpoint panics
+// at any failpoint of the program.
 //
-// The steps end as soon as the trial has failed. With [dist.Observation.Converges], some faults last that long, and Faults returns
-// only when the check has run on the healed cluster.
+// The steps end as soon as the trial has failed. If the trial has called [dist.Observation.Converges], some faults last as
+// long as the system may take to converge, and Faults returns only when the check has run on the healed cluster.
 func (t *T) Faults(c *dist.Cluster, opts ...Option) {
 	o := collect(forFaults, opts)
 	if c == nil {

@@ -14,15 +14,15 @@ import (
 // upgrading a node. It is a step like any fault: it targets a random node, overlaps with faults and
 // preemptions, and is saved, shrunk and counted. [Only] does not exclude actions.
 //
-// The name is one word. The oldest kinds of fault, such as "kill" and "pause", are refused as names, but no release
-// reserves another. If a kind has the same name, as "move" does, then [Only] and [Also] mean the action by it,
-// [Without] means the kind, and the summary counts the action as "action move".
+// The name is one word. The names of some basic faults, such as "kill" and "pause", are reserved; later releases
+// will not reserve more. If an action has the name of another kind of fault, such as "move", that name selects the
+// action in [Only] and [Also], and the fault in [Without], and the summary counts the action as "action move".
 //
 // f receives the node as [dist.Node.Try] returns it, and a context that expires after ten seconds, or later
 // if the system is slow. An error means that the outcome is unknown: it does not fail the trial, and the
 // step does not count as a hit. The search's summary counts such errors, and shows the last one.
 // Actions run one at a time. A node that panics fails the trial even if f has started it, and so does a
-// program that does not exist or does not build.
+// restart as a program that does not exist or does not build.
 //
 // An action that has not succeeded yet is tried on each node once a trial's faults have healed. If it never
 // succeeds, the search fails.
@@ -62,9 +62,9 @@ func Undo(ctx context.Context, f func(ctx context.Context) error) {
 }
 
 // ExpectExit declares that an [Action] may make the current process of n exit, as removing a member does.
-// ctx is the context of that action. The exit then does not fail the trial, unless it is a panic. No step
-// restarts the node until the action has been undone; if the process is still running then, it is killed and
-// restarted. ExpectExit panics if ctx does not come from an action.
+// ctx is the context of that action. The exit then does not fail the trial, unless it is a panic. The search
+// does not restart the node until the action has ended and its [Undo], if any, has run; if the process is
+// still running then, it is killed and restarted. ExpectExit panics if ctx does not come from an action.
 func ExpectExit(ctx context.Context, n *dist.Node) {
 	if err := execute.ExpectExit(ctx, n.Name()); err != nil {
 		misuse.Panic("explore.ExpectExit: " + err.Error())

@@ -39,13 +39,15 @@ type Service[C any] struct {
 // or a context.
 //
 // open may also return the same client each time, or store it in a package variable. dist notices that from the traffic, which
-// takes more calls of open, and then sweeps one process, which also serves the checks. A client that open makes only once stays
-// open for all sweeps of the service, until t ends. Parallel sweeps that share a client fail, and say so.
+// takes more calls of open, and then treats the service as a single copy, which also serves the checks. A client that open
+// makes only once stays open for all sweeps of the service, until t ends. Parallel sweeps that share a client fail, and say
+// so.
 //
 // via returns its argument with the address of a proxy in it, through which dist sees, holds and breaks the copy's exchanges. It
-// takes a URL, a DSN of libpq or MySQL, host:port, or the path of a Unix socket. Call it for each server, or name that in [Except].
-// An address that it cannot read or reach fails the sweep. So does one that drivers take for different servers, or whose host
-// would lose its name for TLS.
+// takes a URL, a DSN of libpq or MySQL, host:port, or the path of a Unix socket. Call it for each server, or pass the
+// server's address to [Except]. An address that it cannot read or reach fails the sweep. So does an ambiguous address, which
+// different drivers would read as different servers, and one whose host name TLS needs but the proxy's address would
+// replace.
 //
 // dist touches only the connections that it carries: it never stops or configures a server, and the rows that the requests write
 // stay there. InProcess needs nothing of Linux. docs/services.md has an example, and docs/reference/in-process.md the rules.
@@ -75,7 +77,8 @@ func expectSweep(t testing.TB) *atomic.Bool {
 }
 
 // Before returns a service whose sweeps call f before each run, with the first copy and the run's id. Nothing is broken or held
-// meanwhile, so this is the place to create what the requests change. f follows the functions of earlier calls; s does not change.
+// meanwhile, so this is the place to create what the requests change. If calls of Before are chained, their functions run in
+// that order. s does not change.
 func (s Service[C]) Before(f func(ctx context.Context, c C, id string) error) Service[C] {
 	earlier := s.before
 	s.before = func(ctx context.Context, c C, id string) error {
@@ -107,8 +110,9 @@ func (s Service[C]) Interleavings(t testing.TB,
 }
 
 // Exchanges is like the function [Exchanges]: it breaks each exchange of request in turn, retries the request with the same id, and
-// calls check. To kill a copy, it cuts all its connections for good, and opens a new one. If the worker of another copy may have
-// done the job of a broken run, that run is repeated with only one copy.
+// calls check. To kill a copy, it cuts all its connections for good, and opens a new one. A background worker in another
+// copy may finish what a broken request has begun, and hide a bug. If that may have happened, the run is repeated with only
+// one copy.
 //
 // The options are [Lease], [AllowErrors], [Except], [Only] and [Without].
 func (s Service[C]) Exchanges(t testing.TB,

@@ -12,16 +12,16 @@ import (
 // them against the real servers, and forces one order of their exchanges after another. An exchange is a query, a command or a
 // call to another service, as for [Exchanges].
 //
-// group holds the service's nodes, and should have two: first gets one and second the other, which tells their exchanges apart.
-// Each sends one request to n, and waits for its result. Both get the same id, which is new in each run, and names what they
-// compete for. check verifies the invariant; calls[0] is the result of first, and calls[1] that of second. All three run in the
-// test's process, and return errors or fail t.
+// group holds the service's nodes, and should have two: the function first gets one node and the function second gets the
+// other, which tells their exchanges apart. Each function sends one request to n, and waits for its result. Both get the
+// same id, which is new in each run, and names what they compete for. check verifies the invariant; calls[0] is the result
+// of first, and calls[1] that of second. All three run in the test's process, and return errors or fail t.
 //
 // The two serial orders run first. They have to pass, and each request has to succeed in one of them. Then come all orders in
-// which one request is held at an exchange while the other runs, and all with two such switches. If the running request waits
-// for a lock, or polls for one, the other goes on. Last, each two writes that may race inside their server are released
-// together, 50 times. Nothing is broken or retried. A request that returns an error does not fail the test, since
-// a correct service may refuse the loser: check decides.
+// which one request is held at an exchange while the other runs, and all in which control passes from one request to the
+// other twice. If the running request waits for a lock, or polls for one, the other goes on. Last, every pair of writes that
+// may race inside their server is released together, 50 times. Nothing is broken or retried. A request that returns an error
+// does not fail the test, since a correct service may refuse the loser: check decides.
 //
 // Interleavings calls t.Errorf once for each symptom, with the simplest order that shows it, and a command that replays that. It
 // also fails the test if nothing could be interleaved, if neither request changes any data, or if a request has more than 200

@@ -23,21 +23,22 @@ import (
 // continues until it has found ten different failures. To search on many machines, see docs/reference/shards.md.
 //
 // The plan of a failure is saved immediately. A search then shrinks it for at most DIST_EXPLORE_SHRINK (by default
-// 90 seconds, or up to 5 minutes for slow trials and races; with 0 the plan is neither saved nor shrunk). Unless
-// that variable is set, a plain go test does not shrink: it only checks whether the failure repeats, and whether it
-// needs faults.
+// 90 seconds, or up to 5 minutes for slow trials and for failures that depend on timing; with 0 the plan is neither
+// saved nor shrunk). Unless that variable is set, a plain go test does not shrink: it only checks whether the
+// failure repeats, and whether it needs faults.
 //
 // With the word simulate in the test's directive, or with DIST_SIMULATE=on, the trials run in a deterministic simulation, and
-// a saved plan repeats its failure exactly. The whole test then runs again for each trial. See docs/simulation.md.
+// a saved plan repeats its failure exactly. The whole test function, including the code around Run, then runs again for each
+// trial. See docs/simulation.md.
 //
 // To accept a failure for now, add "known": "why" to its plan. The plan is then expected to fail, and the
 // search continues past that failure.
 //
-// A pass needs evidence: a fault has hit something, and so has each fault and action that the test names. Run adds
-// trials until it has that. If the evidence is still missing, the test fails with "not checked", or is skipped with
-// "not covered" where chance or the machine is the cause; see docs/reference/verdicts.md. Run also fails the test if a saved
-// plan is invalid or no longer fits body, or if a trial was stuck when -timeout was about to expire. It skips the
-// test if every trial is skipped.
+// A pass needs evidence: some fault must have affected the system, for example by blocking a message, and so must each fault
+// and action that the test names. Run adds trials until it has that. If the evidence is still missing, the test fails with
+// "not checked", or is skipped with "not covered" where chance or the machine is the cause; see docs/reference/verdicts.md.
+// Run also fails the test if a saved plan is invalid or no longer fits body, or if a trial was stuck when -timeout was about
+// to expire. It skips the test if every trial is skipped.
 //
 // Call Run once per test or subtest. docs/tutorial.md has a complete example.
 func Run(t testing.TB, body func(t *T)) {

@@ -21,8 +21,9 @@ import (
 // are meant to be refused. A negative limit fails the test.
 //
 // Clients are served when a write succeeds, or, if they never write, when a read succeeds. So record a refusal that
-// a healthy system may keep giving, such as "sold out", as a result and not as an error. If they stop
-// writing or reading, so that no trial sees both succeed after healing, the search is skipped as "not covered".
+// a healthy system may keep giving, such as "sold out", as a result and not as an error. Clients that both write
+// and read have to do both after healing in at least one trial. If they stop doing either, the search is skipped as
+// "not covered".
 func (h *History[In, Out]) Liveness(limit time.Duration) {
 	h.t.Helper()
 	if limit < 0 {

@@ -223,11 +223,11 @@ type Client[In, Out comparable] struct {
 func (c *Client[In, Out]) Read(in In, op func() (Out, error)) { c.do(in, op, false) }
 
 // ErrNotDone marks a [Client.Write] that has definitely not taken effect and never will. Wrap it if the store
-// rejected the write or never received it. The write is counted and saved, but not checked, and it is not evidence
-// that the system is available: see [History.Liveness].
+// rejected the write or never received it. The write appears in the statistics and the saved history, but is not
+// checked, and it is not evidence that the system is available: see [History.Liveness].
 //
-// Never wrap it around a timeout or a lost connection. If an anomaly depends on such an error, the
-// test fails with "not checked".
+// Never wrap it around a timeout or a lost connection. If an anomaly exists only because a timeout
+// or a lost connection was marked this way, the test fails with "not checked".
 var ErrNotDone = clients.ErrNotDone
 
 // Write calls op and records it as a write. Unless its error wraps [ErrNotDone], a failed write is

@@ -19,10 +19,10 @@ import (
 // Options.Started. The empty pattern matches all files. See [dist.Disk.FlipBits].
 //
 // Damage is never undone. A damaged node may stay down or exit; neither that nor an error from
-// Options.Started for it ends the schedule. It counts toward the minority for the rest of the test:
-// [Any] and [Minority] leave a majority that is not damaged, replaced or targeted, and [Halves]
-// puts it on the smaller side. Once one of three nodes is damaged, Any and Minority can choose only
-// that node, so use five.
+// Options.Started for it ends the schedule. The schedule keeps a majority of the nodes intact, and
+// counts a damaged node as faulty for the rest of the test: [Any] and [Minority] leave a majority
+// that is not damaged, replaced or targeted, and [Halves] puts it on the smaller side. Once one of
+// three nodes is damaged, Any and Minority can choose only that node, so use five.
 //
 // Other faults prefer live nodes. A fault that never hits a live node fails the test, unless the schedule's own
 // damage is the cause.
@@ -43,7 +43,7 @@ func Truncate(pattern string, n int64, v Victims) Fault {
 }
 
 // Replace restarts the targets with empty disks, and calls Options.Started. They must start, and
-// count toward the minority as with [FlipBits]. See [dist.Node.Replace].
+// count as faulty for the rest of the test, as with [FlipBits]. See [dist.Node.Replace].
 func Replace(v Victims) Fault {
 	return onNodes("replace", v, fault.Op{Kind: fault.Replace})
 }

@@ -18,7 +18,8 @@ import (
 // Victims chooses a fault's targets from [Scene.Free].
 type Victims func(s *Scene) ([]*dist.Node, error)
 
-// Any chooses one node. Where there is damage it spares a majority: see [FlipBits].
+// Any chooses one node. Once nodes have been damaged, it chooses so that a majority stays intact:
+// see [FlipBits].
 func Any(s *Scene) ([]*dist.Node, error) {
 	if nodes, limited := s.expendable(); limited {
 		if len(nodes) == 0 {
@@ -126,8 +127,8 @@ func Pause(v Victims) Fault {
 // undone.
 func Restart(v Victims) Fault { return on("restart", v, restart, nil, fault.Op{Kind: fault.Restart}) }
 
-// Crash kills nodes, and restarts them when all of them are gone. Nothing has to
-// be undone, so During may wait for progress even where All crash.
+// Crash kills nodes, and restarts them as soon as all have exited. They are up again while
+// Options.During runs, so it may wait for progress even if the targets are [All].
 func Crash(v Victims) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
 		strike, err := Kill(v).Plan(s)
@@ -145,8 +146,8 @@ func Crash(v Victims) Fault {
 	})
 }
 
-// RestartAs restarts nodes as another program, as an upgrade does. A restart as
-// the program back undoes the fault. See [dist.Node.RestartAs].
+// RestartAs restarts nodes as another program, as an upgrade does. To undo the fault, it restarts
+// them as the program that the argument back names. See [dist.Node.RestartAs].
 func RestartAs(program, back string, v Victims) Fault {
 	return on("restart as "+program, v,
 		func(ctx context.Context, s *Scene, n *dist.Node) error {

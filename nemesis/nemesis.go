@@ -61,11 +61,10 @@ type Strike struct {
 	Undo func(ctx context.Context) error
 }
 
-// A Scene is what a Fault has to plan with.
+// A Scene holds what a [Fault] needs in order to plan one round.
 //
-// The context is a field rather than an argument: nodes run functions of a
-// context and one more argument, and distgen would take a FaultFunc for such a
-// function.
+// The context is a field rather than an argument, because distgen would mistake a FaultFunc with
+// that signature for a function that runs on nodes.
 type Scene struct {
 	T       testing.TB      // the test that called Run; with T.Helper, the log names the line of that call
 	Context context.Context // ends with the schedule
@@ -148,9 +147,8 @@ type Options struct {
 	// that the cluster is left alone after the fault. The zero value is 100 ms
 	// to 1 s.
 	Lasting [2]time.Duration
-	// Started is called when a node has been restarted. It starts again what
-	// ran on the node, for example a replica. nil: nothing has to be started,
-	// because the nodes run a program, or a function of [dist.Cluster.Serve].
+	// Started is called when a node has been restarted. It has to start the node's server again. Leave
+	// it nil if the nodes run a program, or a function that was passed to [dist.Cluster.Serve].
 	Started func(ctx context.Context, n *dist.Node) error
 }
 

@@ -57,8 +57,8 @@ type Anomaly struct {
 
 // Custom starts clients that perform the requests of spec. They run like the clients of the other workloads: to
 // pass, the test needs an acknowledged write, service after healing, and a final read. [Workload.Check] fails on
-// the anomalies that spec finds, and fails with "not checked" if all reads returned the same result. So it does if a
-// kind of request never succeeds, not even in 20 calls on the healed cluster.
+// the anomalies that spec finds, and fails with "not checked" if all reads returned the same result. It also fails
+// that way if one kind of request never succeeds, not even in 20 calls on the healed cluster.
 //
 // Every request and result stays in memory, and is printed with %+v.
 func Custom[In, Out any](t testing.TB, c *dist.Cluster, spec Spec[In, Out], dial func(*dist.Node) (CustomClient[In, Out], error), opts ...Option) *Workload {

@@ -44,8 +44,9 @@ const (
 // its TTL. docs/reference/locks.md has the rules.
 //
 // ttl is the time to live that the adapter asks for, from 1 ms to 24 hours. Check waits for 1.25 TTLs to test
-// expiry and renewal. If ttl exceeds both a minute and [Liveness], it does not, and fails with "not checked" unless the
-// history already shows them. If -timeout leaves no time for that, the test is skipped.
+// expiry and renewal. If ttl exceeds both a minute and [Liveness], Check does not wait, and fails with "not checked"
+// unless the history already shows an expiry and a renewal. If -timeout leaves no time for the wait, the test is
+// skipped.
 //
 // Names and owners look like "w5f3a09c1-17".
 func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial func(*dist.Node) (LockClient, error), opts ...Option) *Workload {

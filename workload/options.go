@@ -37,8 +37,9 @@ func Timeout(d time.Duration) Option {
 }
 
 // Liveness sets the timeout of each recovery step in [Workload.Check]: readiness, a write and a
-// read, convergence, and progress of the final read. It also bounds redelivery in a [Queue] and a
-// trial's first write. The default is 30 seconds.
+// read, convergence, and each stall of the final read, which fetches all data after the faults have
+// healed. It also bounds redelivery in a [Queue] and a trial's first write. The default is 30
+// seconds.
 func Liveness(limit time.Duration) Option {
 	return func(o *options) {
 		o.driver.Liveness = limit
@@ -50,9 +51,9 @@ func Liveness(limit time.Duration) Option {
 // node has to serve, and each other has to answer, if only with a follower's refusal.
 func EveryNode() Option { return func(o *options) { o.driver.EveryNode = true } }
 
-// AnyNode is content if one node serves after healing, even if the others never answer again. It also lets
-// the dial function ignore its node. Pass it only if a follower holds requests or does not listen, or if the client
-// chooses its node, since it also accepts a node that is deadlocked.
+// AnyNode requires only one node to serve after healing, even if the others never answer again. It also lets the
+// dial function ignore its node. With this option a deadlocked node goes unnoticed. So pass it only if followers
+// leave requests unanswered or do not listen, or if the client chooses its own node.
 func AnyNode() Option { return func(o *options) { o.driver.AnyNode = true } }
 
 // NoRestart keeps [Workload.Check] from restarting nodes that are down, so the others must serve.

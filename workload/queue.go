@@ -53,11 +53,11 @@ const (
 )
 
 // Queue starts clients that enqueue and dequeue messages, keeping a backlog of up to about 1000 for
-// faults to hit. It returns once the backlog has eight messages per client, or after one more
-// [Timeout]. [Workload.Check] drains the queue, fails on violations of the guarantee, and logs how
-// many messages were excused. It waits five times [Timeout] for missing messages, so the system
-// must redeliver sooner. With Receive, it waits up to [Liveness] after a dropped message or an
-// error.
+// faults to hit. It returns once the backlog has eight messages per client, or after waiting for
+// that for one [Timeout]. [Workload.Check] drains the queue, fails on violations of the guarantee,
+// and logs how many missing messages an unanswered dequeue may have taken. It waits five times
+// [Timeout] for missing messages, so the system must redeliver sooner. With Receive, it waits up to
+// [Liveness] after a dropped message or an error.
 //
 // Messages look like "w5f3a09c1-17". Messages from earlier workloads are discarded. Concurrent workloads need
 // separate queues.

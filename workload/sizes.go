@@ -14,8 +14,9 @@ import (
 const maxValueSize = 1 << 20
 
 // ValueSizes varies the size of the values of a [Register], a [Set], a [Queue] or a [Stream], up to limit bytes (from 32 to 1 MiB).
-// A value is then followed by letters, and has to come back with all of them. Some bugs of a storage engine need a record that
-// spans sectors or pages, so try 10,000. A Stream varies only its first 2,000 values, and repeats one letter.
+// Each value is then padded with letters, and has to be read back with all of them. Some bugs of a storage engine need a
+// record that spans sectors or pages, so try 10,000. A Stream pads only its first 2,000 values, each with a single repeated
+// letter.
 func ValueSizes(limit int) Option {
 	return func(o *options) {
 		o.driver.ValueSize = limit
