@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -18,17 +19,29 @@ func callerOfRun() callSite {
 	return callSite{frame}
 }
 
-// dropsResult reports whether the call discards the error from Run. isKnown is false if the source is missing, or calls Run by
-// another name.
+// dropsResult reports whether the call discards the error from Run. isKnown is false if the source is missing, or calls Run
+// through a variable.
 func (c callSite) dropsResult() (drops, isKnown bool) {
 	if c.Function == "runtime.goexit" { // a go statement
 		return true, true
 	}
 	lines := source.Lines(c.File)
-	if c.Line < 2 || c.Line > len(lines) || !strings.Contains(lines[c.Line-1], "nemesis.Run(") {
+	if c.Line < 2 || c.Line > len(lines) {
 		return false, false
 	}
-	return isStatement(lines[c.Line-2], lines[c.Line-1]), true
+	before, _, ok := strings.Cut(lines[c.Line-1], callOfRun(lines))
+	return ok && isStatement(lines[c.Line-2], before), ok
+}
+
+// callOfRun returns how a call to Run begins in a file, which may import this package under another name.
+func callOfRun(lines []string) string {
+	for _, line := range lines {
+		if before, _, ok := strings.Cut(line, `"github.com/distkit/dist/nemesis"`); ok {
+			name := cmp.Or(strings.TrimSpace(strings.TrimPrefix(before, "import")), "nemesis")
+			return strings.TrimPrefix(name+".Run(", "..")
+		}
+	}
+	return "nemesis.Run("
 }
 
 // A watchedError records whether anybody has looked at its text or its cause.
@@ -44,14 +57,10 @@ func (e *watchedError) Unwrap() error {
 	return e.err
 }
 
-// isStatement reports whether the call to Run in line is a statement by itself. Package go/parser
+// isStatement reports whether a call is a statement by itself, given the text before it. Package go/parser
 // would be more accurate, but importing it would slow the start of every node.
-func isStatement(previous, line string) bool {
-	before, _, ok := strings.Cut(line, "nemesis.Run(")
-	switch before = strings.TrimSpace(before); {
-	case !ok:
-		return false
-	case before == "": // the call starts the line, but may continue an expression
+func isStatement(previous, before string) bool {
+	if before = strings.TrimSpace(before); before == "" { // the call starts the line, but may continue an expression
 		previous, _, _ = strings.Cut(previous, "//")
 		previous = strings.TrimSpace(previous)
 		return strings.HasSuffix(previous, " {") || strings.TrimRight(previous, ",({=&|-") == previous

@@ -12,8 +12,16 @@ func TestIsStatement(t *testing.T) {
 		"require.Error(t, // expected\n": false, "errs := []error{\n": false, "err =\n": false,
 	} {
 		previous, line, _ := strings.Cut(before, "\n")
-		if got := isStatement(previous, line+"nemesis.Run(t, c, o)"); got != want {
+		if got := isStatement(previous, line); got != want {
 			t.Errorf("after %q: %v", before, got)
+		}
+	}
+}
+
+func TestCallOfRun(t *testing.T) {
+	for before, want := range map[string]string{"\t": "nemesis.Run(", "import ": "nemesis.Run(", "\tnm ": "nm.Run(", "import . ": "Run("} {
+		if got := callOfRun([]string{"package p", before + `"github.com/distkit/dist/nemesis"`}); got != want {
+			t.Errorf("after %q: %q, want %q", before, got, want)
 		}
 	}
 }

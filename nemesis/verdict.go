@@ -78,6 +78,8 @@ func (s *schedule) failIfDropped(err error) error {
 		return s.returned
 	case drops:
 		s.fail(err)
+	default: // the caller may drop it later
+		capture.Notef(s.t, "nemesis: Run returns this error: %v", err)
 	}
 	return err
 }

@@ -94,7 +94,7 @@ func TestDroppedErrors(t *testing.T) {
 	nemesis.Run(mustFail(t, "no fault was injected"), c, nemesis.Options{Context: ctx}, nemesis.Nothing())
 }
 
-// The source says nothing about a call by another name, as it says nothing if it is missing.
+// The source says nothing about a call through a variable, as it says nothing if it is missing.
 //
 //dist:nodes=1
 func TestDroppedErrorsOfUnknownCalls(t *testing.T) {
