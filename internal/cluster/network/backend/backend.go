@@ -25,7 +25,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/network/links"
 	"github.com/distkit/dist/internal/cluster/network/namespaces"
 	"github.com/distkit/dist/internal/sys/nettrace"
-	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // Nodes are those of one cluster.
@@ -90,21 +89,6 @@ func New(backend string, nodes Nodes) (*Network, error) {
 
 // Of returns the network of nodes between which somebody else makes links.
 func Of(f network.Faults, nodes Nodes) *Network { return &Network{Faults: f, nodes: nodes} }
-
-// noLinks reports whether this machine does not support links.
-func noLinks() bool {
-	_, err := tryLinks()
-	return errors.As(err, new(*network.Unsupported))
-}
-
-// tryLinks is found out once: what a machine allows it goes on to allow.
-var tryLinks = trouble.Once(func() (struct{}, error) {
-	l, err := links.New(func() []int { return nil })
-	if err == nil {
-		l.Close()
-	}
-	return struct{}{}, err
-})
 
 // Host is the network that a node is to be started in; nil: that of this process.
 func (n *Network) Host(node int) *namespaces.Host {

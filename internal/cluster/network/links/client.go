@@ -92,10 +92,17 @@ var errSenderUnclear = fault.Ineffective(errors.New(`links cannot tell whose tra
 // be hit by such a fault if a node has sent it. So it counts as the client's traffic, unless a node's dial accounts for it, or a
 // cut between nodes may stop it.
 func (n *Network) sender(to int, p protocol, client, server netip.AddrPort, looked func() *look) int {
+	return n.senderOf(0, to, p, client, server, looked)
+}
+
+// senderOf is sender for a socket whose inode the caller has seen, and which may have been closed since. 0 stands for none.
+func (n *Network) senderOf(inode uint32, to int, p protocol, client, server netip.AddrPort, looked func() *look) int {
 	if n.finder == nil || !n.finder.commands.Load() {
 		return n.whence(to, p, client, server, looked)
 	}
-	inode := n.finder.socket(p, client, server)
+	if inode == 0 {
+		inode = n.finder.socket(p, client, server)
+	}
 	n.mu.Lock()
 	if d := n.dialled[server][inode]; d != nil && inode != 0 {
 		d.arrived = true

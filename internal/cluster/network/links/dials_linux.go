@@ -221,7 +221,7 @@ func (n *Network) findDials() {
 			held[s.Inode] = known
 		default:
 			l := listeners[i]
-			held[s.Inode] = &heldDial{from: n.sender(l.node, tcp, s.Local, s.Remote, looked), addr: s.Local, to: l}
+			held[s.Inode] = &heldDial{from: n.senderOf(s.Inode, l.node, tcp, s.Local, s.Remote, looked), addr: s.Local, to: l}
 		}
 	}
 	d.held = held
