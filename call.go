@@ -156,7 +156,8 @@ func Call[In, Out any](ctx context.Context, n *Node, fn func(context.Context, In
 	case n == nil:
 		err = call.Mistake(fmt.Errorf("call %s: the node is nil", stack.ShortName(f.Name)))
 	default:
-		out, err = call.One[In, Out](ctx, n.called(), f, in)
+		defer working(n)()
+		out, err = call.One[In, Out](ctx, n.reached(), f, in)
 	}
 	if r.blames(err) {
 		r.held.T().Helper()
@@ -196,12 +197,12 @@ func CallAll[In, Out any](ctx context.Context, c *Cluster, fn func(context.Conte
 	return nil, err
 }
 
-func called(nodes []*Node) []*manager.Node {
-	called := make([]*manager.Node, len(nodes))
+func reached(nodes []*Node) []*manager.Node {
+	all := make([]*manager.Node, len(nodes))
 	for i, n := range nodes {
-		called[i] = n.called()
+		all[i] = n.reached()
 	}
-	return called
+	return all
 }
 
 // CallNodes is CallAll on some nodes of a cluster. The results come in the
@@ -218,7 +219,8 @@ func CallNodes[In, Out any](ctx context.Context, nodes []*Node, fn func(context.
 	case i >= 0:
 		err = call.Mistake(fmt.Errorf("call %s: node %d of the list is nil", stack.ShortName(f.Name), i))
 	default:
-		outs, err = call.All[In, Out](ctx, called(nodes), f, in)
+		defer working(nodes...)()
+		outs, err = call.All[In, Out](ctx, reached(nodes), f, in)
 	}
 	if r.blames(err) {
 		r.held.T().Helper()

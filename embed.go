@@ -84,7 +84,7 @@ type Servers[S any] struct{ err error }
 // Each server is stored in its [Node], so On also works on a zero Servers. That helps a harness that calls Embed for
 // each member, and a transport that already sends before Embed has returned.
 func (s *Servers[S]) On(n *Node) (server S) {
-	n.called()
+	n.reached().NoteCall()
 	simulated.LookUp()
 	latest := n.use.Server.Load()
 	if latest == nil || *latest == nil {
@@ -164,7 +164,8 @@ func (n *Node) Run(ctx context.Context, fn func(context.Context) error) error {
 	if err := n.checkEmbedded("Node.Run"); err != nil {
 		return err
 	}
-	return call.Run(ctx, n.called(), fn)
+	defer working(n)()
+	return call.Run(ctx, n.reached(), fn)
 }
 
 // checkEmbedded fails the test unless the node can run the closure of a method.

@@ -26,7 +26,8 @@ import (
 // Errors from Exec, [Node.ReadFile] and [Node.WriteFile] do not fail the test. On an attached
 // cluster, all three always return an error.
 func (n *Node) Exec(ctx context.Context, name string, args ...string) ([]byte, error) {
-	return n.called().Exec(ctx, append([]string{name}, args...))
+	defer working(n)()
+	return n.reached().Exec(ctx, append([]string{name}, args...))
 }
 
 // ReadFile returns the contents of a regular file on the node, up to 256 MiB. The name is relative

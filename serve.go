@@ -126,9 +126,10 @@ func run[In any](ctx context.Context, on any, m mode, fn any, arg reflect.Type, 
 	case slices.Contains(nodes, nil):
 		err = call.Mistake(errors.New("run a function: the cluster or the node is nil"))
 	case m == serving:
-		err = call.Serve(ctx, called(nodes), f, in)
+		err = call.Serve(ctx, reached(nodes), f, in)
 	default:
-		_, err = call.All[In, struct{}](ctx, called(nodes), f, in)
+		defer working(nodes...)()
+		_, err = call.All[In, struct{}](ctx, reached(nodes), f, in)
 	}
 	// With Try, the test expects errors. A misuse of dist must not be mistaken for an expected error.
 	mistaken := call.IsMistake(err) || call.IsMisuse(err)

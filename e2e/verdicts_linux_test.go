@@ -15,7 +15,7 @@ var verdicts = e2e.Tests("testdata/verdicts")
 func TestVerdicts(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
-	const flawed = "-test.run=Around|FarFrom|NeverReady"
+	const flawed = "-test.run=Around|FarFrom|Nobody|NeverReady"
 	for _, backend := range []string{"links", "namespaces"} {
 		t.Run(backend, func(t *testing.T) {
 			t.Parallel()
@@ -28,7 +28,7 @@ func TestVerdicts(t *testing.T) {
 	t.Run("flawed", func(t *testing.T) {
 		t.Parallel()
 		e2e.NewRun(t, verdicts, "FLAWED=1 DIST_STRICT=all DIST_NETWORK_FAULTS=links", "-test.v", flawed).Check(t, 1,
-			`TestServesOnlyAroundFault: .*\[idle\]`, `TestServesFarFromFault: .*\[idle\]`, `TestNeverReady: .*\[unready\]`, `!--- PASS`)
+			`TestServesOnlyAroundFault: .*\[idle\]`, `TestServesFarFromFault: .*\[idle\]`, `TestServesNobody: .*\[idle\]`, `TestNeverReady: .*\[unready\]`, `!--- PASS`)
 	})
 	t.Run("confined", func(t *testing.T) {
 		t.Parallel()

@@ -32,8 +32,8 @@ func TestKinds(t *testing.T) {
 func TestVerdicts(t *testing.T) {
 	p := newProject(t, verdicts)
 	p.run("Test", "DIST_SIMULATE=all DIST_STRICT=all", 0, `PASS: TestClients/pause`, `simulated`)
-	p.run("TestServesOnlyAroundFault|TestServesFarFromFault|TestNeverReady", "DIST_SIMULATE=all FLAWED=1", 1,
-		`FAIL: TestServesOnlyAroundFault`, `FAIL: TestServesFarFromFault`, `\[unready\]`)
+	p.run("TestServesOnlyAroundFault|TestServesFarFromFault|TestServesNobody|TestNeverReady", "DIST_SIMULATE=all FLAWED=1", 1,
+		`FAIL: TestServesOnlyAroundFault`, `FAIL: TestServesFarFromFault`, `FAIL: TestServesNobody`, `\[unready\]`)
 }
 
 func TestNothingEscapes(t *testing.T) {

@@ -24,10 +24,12 @@ func init() {
 			{Name: "TestDialOutlastsCut", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}}, Faults: true},
 			{Name: "TestServesWithoutPeer", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}}, Faults: true},
 			{Name: "TestReadsLocally", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}}, Faults: true},
+			{Name: "TestCallBeginsBeforeFault", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}}, Faults: true},
 			{Name: "TestServesThroughGateway", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"echo"}}, Faults: true},
 			{Name: "TestServesOnlyAroundFault", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"echo"}}, Faults: true},
 			{Name: "TestServesFarFromFault", Requirement: requirement.Requirement{Nodes: 3, Ports: []string{"echo"}}, Faults: true},
-			{Name: "TestNeverReady", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}, LateNodes: 2, Timeout: 3 * time.Second}},
+			{Name: "TestServesNobody", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}}, Faults: true},
+			{Name: "TestNeverReady", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}, LateNodes: 2, Timeout: 3 * time.Second}, Faults: true},
 			{Name: "TestNotReadyWithoutPeer", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}, LateNodes: 2}},
 			{Name: "TestReadyLater", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"echo"}, LateNodes: 2}},
 			{Name: "TestSimulated", Requirement: requirement.Requirement{Nodes: 1, Ports: []string{"echo"}, Simulate: true}, Simulated: true},
@@ -35,7 +37,7 @@ func init() {
 			{Name: "TestFlagBeforeOperand", Requirement: requirement.Requirement{Nodes: 1, Program: "operand"}},
 			{Name: "TestFlagAfterSubcommand", Requirement: requirement.Requirement{Nodes: 1, Program: "subcommand"}},
 		},
-		Digest: "39f375b7b960997f",
+		Digest: "4e69708fce1958dc",
 	})
 	dist.RegisterFuncArg(dialPatiently)                                          // undefined? run: go generate
 	dist.RegisterFunc(echo)                                                      // undefined? run: go generate
@@ -43,6 +45,7 @@ func init() {
 	runtime.Func("github.com/distkit/dist/testdata/verdicts.getenv", getenv)     // undefined? run: go generate
 	dist.RegisterFunc(neverListen)                                               // undefined? run: go generate
 	dist.RegisterFunc(readLocally)                                               // undefined? run: go generate
+	dist.RegisterFunc(readWhenTold)                                              // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/verdicts.runBatch", runBatch) // undefined? run: go generate
 }
 

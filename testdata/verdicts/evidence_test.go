@@ -43,6 +43,35 @@ func TestReadsLocally(t *testing.T) {
 	c.Node(0).Do(t.Context(), readLocally)
 }
 
+func readWhenTold(ctx context.Context) error {
+	l, err := dist.Self(ctx).Listen("echo")
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	if err := dist.Emit(ctx, "listening"); err != nil {
+		return err
+	}
+	conn, err := l.Accept()
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+//dist:nodes=2 ports=echo
+func TestCallBeginsBeforeFault(t *testing.T) {
+	c := dist.Require(t)
+	n, done := c.Node(0), make(chan error)
+	go func() { done <- n.Do(t.Context(), readWhenTold) }()
+	for range dist.Events[string](t.Context(), n) {
+		break
+	}
+	c.Isolate(n)
+	Client{OnlyConnects: true, Grace: time.Minute}.run(t.Context(), n.Addr("echo"))
+	<-done
+}
+
 // gateway passes connections on to the second node.
 func gateway(ctx context.Context) error {
 	self := dist.Self(ctx)
@@ -89,6 +118,14 @@ func TestServesFarFromFault(t *testing.T) {
 	ask(t, c.Node(2).Addr("echo"))
 }
 
+//dist:nodes=2 ports=echo
+func TestServesNobody(t *testing.T) {
+	flawed(t)
+	c := dist.Require(t)
+	c.Isolate(c.Node(0))
+	c.Serve(t.Context(), echo)
+}
+
 func neverListen(ctx context.Context) error {
 	<-ctx.Done()
 	return nil
@@ -107,6 +144,8 @@ func TestNeverReady(t *testing.T) {
 	c.Node(0).Serve(t.Context(), neverListen)
 	startWithoutWait(t, c)
 	c.Node(1).Start(t.Context())
+	c.Client().Link(c.Node(1)).Delay(time.Millisecond, 0) // which explains nothing
+	ask(t, c.Node(1).Addr("echo"))
 }
 
 //dist:nodes=2 late=2 ports=echo

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/tenant"
 	"github.com/distkit/dist/internal/failure/owed"
@@ -18,10 +19,11 @@ import (
 func OwedReadiness(ctx context.Context, h *tenant.Tenant) owed.List {
 	places := startedWithoutWait(h)
 	mayBeMissed := func(n *manager.Node) bool { return !n.Running() || n.State().Paused }
-	if places == nil || h.Scope.MayMiss || len(fault.Active(h.Faults())) > 0 || slices.ContainsFunc(h.Nodes, mayBeMissed) {
+	limit := h.Request.StartTimeout()
+	hinders := func(a fault.Applied) bool { return mayHinderStart(a, limit) }
+	if places == nil || h.Scope.MayMiss || slices.ContainsFunc(h.Faults().Applied(), hinders) || slices.ContainsFunc(h.Nodes, mayBeMissed) {
 		return nil
 	}
-	limit := h.Request.StartTimeout()
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var err error
@@ -38,6 +40,18 @@ func OwedReadiness(ctx context.Context, h *tenant.Tenant) owed.List {
 	}
 	_, reasons, _ := strings.Cut(err.Error(), "\n")
 	return owed.List{owed.Unready.Unmet("", cause, fmt.Sprintf("a node that was started with NoWait is not ready %v after the test: %s", limit, excerpt.FirstLine(reasons)))}
+}
+
+// mayHinderStart reports whether a fault is active, and may keep a node from becoming ready within a limit.
+func mayHinderStart(a fault.Applied, limit time.Duration) bool {
+	const messages = 1000 // that a start may have to exchange, one after the other
+	switch op := a.Op; {
+	case !op.Lasts() || !a.Over.IsZero(), slices.Contains(op.Named(), fault.ClientName):
+		return false
+	case op.Kind == fault.Delay:
+		return op.Args.Delay+op.Args.Jitter > limit/messages
+	}
+	return true
 }
 
 // startedWithoutWait returns the places of the nodes whose latest start had NoWait.
