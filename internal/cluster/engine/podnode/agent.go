@@ -221,7 +221,7 @@ func (a *agent) hello(_ context.Context, h hello) (hello, error) {
 		return hello{}, err
 	}
 	a.secret = h.Secret
-	os.Args = append(os.Args[:1:1], h.Args...) // nodes are started with these
+	a.engine.SetArgs(h.Args)
 	go func() {
 		for {
 			c, err := l.Accept()

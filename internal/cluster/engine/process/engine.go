@@ -65,6 +65,9 @@ func NewIn(dir string) *Engine {
 	return &Engine{wd: dir, tmp: os.TempDir(), args: slices.Clone(os.Args)}
 }
 
+// SetArgs gives nodes of the test binary other arguments than those of this process. Call it before the first Start.
+func (e *Engine) SetArgs(args []string) { e.args = append(e.args[:1], args...) }
+
 // Root implements engine.Engine.
 func (e *Engine) Root() (string, error) {
 	r, err := e.open()
