@@ -28,7 +28,7 @@ var (
 	}
 	Unready = &Kind{
 		Name:   "unready",
-		Missed: "A node that was started with `NoWait` does not become ready, although all nodes run and no fault is active.",
+		Missed: "A node that was started with `NoWait` does not become ready, although all nodes run and no active fault can hinder it.",
 		Remedy: "see its log, or stop it before the test ends",
 	}
 	Unstarted = &Kind{
