@@ -88,7 +88,7 @@ func Require(t testing.TB, options requirement.Requirement) *Held {
 
 	// Tie the lease to the test. Nodes may write to t.TempDir until they exit, so its removal,
 	// which the first call registers, has to be registered before the release.
-	if scope.IsStandard(t) { // Ginkgo returns a new directory for each call
+	if leased.IsLocal() && scope.IsStandard(t) { // Ginkgo returns a new directory for each call
 		disown := func() {}
 		t.Cleanup(func() { disown() }) // after the removal, during which the process may be killed
 		disown = s.AdoptTempDir(leased, filepath.Dir(t.TempDir()))
