@@ -218,6 +218,15 @@ func Unaddressed(err error, addresses string) error {
 	return err
 }
 
+// BlameChannel makes f a failure of the node's control channel, if something on the node has written
+// into that channel. dist then closes it, and the node kills itself, so the exit would be a misleading
+// cause. The stray data can arrive at any step of a start, or later.
+func BlameChannel(n Node, f *diagnostics.Failure) {
+	if conn := n.Conn(); conn != nil && errors.Is(conn.Err(), wire.ErrProtocol) {
+		f.Code, f.Err = diagnostics.NodeChannel, conn.Err()
+	}
+}
+
 // LogLines is how many lines of a log are looked at to find out what went wrong: a
 // panic begins with what matters, and ends with all other goroutines.
 const LogLines = 1000

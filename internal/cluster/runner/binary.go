@@ -144,6 +144,7 @@ func (r *Binary) assign(ctx context.Context, p engine.Node, life int) error {
 		<-p.Done()
 		f.Exit = new(p.Exit())
 	}
+	engine.BlameChannel(p, &f)
 	f.Log = engine.LogTail(p)
 	return &engine.Error{Failure: f}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/distkit/dist/internal/cluster/clustererr"
 	"github.com/distkit/dist/internal/cluster/engine"
 	"github.com/distkit/dist/internal/cluster/engine/program"
-	"github.com/distkit/dist/internal/cluster/wire"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -115,9 +114,7 @@ func (n *node) lost(p *Process, op string, cause error) error {
 	if f.Log == nil {
 		f.Log = engine.LogTail(p.Node)
 	}
-	if errors.Is(cause, wire.ErrProtocol) {
-		f.Code = diagnostics.NodeChannel
-	}
+	engine.BlameChannel(p.Node, &f)
 	lost := LostBy(f, nil)
 	if lost.Reason, lost.At = e.Reason, e.At; e.Reason == "" {
 		lost.Diagnosis = n.diagnose(f)

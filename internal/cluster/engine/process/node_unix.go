@@ -136,9 +136,7 @@ func (n *node) greet(ctx context.Context, r *run, begin time.Time, hello <-chan 
 		break
 	}
 	n.Kill()
-	if err := n.conn.Err(); errors.Is(err, wire.ErrProtocol) {
-		f.Code, f.Err = diagnostics.NodeChannel, err
-	}
+	engine.BlameChannel(n, &f)
 	f.Log, f.Elapsed = engine.LogTail(n), time.Since(begin)
 	return &engine.Error{Failure: f}
 }
