@@ -112,7 +112,7 @@ func (r *Role) await(ctx context.Context, nodes []*Node, once bool) (*Node, erro
 	holder := nodes[i]
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if life := holder.node.State().Life; holder != r.holder || life != r.life {
+	if life := holder.node.State().Incarnation; holder != r.holder || life != r.life {
 		r.holder, r.life = holder, life
 		holder.held.RecordRole(r.cluster.qualify(r.name), holder.node.Name())
 	}

@@ -36,12 +36,12 @@ func (p *planPass) planSimulation(fn *function, stated requirement.Requirement, 
 		return
 	}
 	t.Simulated = fn.kind == 'T'
-	if obstacle := p.obstacleToSimulation(fn, *r); obstacle != "" {
+	if blocker := p.whyNotSimulated(fn, *r); blocker != "" {
 		var at analysis.Range = fn.decl.Name
 		if stated.Simulate || stated.SimulateOnly {
 			at, _ = fn.stated.find("", word)
 		}
-		p.report(vet.BadRequirement, at, nil, "%s cannot be simulated, because %s, or remove the word %s", t.Name, obstacle, word)
+		p.report(vet.BadRequirement, at, nil, "%s cannot be simulated, because %s, or remove the word %s", t.Name, blocker, word)
 	}
 }
 
@@ -51,7 +51,7 @@ func (p *planPass) planWithoutCluster(fn *function) (_ vet.Test, ok bool) {
 	if p.def == nil || !p.def.SimulateOnly {
 		return vet.Test{}, false
 	}
-	if p.reaches(fn, p.searching()) || p.obstacleToSimulation(fn, requirement.Requirement{}) != "" {
+	if p.reaches(fn, p.searching()) || p.whyNotSimulated(fn, requirement.Requirement{}) != "" {
 		return vet.Test{}, false
 	}
 	p.defIsUsed = true
@@ -65,8 +65,8 @@ func onlyAsksForSimulation(r requirement.Requirement) bool {
 	return text == needs.WordSimulate || text == needs.WordSimulateOnly
 }
 
-// obstacleToSimulation says why an ordinary test cannot be simulated, with a remedy; "" if nothing is in the way.
-func (p *planPass) obstacleToSimulation(fn *function, r requirement.Requirement) string {
+// whyNotSimulated says why a scripted test cannot be simulated, with a remedy; "" if nothing is in the way.
+func (p *planPass) whyNotSimulated(fn *function, r requirement.Requirement) string {
 	switch {
 	case p.reaches(fn, p.sweeping()):
 		return "a sweep needs real processes: give the sweep a test of its own"

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/disk/fileop"
 	"github.com/distkit/dist/internal/cluster/session/capture"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/search/campaign/gotest"
 	"github.com/distkit/dist/internal/sweep/crash"
 )
@@ -98,8 +98,8 @@ func DiskErrors(t testing.TB, n *dist.Node, fill func(context.Context, struct{})
 		if err := cmp.Or(err, o.err); err != nil {
 			return err
 		}
-		errs := crash.Errors{Ways: ways, NoRestart: noRestart, Owed: func(applies func(fileop.Way) bool) owed.List {
-			return owedWays(o, applies, "no file operation can fail in that way")
+		errs := crash.Errors{Ways: ways, NoRestart: noRestart, EvidenceItems: func(applies func(fileop.Way) bool) evidence.List {
+			return evidenceOfWays(o, applies, "no file operation can fail in that way")
 		}}
 		return crash.DiskErrors(ctx, t, crash.Store{Node: n, Fill: fill, Verify: verify}, errs)
 	})

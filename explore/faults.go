@@ -173,7 +173,7 @@ func (o *options) kinds() []string {
 
 // leavesOut reports whether Without(name) applies to a kind.
 func leavesOut(name string, k *fault.Kind) bool {
-	return name == k.Name || name == k.Life.Unarmed || meansPartitions(name) && k.BlocksLinks()
+	return name == k.Name || name == k.LifeCycle.Unarmed || meansPartitions(name) && k.BlocksLinks()
 }
 
 // meansPartitions reports whether a name stands for any separation of nodes. A search brings that about with other kinds.

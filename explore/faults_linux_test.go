@@ -18,8 +18,8 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/disk/volume"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -188,11 +188,11 @@ func TestFaultsNoteUnusedDisks(t *testing.T) {
 				return nil
 			}))
 		})
-		if o.Owed.Unmet().Has(owed.Fault.Met("power-off")) {
+		if o.EvidenceItems.Unmet().Has(evidence.Fault.Met("power-off")) {
 			t.Skip("this machine has no FUSE")
 		}
-		if wantVerdict(t, o, judge.Passed, ""); o.Owed.Unmet().Has(owed.Disk.Met("")) == writes {
-			t.Errorf("the node writes: %v; owed: %v", writes, o.Owed)
+		if wantVerdict(t, o, judge.Passed, ""); o.EvidenceItems.Unmet().Has(evidence.Disk.Met("")) == writes {
+			t.Errorf("the node writes: %v; owed: %v", writes, o.EvidenceItems)
 		}
 	}
 }
@@ -435,14 +435,14 @@ func TestNoStepFollowsACrash(t *testing.T) {
 
 //dist:nodes=1 group=db ports=peer
 //dist:nodes=1 group=api ports=peer
-func TestFaultsOweUnusedLinks(t *testing.T) {
+func TestUnusedLinksAreGaps(t *testing.T) {
 	testenv.NeedExtended(t)
 	t.Parallel()
 	o := drawSteps(t, func(t *T) {
 		t.Faults(dist.Require(t).Group("api"), Only("cut"), Started(func(context.Context, *dist.Node) error { return nil }))
 	})
-	if wantVerdict(t, o, judge.Passed, ""); !slices.ContainsFunc(o.Owed.Unmet(), func(i owed.Item) bool { return i.Name() == "link:db-1" }) {
-		t.Errorf("api-1 never dials db-1, and the trial owes %v", o.Owed)
+	if wantVerdict(t, o, judge.Passed, ""); !slices.ContainsFunc(o.EvidenceItems.Unmet(), func(i evidence.Item) bool { return i.Name() == "link:db-1" }) {
+		t.Errorf("api-1 never dials db-1, and the trial owes %v", o.EvidenceItems)
 	}
 }
 

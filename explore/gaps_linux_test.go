@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/cluster/session/account"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/report"
 	"github.com/distkit/dist/internal/search/shard"
 )
@@ -58,6 +58,6 @@ func TestGapSkipsTheWholeTest(t *testing.T) {
 func TestGapFailsIfTheConfigurationIsInvalid(t *testing.T) {
 	t.Setenv("DIST_STRICT", "perhaps")
 	r := &result{TB: t}
-	account.Settle(r, owed.Plan.Unmet("large", owed.Chance, "its replay was skipped"))
+	account.Settle(r, evidence.Plan.Unmet("large", evidence.Chance, "its replay was skipped"))
 	r.want(`not checked: cannot tell which gaps are allowed: .*DIST_STRICT`)
 }

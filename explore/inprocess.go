@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/distkit/dist/internal/cluster/session/account"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/sweep/exchange"
 	"github.com/distkit/dist/internal/sweep/exchange/copies"
@@ -70,7 +70,7 @@ func expectSweep(t testing.TB) *atomic.Bool {
 		t.Helper()
 		leavesOutSubtests := strings.Contains(testflag.Value("run"), "/") || testflag.Value("skip") != ""
 		if !t.Failed() && !t.Skipped() && !leavesOutSubtests {
-			account.Settle(t, owed.Faultless.Item("", swept.Load(), owed.Always, "the result of explore.InProcess was never swept, so it has tested nothing"))
+			account.Settle(t, evidence.Faultless.Item("", swept.Load(), evidence.Always, "the result of explore.InProcess was never swept, so it has tested nothing"))
 		}
 	})
 	return swept

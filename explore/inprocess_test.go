@@ -354,7 +354,7 @@ func TestInProcessBlamesAPanic(t *testing.T) {
 }
 
 // To refuse retries that never come would be the same run as error-reply.
-func TestInProcessOwesNoRepeatedErrorWithoutARetry(t *testing.T) {
+func TestInProcessNeedsNoRepeatedErrorWithoutARetry(t *testing.T) {
 	r := transcribe(t)
 	tallyService(t, startTallies(t)).Exchanges(r, setToOne, tallyIs(1), explore.Only("error-reply", "repeated-error"))
 	r.want(false, "no failure found")

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 // An Option changes what [T.Faults], [Exchanges], [Interleavings] or [DiskErrors] does. An invalid option fails the test.
@@ -85,11 +85,11 @@ func selectWays[W ~string](all []W, o options, noun string) ([]W, error) {
 	return ways, nil
 }
 
-// owedWays returns an item for each of a sweep's ways that Only names. applies reports whether the sweep has found a target for a
+// evidenceOfWays returns an item for each of a sweep's ways that Only names. applies reports whether the sweep has found a target for a
 // way, and nowhere says why not.
-func owedWays[W ~string](o options, applies func(W) bool, nowhere string) (items owed.List) {
+func evidenceOfWays[W ~string](o options, applies func(W) bool, nowhere string) (items evidence.List) {
 	for _, name := range o.only {
-		items = append(items, owed.Hit.Item(name, applies(W(name)), owed.Always, nowhere))
+		items = append(items, evidence.Hit.Item(name, applies(W(name)), evidence.Always, nowhere))
 	}
 	return items
 }

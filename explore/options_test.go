@@ -100,7 +100,7 @@ func TestNamedWayHasToApply(t *testing.T) {
 		"hit:deadlock": {Only("eof", "deadlock")},
 	} {
 		got := ""
-		for _, item := range owedWays(collect(forExchanges, opts), applies, "why").Unmet() {
+		for _, item := range evidenceOfWays(collect(forExchanges, opts), applies, "why").Unmet() {
 			got += item.Name()
 		}
 		if got != want {

@@ -9,9 +9,9 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/eventually"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 )
 
 // This file requires evidence from a history before its trial may pass: the system must have served the clients.
@@ -94,7 +94,7 @@ func (h *History[In, Out]) awaitRecovery(damaged bool) error {
 		h.scope.Tally.Excuse(excuse.UnprovenRecovery.Once("", "no client completed "+missing))
 	default:
 		why := "after healing, no client of a history completed " + missing + ", so the system may not have recovered (see History.Liveness)"
-		account.Settle(h.t, owed.Request.Item("recovery", missing == "", owed.Chance, why))
+		account.Settle(h.t, evidence.Request.Item("recovery", missing == "", evidence.Chance, why))
 	}
 	return nil
 }

@@ -112,7 +112,7 @@ func (h *History[In, Out]) Clients(n int, do func(context.Context, *Client[In, O
 		return
 	}
 	first := len(h.clients)
-	if first == 0 && n > 0 && h.scope.Isolated { // only in a trial: the scope of an ordinary test would keep the history in memory
+	if first == 0 && n > 0 && h.scope.Isolated { // only in a trial: the scope of a scripted test would keep the history in memory
 		h.scope.Tally.Expect(scope.Gate{Served: h.awaitService, Recovered: h.awaitRecovery})
 	}
 	for id := first; id < first+n; id++ {

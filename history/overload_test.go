@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sys/load"
 )
 
@@ -69,17 +69,17 @@ type named struct {
 
 func (n named) Name() string { return n.name }
 
-func TestRecoveryIsOwed(t *testing.T) {
+func TestRecoveryIsRequired(t *testing.T) {
 	const healing = time.Second
 	for name, test := range map[string]struct {
 		pause          time.Duration // between the first write and the second
 		brief, damaged bool
-		want           owed.Cause // "" if the item is met
+		want           evidence.Cause // "" if the item is met
 	}{
 		"writes again":            {pause: 2 * time.Second},
 		"writes again late":       {pause: 12 * time.Second},
-		"too late for this trial": {pause: 12 * time.Second, brief: true, want: owed.Chance},
-		"writes only once":        {pause: time.Hour, want: owed.Chance},
+		"too late for this trial": {pause: 12 * time.Second, brief: true, want: evidence.Chance},
+		"writes only once":        {pause: time.Hour, want: evidence.Chance},
 		"damaged":                 {pause: time.Hour, damaged: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -100,11 +100,11 @@ func TestRecoveryIsOwed(t *testing.T) {
 				}
 				switch got := s.Tally.Counts(); {
 				case test.damaged:
-					if got.Owed != nil || len(got.Excuses) != 1 || got.Excuses[0].Name != excuse.UnprovenRecovery.Name {
-						t.Errorf("got %v and %v, want only an excuse", got.Owed, got.Excuses)
+					if got.EvidenceItems != nil || len(got.Excuses) != 1 || got.Excuses[0].Name != excuse.UnprovenRecovery.Name {
+						t.Errorf("got %v and %v, want only an excuse", got.EvidenceItems, got.Excuses)
 					}
-				case len(got.Owed) != 1 || got.Owed[0].Name() != "request:recovery" || got.Owed[0].Cause != test.want:
-					t.Errorf("got %v, want the cause %q", got.Owed, test.want)
+				case len(got.EvidenceItems) != 1 || got.EvidenceItems[0].Name() != "request:recovery" || got.EvidenceItems[0].Cause != test.want:
+					t.Errorf("got %v, want the cause %q", got.EvidenceItems, test.want)
 				}
 			})
 		})

@@ -10,7 +10,7 @@ import (
 
 // These are package sim/machine and all that it imports. TestSimulatorIsComplete checks the list.
 //
-//go:embed sim/machine sim/kernel sim/job sim/patience sim/record
+//go:embed sim/machine sim/kernel sim/job sim/hangwatch sim/record
 //go:embed search/facts search/vary failure/datarace failure/stack/*.go
 //go:embed cluster/disk/diskproto cluster/disk/durable/*.go fault/clock/mark fault/point fault/preempt/sitename
 //go:embed text/lazy text/plural

@@ -96,7 +96,7 @@ func (s *schedule) wasted() error {
 			continue
 		}
 		err := fmt.Errorf("nemesis: no %s fault was injected into a live node: all targets were damaged and down, and Any and Minority leave a majority intact: use more nodes, or choose the targets with Who", kind)
-		if slices.ContainsFunc(fault.Kinds, func(k fault.Kind) bool { return k.Life.Harm == fault.Damaged && s.live[k.Name] }) {
+		if slices.ContainsFunc(fault.Kinds, func(k fault.Kind) bool { return k.LifeCycle.Harm == fault.Damaged && s.live[k.Name] }) {
 			capture.Notef(s.t, "%v", err)
 		} else {
 			errs = append(errs, err)

@@ -70,7 +70,7 @@ func at(what, kind string, within int, v Victims) Fault {
 					return nil
 				default:
 					in.Logf(n.Name(), "%s did not reach file operation %d in this round: %s it now instead", n.Name(), args.At, what)
-					if _, err := in.Apply(ctx, fault.Op{Kind: fault.LifeOf(kind).Unarmed, Nodes: op.Nodes}); err != nil {
+					if _, err := in.Apply(ctx, fault.Op{Kind: fault.LifeCycleOf(kind).Unarmed, Nodes: op.Nodes}); err != nil {
 						return err
 					}
 				}
@@ -122,7 +122,7 @@ func Reorder(f Fault) Fault {
 		if err != nil {
 			return strike, err
 		}
-		losesPower := func(op fault.Op) bool { return fault.LifeOf(op.Kind).LosesPower }
+		losesPower := func(op fault.Op) bool { return fault.LifeCycleOf(op.Kind).LosesPower }
 		if s.dryRun && !s.blind && !slices.ContainsFunc(slices.Concat(s.needs[earlier:]...), losesPower) {
 			return Strike{}, misuse.Errorf("reorder writes: that has no effect without a power failure: pass PowerOff or PowerOffAt to Reorder")
 		}

@@ -67,7 +67,7 @@ func Custom[In, Out any](t testing.TB, c *dist.Cluster, spec Spec[In, Out], dial
 		return &Workload{t, clients.Refuse(t, "custom", errors.New("the Spec is incomplete: set its Name, Next and Check"))}
 	}
 	g := &custom[In, Out]{spec: spec, reads: make(map[string]finalRead)}
-	w := clients.Workload{Name: "custom", Model: spec.Name, Checker: g, Owed: g.owed, Pursue: g.pursue, NeedsFinalRead: true}
+	w := clients.Workload{Name: "custom", Model: spec.Name, Checker: g, EvidenceItems: g.evidenceItems, Pursue: g.pursue, NeedsFinalRead: true}
 	return start(t, c, w, dial, opts, func(clients.Options) clients.Generator { return g })
 }
 

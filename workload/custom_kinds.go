@@ -7,7 +7,7 @@ import (
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
 	"github.com/distkit/dist/internal/check/requestkind"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 // This file finds out whether each kind of request in a Spec can succeed.
@@ -34,10 +34,10 @@ func (g *custom[In, Out]) calls(l *oplog.Log, f oplog.Func, isFair func(*oplog.O
 	return calls
 }
 
-// owed returns an item for each kind of read and of write.
-func (g *custom[In, Out]) owed(l *oplog.Log, isFair func(*oplog.Op) bool) (list owed.List) {
+// evidenceItems returns an item for each kind of read and of write.
+func (g *custom[In, Out]) evidenceItems(l *oplog.Log, isFair func(*oplog.Op) bool) (list evidence.List) {
 	for _, f := range []oplog.Func{oplog.Read, oplog.Write} {
-		list = list.With(requestkind.Owed(g.spec.Name+"/"+f.String(), g.calls(l, f, isFair))...)
+		list = list.With(requestkind.EvidenceItems(g.spec.Name+"/"+f.String(), g.calls(l, f, isFair))...)
 	}
 	return list
 }

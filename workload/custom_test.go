@@ -86,7 +86,7 @@ func TestCustom(t *testing.T) {
 				test.edit(&spec)
 			}
 			c, j := dist.Require(t, dist.Nodes(1)), &judge{TB: t}
-			workload.Custom(j, c, spec, dial[workload.CustomClient[int64, int64]](&counter{quirk: test.quirk}), patience(test.want)).Check()
+			workload.Custom(j, c, spec, dial[workload.CustomClient[int64, int64]](&counter{quirk: test.quirk}), waitTimeout(test.want)).Check()
 			j.want(test.want...)
 		})
 	}

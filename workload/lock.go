@@ -12,8 +12,8 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 )
 
 // A LockClient is the adapter for named locks, leases or elections. Each attempt has a new owner. An adapter holds
@@ -55,7 +55,7 @@ func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial 
 		return &Workload{t, clients.Refuse(t, "lock", fmt.Errorf("the TTL is %v: pass the one that the adapter asks for, from 1ms to 24h", ttl))}
 	}
 	g := &locks{items: items{prefix: newPrefix()}, ttl: ttl, finishing: make(signal)}
-	w := clients.Workload{Name: "lock", Model: string(tenure), TTL: ttl, NoReaders: true, NeedsFinalRead: true, Excuse: excuse.SkewedLease, Owed: g.owed}
+	w := clients.Workload{Name: "lock", Model: string(tenure), TTL: ttl, NoReaders: true, NeedsFinalRead: true, Excuse: excuse.SkewedLease, EvidenceItems: g.evidenceItems}
 	return start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
 		g.options, g.awaitsExpiry = o, ttl <= o.Liveness/2
 		return g
@@ -96,8 +96,8 @@ type locks struct {
 	renewed, released bool         // the final read has renewed, or released, some lock
 	spare             *finalLock   // a new lock to renew and release, in case the others stay taken
 	probes            []*probe
-	unprobed          owed.List // what the history lacks, if the TTL is too long for probes
-	expired           signal    // the lock that a probe has abandoned was acquired again
+	unprobed          evidence.List // what the history lacks, if the TTL is too long for probes
+	expired           signal        // the lock that a probe has abandoned was acquired again
 }
 
 // A finalLock is a lock that may never have been released. Only one client at a time tries to acquire it, because

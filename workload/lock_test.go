@@ -155,7 +155,7 @@ func TestLock(t *testing.T) {
 			t.Parallel()
 			c, j, s := dist.Require(t, dist.Nodes(1)), &judge{TB: t}, &lockServer{quirk: test.quirk, leases: make(map[string]lease)}
 			dial := func(*dist.Node) (workload.LockClient, error) { return &locker{lockServer: s}, nil }
-			w := workload.Lock(j, c, test.tenure, test.ttl, dial, patience(test.want))
+			w := workload.Lock(j, c, test.tenure, test.ttl, dial, waitTimeout(test.want))
 			_ = w.Await(test.ops)(t.Context()) // Check reports a mistake
 			w.Check()
 			j.want(test.want...)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 const (
@@ -14,8 +14,8 @@ const (
 	paddedValues = 2000
 	maxPadded    = 8 << 10 // bytes
 	padByte      = "x"
-	// sizeStrikes is how often a node has to fail a padded value, and then accept a short one, before the size is blamed.
-	sizeStrikes = 3
+	// sizeFailures is how often a node has to fail a padded value, and then accept a short one, before the size is blamed.
+	sizeFailures = 3
 )
 
 // A padder chooses the sizes of a stream's values. Padding fills the buffers between the system and a slow watcher.
@@ -86,7 +86,7 @@ func (p *padder) observe(op *oplog.Op) {
 	case size == p.size && test.failure == nil:
 		p.nodes[op.Node] = sizeTest{failure: new(*op), since: op.Return, strikes: test.strikes}
 	case !ok || test.failure == nil:
-	case test.strikes+1 < sizeStrikes:
+	case test.strikes+1 < sizeFailures:
 		p.nodes[op.Node] = sizeTest{since: op.Return, strikes: test.strikes + 1}
 	default:
 		p.size, p.tooLarge = p.size/2, *test.failure
@@ -94,8 +94,8 @@ func (p *padder) observe(op *oplog.Op) {
 	}
 }
 
-// owed returns an unmet item if large values have failed in a way that may be a bug, and not a limit.
-func (p *padder) owed(*oplog.Log, func(*oplog.Op) bool) owed.List {
+// evidenceItems returns an unmet item if large values have failed in a way that may be a bug, and not a limit.
+func (p *padder) evidenceItems(*oplog.Log, func(*oplog.Op) bool) evidence.List {
 	failure := p.tooLarge
 	for _, test := range p.nodes {
 		if !p.accepted && test.strikes > 0 && test.failure != nil { // slow failures may never lower the size
@@ -104,10 +104,10 @@ func (p *padder) owed(*oplog.Log, func(*oplog.Op) bool) owed.List {
 	}
 	switch {
 	case p.accepted && p.size == maxPadded:
-		return owed.List{owed.Size.Met("")}
+		return evidence.List{evidence.Size.Met("")}
 	case failure.Steps == nil || !failure.MayGoOn():
 		return nil
 	}
 	why := fmt.Sprintf("values padded to %d bytes always failed, unlike short ones (last error: %s)", p.sizeOf(failure.Steps[0].Value), failure.Error)
-	return owed.List{owed.Size.Unmet("", owed.Always, why)}
+	return evidence.List{evidence.Size.Unmet("", evidence.Always, why)}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/clients"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/sys/sleep"
 )
 
@@ -21,7 +21,7 @@ import (
 type probe struct {
 	finalLock
 	first, second script
-	patience      time.Duration // how long each owner may take to get the lock
+	waitTimeout   time.Duration // how long each owner may take to get the lock
 	giveUp        time.Time     // when that has passed; the checker then says what is missing
 	grants        int
 	replaced      signal // the second owner has had the lock
@@ -46,40 +46,40 @@ func (g *locks) startProbes(r clients.Recovery) {
 	if r.Skewed { // the expiry may be hours away
 		begin, slack = begin.Add(check.SkewAftermath), g.options.Timeout
 	}
-	add := func(patience time.Duration, first, second script) *probe {
+	add := func(waitTimeout time.Duration, first, second script) *probe {
 		g.last++
 		p := &probe{
 			finalLock: finalLock{name: freshLock + g.last, notUntil: begin}, first: first, second: second,
-			patience: patience, giveUp: begin.Add(patience), replaced: make(signal), left: make(signal), done: make(signal),
+			waitTimeout: waitTimeout, giveUp: begin.Add(waitTimeout), replaced: make(signal), left: make(signal), done: make(signal),
 		}
 		g.last++ // the spare lock is named in the same way
 		g.probes = append(g.probes, p)
 		return p
 	}
-	if slices.ContainsFunc(c.Owed.Unmet(), func(i owed.Item) bool { return i.Subject == check.LockRelease }) {
-		add(g.options.Patience(), releaseAtOnce, releaseAtOnce)
+	if slices.ContainsFunc(c.EvidenceItems.Unmet(), func(i evidence.Item) bool { return i.Subject == check.LockRelease }) {
+		add(g.options.WaitTimeout(), releaseAtOnce, releaseAtOnce)
 	}
 	if g.ttl > max(maxProbedTTL, g.options.Liveness) {
-		g.unprobed = c.Owed.Such(func(i owed.Item) bool { return !i.Met && i.Subject != check.LockRelease })
+		g.unprobed = c.EvidenceItems.Such(func(i evidence.Item) bool { return !i.Met && i.Subject != check.LockRelease })
 		return
 	}
 	if !r.Afford(g.ttl * 5 / 4) {
 		return
 	}
-	patience := g.ttl + max(slack, g.expiryMargin()+g.options.Timeout)
-	g.expired = add(patience, abandon, releaseAtOnce).done
-	add(patience, afterRenewing(abandon), releaseAtOnce)
-	add(patience, outlast, releaseAtOnce)
-	add(patience, whenReplaced(releaseLate), awaitFirst)
-	add(patience, whenReplaced(releaseAtOnce), awaitFirst)
-	add(patience, afterRenewing(whenReplaced(releaseAtOnce)), releaseBeforeFirst)
+	waitTimeout := g.ttl + max(slack, g.expiryMargin()+g.options.Timeout)
+	g.expired = add(waitTimeout, abandon, releaseAtOnce).done
+	add(waitTimeout, afterRenewing(abandon), releaseAtOnce)
+	add(waitTimeout, outlast, releaseAtOnce)
+	add(waitTimeout, whenReplaced(releaseLate), awaitFirst)
+	add(waitTimeout, whenReplaced(releaseAtOnce), awaitFirst)
+	add(waitTimeout, afterRenewing(whenReplaced(releaseAtOnce)), releaseBeforeFirst)
 }
 
-// owed returns the items that no run will meet, because its TTL is too long to wait for. The checker lists them too, but to the
+// evidenceItems returns the items that no run will meet, because its TTL is too long to wait for. The checker lists them too, but to the
 // checker they are missing by chance.
-func (g *locks) owed(*oplog.Log, func(*oplog.Op) bool) (list owed.List) {
+func (g *locks) evidenceItems(*oplog.Log, func(*oplog.Op) bool) (list evidence.List) {
 	for _, item := range g.unprobed {
-		list = append(list, owed.Lease.Unmet(item.Subject, owed.Always, fmt.Sprintf("Check does not wait for a TTL of %v", g.ttl)))
+		list = append(list, evidence.Lease.Unmet(item.Subject, evidence.Always, fmt.Sprintf("Check does not wait for a TTL of %v", g.ttl)))
 	}
 	return list
 }
@@ -100,7 +100,7 @@ func (g *locks) probeOf(name oplog.Value) *probe {
 // grant returns the sequel for the probe's next owner.
 func (p *probe) grant(h *holder) clients.Sequel {
 	p.grants++
-	p.giveUp = time.Now().Add(p.patience)
+	p.giveUp = time.Now().Add(p.waitTimeout)
 	run, ended := p.first, p.left
 	if p.grants == 2 {
 		run, ended = p.second, p.done
@@ -113,7 +113,7 @@ func (p *probe) grant(h *holder) clients.Sequel {
 	}
 }
 
-// timedOut reports whether an attempt has failed to get the lock after the probe's patience had run out.
+// timedOut reports whether an attempt has failed to get the lock after the probe's timeout had run out.
 func (p *probe) timedOut() bool { return p.notUntil.After(p.giveUp) }
 
 // over reports whether the final read need not wait for the probe.

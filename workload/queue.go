@@ -114,7 +114,7 @@ type queue struct {
 
 func (g *queue) Next(turn clients.Turn) []oplog.Step {
 	r, want := turn.Rand, turn.Want
-	if turn.ReadOwed { // each unanswered dequeue may excuse a lost message, so risk another only for the liveness check
+	if turn.ReadEvidence { // each unanswered dequeue may excuse a lost message, so risk another only for the liveness check
 		clear(g.stalled)
 	}
 	goal := min(g.acked/4, maxBacklog/2)

@@ -27,7 +27,7 @@ type SetClient interface {
 func Set(t testing.TB, c *dist.Cluster, dial func(*dist.Node) (SetClient, error), opts ...Option) *Workload {
 	t.Helper()
 	return start(t, c, clients.Workload{Name: "set", NeedsFinalRead: true}, dial, opts, func(o clients.Options) clients.Generator {
-		return &set{items: items{prefix: newPrefix(), sizes: sizesOf(o)}, maxPause: o.Patience() / 5}
+		return &set{items: items{prefix: newPrefix(), sizes: sizesOf(o)}, maxPause: o.WaitTimeout() / 5}
 	})
 }
 

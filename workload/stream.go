@@ -71,7 +71,7 @@ func Stream(t testing.TB, c *dist.Cluster, gaps Gaps, dial func(*dist.Node) (Str
 	g.lean = scope.Of(t).Lean
 	w := clients.Workload{
 		Name: "stream", Model: string(gaps), Optional: []reflect.Type{reflect.TypeFor[deleter](), reflect.TypeFor[trimmer]()},
-		NoReaders: true, Background: g.addWatchers, NeedsFinalRead: true, Owed: g.padding.owed,
+		NoReaders: true, Background: g.addWatchers, NeedsFinalRead: true, EvidenceItems: g.padding.evidenceItems,
 	}
 	running := start(t, c, w, dial, opts, func(o clients.Options) clients.Generator {
 		// Trims hide bugs that affect old events, and padding slows the system down, so only some runs use them.

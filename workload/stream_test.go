@@ -151,7 +151,7 @@ func TestStream(t *testing.T) {
 		t.Run(test.quirk, func(t *testing.T) {
 			t.Parallel()
 			c, j := dist.Require(t, dist.Nodes(1)), &judge{TB: t}
-			w := workload.Stream(j, c, test.gaps, dial[workload.StreamClient](newFeed(t, test.quirk)), test.seed, patience(test.want))
+			w := workload.Stream(j, c, test.gaps, dial[workload.StreamClient](newFeed(t, test.quirk)), test.seed, waitTimeout(test.want))
 			_ = w.Await(400)(t.Context()) // Check reports a broken adapter
 			w.Check()
 			j.want(test.want...)
@@ -159,8 +159,8 @@ func TestStream(t *testing.T) {
 	}
 }
 
-// patience keeps a test that has to fail from waiting for long.
-func patience(want []string) workload.Option {
+// waitTimeout keeps a test that has to fail from waiting for long.
+func waitTimeout(want []string) workload.Option {
 	if want != nil {
 		return workload.Liveness(500 * time.Millisecond)
 	}
@@ -227,7 +227,7 @@ func TestStreamOfFollower(t *testing.T) {
 			c, f, j := dist.Require(t, dist.Nodes(2)), newFeed(t, "none"), &judge{TB: t}
 			adapters := []workload.StreamClient{f, follower{f, name == "frozen"}}
 			dial := func(n *dist.Node) (workload.StreamClient, error) { return adapters[n.Index()], nil }
-			w := workload.Stream(j, c, workload.NoGaps, dial, padding, workload.Timeout(100*time.Millisecond), patience(want))
+			w := workload.Stream(j, c, workload.NoGaps, dial, padding, workload.Timeout(100*time.Millisecond), waitTimeout(want))
 			if err := w.Await(200)(t.Context()); err != nil {
 				t.Error(err)
 			}

@@ -11,15 +11,15 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// A habit is how a watcher behaves. Each node has one watcher with each habit.
-type habit int
+// A behavior is how a watcher behaves. Each node has one watcher with each behavior.
+type behavior int
 
 const (
-	steady    habit = iota // resumes where it was
-	slow                   // also stops reading now and then, so that the system has to buffer
-	restless               // keeps starting over, at any position
-	rereading              // does the final read
-	habits
+	steady    behavior = iota // resumes where it was
+	slow                      // also stops reading now and then, so that the system has to buffer
+	restless                  // keeps starting over, at any position
+	rereading                 // does the final read
+	behaviors
 )
 
 // These limits keep the size of a history linear in the number of writes, no matter what the
@@ -34,7 +34,7 @@ const (
 type watcher struct {
 	*stream
 	node     string
-	habit    habit
+	behavior behavior
 	cursor   uint64 // the position that the watcher has reached
 	served   bool   // some watch has delivered an event
 	failures int    // failed watches and dials since the last event
@@ -48,8 +48,8 @@ type watcher struct {
 }
 
 func (g *stream) addWatchers(node string) (sessions []clients.Sequel) {
-	for h := range habits {
-		w := &watcher{stream: g, node: node, habit: h}
+	for h := range behaviors {
+		w := &watcher{stream: g, node: node, behavior: h}
 		g.watchers[node], sessions = append(g.watchers[node], w), append(sessions, w.run)
 	}
 	return sessions
@@ -57,7 +57,7 @@ func (g *stream) addWatchers(node string) (sessions []clients.Sequel) {
 
 func (w *watcher) run(s *clients.Session) {
 	begin := w.begun
-	if w.habit == rereading {
+	if w.behavior == rereading {
 		begin = w.ended
 	}
 	select {
@@ -79,7 +79,7 @@ func (w *watcher) watch(s *clients.Session, attempt int) {
 	ctx, cancel := context.WithCancel(s.Context())
 	defer cancel()
 	leave := func() {
-		if w.habit == restless && !w.finishing.fired() {
+		if w.behavior == restless && !w.finishing.fired() {
 			cancel()
 		}
 	}
@@ -110,7 +110,7 @@ func (w *watcher) watch(s *clients.Session, attempt int) {
 					}
 					return w.receive(e, symbols)
 				})
-				if w.habit == slow {
+				if w.behavior == slow {
 					w.nap(ctx, s)
 				}
 			})
@@ -127,14 +127,14 @@ func (w *watcher) open(r *rand.Rand) uint64 {
 	if w.failures > 1 || w.finishing.fired() {
 		w.cursor = max(w.cursor, w.trimmed)
 	}
-	if w.habit == restless && !w.finishing.fired() {
+	if w.behavior == restless && !w.finishing.fired() {
 		starts := []uint64{w.cursor, w.floor(), w.newest} // this node may not have w.newest yet
 		if len(w.recent) > 0 {
 			starts = append(starts, w.recent[len(w.recent)-1-r.IntN(min(len(w.recent), 2*eagerTrims))])
 		}
 		w.cursor = starts[r.IntN(len(starts))]
 	}
-	w.due, w.late = w.habit == rereading || !w.ended.fired(), w.firstHealed != 0
+	w.due, w.late = w.behavior == rereading || !w.ended.fired(), w.firstHealed != 0
 	w.events, w.marks, w.anomalous = 0, 0, 0
 	return w.cursor
 }

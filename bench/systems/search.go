@@ -19,7 +19,7 @@ import (
 	"github.com/distkit/dist/internal/sys/procfs"
 )
 
-// testCommand returns the command for a plain run of a test, or of a subtest such as TestDirected/bug-1.
+// testCommand returns the command for a default run of a test, or of a subtest such as TestDirected/bug-1.
 func (w *workshop) testCommand(ctx context.Context, b binary, s subject, test string, seed uint64) *exec.Cmd {
 	pattern := "^" + strings.ReplaceAll(test, "/", "$/^") + "$"
 	cmd := exec.CommandContext(ctx, b.path, "-test.v", "-test.timeout=0", "-test.run="+pattern)

@@ -47,8 +47,8 @@ type way struct {
 	long   bool // it is slow, or needs -race or FUSE
 }
 
-// patience is the limit of waits that are meant to time out.
-const patience = 300 * time.Millisecond
+// timeout is the limit of waits that are meant to time out.
+const timeout = 300 * time.Millisecond
 
 var ways = map[string]way{
 	"message": {strike: func(t *explore.T, n *dist.Node, b bug) { t.Errorf("%s: %v", n.Name(), b.err()) }},
@@ -72,14 +72,14 @@ var ways = map[string]way{
 	"testify": {strike: func(t *explore.T, _ *dist.Node, b bug) { noError(t, b.err()) }},
 	"panic":   {strike: func(t *explore.T, _ *dist.Node, b bug) { dereference(t.Context(), b) }, alone: true},
 	"Eventually": {strike: func(t *explore.T, _ *dist.Node, b bug) {
-		dist.Eventually(t, patience, func(t testing.TB) {
+		dist.Eventually(t, timeout, func(t testing.TB) {
 			expect(t, b != marked)
 			expect(t, b != other)
 		})
 	}},
 
 	"second check in Eventually": {strike: func(t *explore.T, _ *dist.Node, b bug) {
-		dist.Eventually(t, patience, func(t testing.TB) {
+		dist.Eventually(t, timeout, func(t testing.TB) {
 			expect(t, false)
 			expect(t, b == marked)
 		})
@@ -108,7 +108,7 @@ var ways = map[string]way{
 	"crash and its consequences": {strike: func(t *explore.T, n *dist.Node, b bug) {
 		err := dist.Do(t.Context(), n.Try(), crash, b)
 		t.Errorf("get: %v", io.EOF)
-		dist.Eventually(t, patience, func(t testing.TB) { noError(t, err) })
+		dist.Eventually(t, timeout, func(t testing.TB) { noError(t, err) })
 	}},
 	"crash and a long wait": {strike: func(t *explore.T, n *dist.Node, b bug) {
 		dist.Do(t.Context(), n.Try(), logFatal, b)
@@ -281,12 +281,12 @@ func (s *failing) Put(_ context.Context, key, value string) error {
 }
 
 func serveThen(t *explore.T, then func() error) {
-	s, liveness := &failing{then: then}, patience
+	s, liveness := &failing{then: then}, timeout
 	if testenv.Extended() { // the nodes must also be ready in that time, and e2e/torture/flakes.sh freezes them for up to 2 s
 		liveness = 5 * time.Second
 	}
 	w := workload.Register(t, dist.Require(t), func(*dist.Node) (workload.RegisterClient, error) { return s, nil },
-		workload.Clients(1), workload.Timeout(patience), workload.Liveness(liveness))
+		workload.Clients(1), workload.Timeout(timeout), workload.Liveness(liveness))
 	dist.Eventually(t, time.Minute, func(t testing.TB) { expect(t, s.puts.Load() > 3) })
 	w.Check()
 }

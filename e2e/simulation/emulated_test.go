@@ -28,7 +28,7 @@ func TestARM64(t *testing.T) {
 
 	found := native.run("TestGamble", "DIST_SEED=1 DIST_EXPLORE=10m DIST_EXPLORE_SHRINK=1ns", 1, fingerprint.String())
 	emulated.run("TestGamble", "", 1, `the saved plan fails, after 1 try`, fingerprint.FindString(found))
-	// The five seeds of a plain run may miss this race.
+	// The five seeds of a default run may miss this race.
 	found = native.run("TestWay", "WAY=yield DIST_SEED=1 DIST_EXPLORE=10m DIST_EXPLORE_SHRINK=0", 1, fingerprint.String(), replayCommand.String())
 	seed := replayCommand.FindStringSubmatch(found)[1]
 	emulated.run("TestWay", seed+" WAY=yield DIST_EXPLORE_SHRINK=0", 1, fingerprint.FindString(found))

@@ -57,7 +57,7 @@ func compareTests(t *testing.T, p *sim.Package, tests []string, mayFail func(tes
 		})
 		outcomes, restored := make(map[string]bool), 0
 		for n := range *restoredSeeds {
-			seed := sim.WithDice(uint64(n))
+			seed := sim.WithStreams(uint64(n))
 			if n%2 == 1 {
 				seed = sim.SharedSeed(uint64(n/200), n%200)
 			}

@@ -120,10 +120,10 @@ func TestNoTestIsDropped(t *testing.T) {
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &report); err != nil {
 		t.Fatalf("%v\n%s", err, &stderr)
 	}
-	obstacles := make(map[string]string)
+	blockers := make(map[string]string)
 	for _, g := range slices.Concat(report.Summary.NotSimulated, report.Summary.Notes) {
 		for _, m := range g.Tests {
-			obstacles[m.Test] += g.Text
+			blockers[m.Test] += g.Text
 		}
 	}
 	verdicts, logs := make(map[string]string), make(map[string]string)
@@ -135,7 +135,7 @@ func TestNoTestIsDropped(t *testing.T) {
 		verdicts[e.Test] = e.Action
 		logs[e.Test] += e.Output
 	}
-	for test, want := range map[string]struct{ verdict, obstacle, log string }{
+	for test, want := range map[string]struct{ verdict, blocker, log string }{
 		"TestSleeps":        {"pass", "", `(2\d|30) trials`},
 		"TestOpens":         {"pass", "", `1 trial in`},
 		"TestAsItIs":        {"pass", "", `fingerprint`},
@@ -153,9 +153,9 @@ func TestNoTestIsDropped(t *testing.T) {
 		"TestMeantToFail":   {"pass", "program", `not simulated`},
 		"TestFlakyTickets":  {},
 	} {
-		isListed := (obstacles[test] == "") == (want.obstacle == "") && e2e.Wrong(obstacles[test], want.obstacle) == nil
+		isListed := (blockers[test] == "") == (want.blocker == "") && e2e.Wrong(blockers[test], want.blocker) == nil
 		if verdicts[test] != want.verdict || !isListed || e2e.Wrong(logs[test], want.log) != nil {
-			t.Errorf("%s: got %q and the obstacle %q, want %+v\n%s", test, verdicts[test], obstacles[test], want, logs[test])
+			t.Errorf("%s: got %q and the obstacle %q, want %+v\n%s", test, verdicts[test], blockers[test], want, logs[test])
 		}
 	}
 	if got := report.Summary; got.Simulated != 9 || got.Real != 5 || got.Skipped != 2 || len(got.Stuck) != 1 {

@@ -318,7 +318,7 @@ func TestOddTestsKeepTheirVerdicts(t *testing.T) {
 	}
 }
 
-func TestLostOutputIsTrouble(t *testing.T) {
+func TestLostOutputIsInfrastructureError(t *testing.T) {
 	newModule(t, "dropped").run(`"$DISTKIT" simulate -json -run=OddWarningPasses >/dev/full`, 2, `no space left`)
 }
 

@@ -62,7 +62,7 @@ func TestAttachErrors(t *testing.T) {
 					say(w, http.StatusOK, created)
 				}
 			})
-			r.patience = 0
+			r.timeout = 0
 			wantError(t, ask(t.Context(), t, r), test.want...)
 		})
 	}
@@ -88,7 +88,7 @@ func TestSlowStart(t *testing.T) {
 			refuse(w, http.StatusNotFound, "NotFound")
 		}
 	})
-	r.patience = 0
+	r.timeout = 0
 	wantError(t, ask(t.Context(), t, r), "deleted")
 	if n := late.Load(); n > 2 { // one attempt, of two requests, may have been under way
 		t.Errorf("%d requests to attach to a pod that has no node", n)
@@ -120,7 +120,7 @@ func TestConflict(t *testing.T) {
 		if name, _, err := r.make(t.Context(), &v1.Pod{}, "n"); name != "dist-1-x" || creates.Load() != 4 {
 			t.Errorf("%s: pod %q after %d requests: %v", reason, name, creates.Load(), err)
 		}
-		r.patience = -1
+		r.timeout = -1
 		_, _, err := r.make(t.Context(), &v1.Pod{}, "n")
 		wantError(t, err, "refuses the pod", reason)
 	}

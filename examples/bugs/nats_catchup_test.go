@@ -19,7 +19,7 @@ import (
 //dist:nodes=3 program=nats-2_15_3
 //dist:nodes=3 program=nats-2_15_3 group=control
 func TestNATSSlowRollback(t *testing.T) {
-	const messages, patience = 60, 30 * time.Second
+	const messages, timeout = 60, 30 * time.Second
 	reproduce(t, 1, func(t *testing.T, c *dist.Cluster) symptom {
 		old := c.Node(0)
 		js := dialJetStream(t, old)
@@ -44,10 +44,10 @@ func TestNATSSlowRollback(t *testing.T) {
 		}
 		c.Heal()
 		var seen symptom
-		end := time.Now().Add(patience)
-		dist.Eventually(t, 2*patience, func(t testing.TB) {
+		end := time.Now().Add(timeout)
+		dist.Eventually(t, 2*timeout, func(t testing.TB) {
 			if has := jsz(t, old).Messages; has < last && time.Now().After(end) {
-				seen = symptomf("%v after healing, the former leader has %d of %d messages", patience, has, last)
+				seen = symptomf("%v after healing, the former leader has %d of %d messages", timeout, has, last)
 			} else if has < last {
 				t.Fatalf("%s has %d of %d messages", old.Name(), has, last)
 			}

@@ -183,14 +183,14 @@ func awaitSettled(t *testing.T, stream jetstream.Stream, removed ...string) {
 // stalled reports whether a healthy cluster refuses messages for the time of more than ten elections.
 func stalled(t *testing.T, c *dist.Cluster) (seen symptom) {
 	t.Helper()
-	const rate, patience = 5, 2 * time.Minute
+	const rate, timeout = 5, 2 * time.Minute
 	c.Clock().Rate(rate)
 	defer c.Clock().Rate(1)
-	js, end := dialJetStream(t, c.Node(0)), time.Now().Add(patience/rate)
+	js, end := dialJetStream(t, c.Node(0)), time.Now().Add(timeout/rate)
 	retry(t, func(ctx context.Context) error {
 		_, err := js.Publish(ctx, "orders", []byte("an order"))
 		if errors.Is(err, jetstream.ErrNoStreamResponse) && time.Now().After(end) {
-			seen, err = symptomf("all servers are up, and the stream has had no leader for %v of their time", patience), nil
+			seen, err = symptomf("all servers are up, and the stream has had no leader for %v of their time", timeout), nil
 		}
 		return err
 	})

@@ -66,8 +66,8 @@ func Linearizable[S, In, Out comparable](ctx context.Context, h History[In, Out]
 		}
 		open = slices.DeleteFunc(open, func(p *problem[S, In, Out]) bool { return p.verdict == Valid })
 		for _, p := range open {
-			if p.obstacle != nil {
-				r.Reason, r.Undefined = "the model panicked", p.obstacle
+			if p.blocker != nil {
+				r.Reason, r.Undefined = "the model panicked", p.blocker
 				return r
 			}
 		}
@@ -144,7 +144,7 @@ type problem[S, In, Out comparable] struct {
 	tooFew      int   // there is also no order with only this many guesses
 	culprits    []int // answers that refuteLocally proved contradictory
 
-	obstacle *Undefined // why the full search has ended without a verdict, if the model is the reason
+	blocker *Undefined // why the full search has ended without a verdict, if the model is the reason
 }
 
 // solve runs searches of at most budget bytes each. Two restricted searches can find an order when
@@ -159,12 +159,12 @@ func (p *problem[S, In, Out]) solve(ctx context.Context, budget int) Verdict {
 			p.needsUnseen = v == Invalid
 		}
 	}
-	if v, obstacle := p.searchPartial(ctx, p.ops, unlimited, budget); v != Unknown || obstacle != nil {
-		p.obstacle = obstacle
+	if v, blocker := p.searchPartial(ctx, p.ops, unlimited, budget); v != Unknown || blocker != nil {
+		p.blocker = blocker
 		return v
 	}
 	for unanswered := (History[In, Out]{Ops: p.ops}).Counts().UnansweredWrites; p.tooFew+1 < unanswered; p.tooFew++ {
-		if v, obstacle := p.searchPartial(ctx, p.ops, p.tooFew+1, budget); v != Invalid && obstacle == nil {
+		if v, blocker := p.searchPartial(ctx, p.ops, p.tooFew+1, budget); v != Invalid && blocker == nil {
 			return v
 		}
 	}

@@ -64,7 +64,7 @@ func Lock(ctx context.Context, l *oplog.Log) Conclusion {
 // weigh returns the conclusion for a history without anomalies, depending on whether it has enough evidence. locks
 // is the number of locks in the history.
 func (k *locks) weigh(locks int) Conclusion {
-	c := Conclusion{Excused: min(k.excused, k.holds), Owed: k.owed()} // a stuck hold may have been excused twice
+	c := Conclusion{Excused: min(k.excused, k.holds), EvidenceItems: k.evidenceItems()} // a stuck hold may have been excused twice
 	c.Checked = fmt.Sprintf("%s of %s, %d with tokens; %s, %s", plural.Of(k.holds, "hold"), plural.Of(locks, "lock"), k.tokens, plural.Of(k.renewals, "renewal"), plural.Of(k.refusals, "refusal"))
 	if k.excused > 0 {
 		c.Checked += fmt.Sprintf("; the expiry of %s is excused by clock faults", plural.Of(c.Excused, "hold"))

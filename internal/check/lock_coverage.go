@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 // leaseCoverage says which parts of a lease's life a history has shown.
@@ -42,16 +42,16 @@ func (k *locks) cover(holds []*hold) {
 // LockRelease is the subject of the item that says whether a released lock was acquired again.
 const LockRelease = "release"
 
-// owed returns what a history of locks has to show.
-func (k *locks) owed() owed.List {
-	lease := func(subject string, met bool, missed string) owed.Item {
+// evidenceItems returns what a history of locks has to show.
+func (k *locks) evidenceItems() evidence.List {
+	lease := func(subject string, met bool, missed string) evidence.Item {
 		if len(k.l.Skews) > 0 {
 			missed += " outside clock faults"
 		}
-		return owed.Lease.Item(subject, met, owed.Chance, fmt.Sprintf("%s (the TTL is %v)", missed, k.l.TTL))
+		return evidence.Lease.Item(subject, met, evidence.Chance, fmt.Sprintf("%s (the TTL is %v)", missed, k.l.TTL))
 	}
-	list := owed.List{
-		owed.Lease.Item(LockRelease, k.reacquired > 0, owed.Chance, "no released lock was acquired again before its lease would have expired"),
+	list := evidence.List{
+		evidence.Lease.Item(LockRelease, k.reacquired > 0, evidence.Chance, "no released lock was acquired again before its lease would have expired"),
 		lease("expiry", k.covered.expiry, "no lock was left to expire"),
 	}
 	if k.l.Model == Revocable { // it may lose any hold, so nothing depends on the rest

@@ -102,7 +102,7 @@ func TestLockCoverage(t *testing.T) {
 		"get 0-1 a; get 110-111 b; ?free 120-121 a; renew 130-131 b": "lease:expiry",
 		"get 0-1 a; get 110-111 b; free 112-113 b; free 120-121 a":   "lease:expiry",
 	} {
-		all := Lock(t.Context(), lockOf(Leased, text)).Owed
+		all := Lock(t.Context(), lockOf(Leased, text)).EvidenceItems
 		var met []string
 		for _, item := range all {
 			if item.Met {

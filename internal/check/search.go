@@ -45,7 +45,7 @@ func (m Model[S, In, Out]) search(ctx context.Context, ops []Op[In, Out], maxGue
 }
 
 // searchPartial is like search. If only the model's panics have prevented a verdict, it also returns the first.
-func (m Model[S, In, Out]) searchPartial(ctx context.Context, ops []Op[In, Out], maxGuesses, budget int) (_ Verdict, obstacle *Undefined) {
+func (m Model[S, In, Out]) searchPartial(ctx context.Context, ops []Op[In, Out], maxGuesses, budget int) (_ Verdict, blocker *Undefined) {
 	if ctx.Err() != nil {
 		return Unknown, nil
 	}
@@ -62,8 +62,8 @@ func (m Model[S, In, Out]) searchPartial(ctx context.Context, ops []Op[In, Out],
 			}
 			from, o := state.(*position[S]), in.(*move[In, Out])
 			to, ok, undefined := m.advance(from, o, maxGuesses)
-			if undefined && obstacle == nil {
-				obstacle = m.undefined(from.state, o.In)
+			if undefined && blocker == nil {
+				blocker = m.undefined(from.state, o.In)
 			}
 			if !ok {
 				return false, nil
@@ -87,8 +87,8 @@ func (m Model[S, In, Out]) searchPartial(ctx context.Context, ops []Op[In, Out],
 		return Valid, nil
 	case gaveUp:
 		return Unknown, nil
-	case obstacle != nil:
-		return Unknown, obstacle
+	case blocker != nil:
+		return Unknown, blocker
 	}
 	return Invalid, nil
 }

@@ -6,7 +6,7 @@
 //	blame                     whether a diagnosis counts against the system under test
 //	finding                   what a failure means, and the identity that distinguishes it from others
 //	excuse                    the table of everything that dist forgives
-//	owed                      the kinds of gap: what a run has to exercise, and what follows if it does not
+//	evidence                  the kinds of gap: what a run has to exercise, and what follows if it does not
 //	ddmin                     reduces the input of a failure by delta debugging
 //	unattended                marks calls whose errors the test never sees
 //	events, artifacts         the files that a run leaves for people to read

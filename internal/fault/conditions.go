@@ -97,7 +97,7 @@ func (a *audience) inProgress() []*pendingOp {
 func (in *Injector) Changing() map[int]bool {
 	changing := make(map[int]bool)
 	for _, e := range in.audience.inProgress() {
-		if life := e.Kind.Life; !life.Armed && (life.Fate == Down || life.Fate == Restarted) {
+		if lifeCycle := e.Kind.LifeCycle; !lifeCycle.Armed && (lifeCycle.Fate == Down || lifeCycle.Fate == Restarted) {
 			changing[e.Targets[0].From] = true
 		}
 	}
@@ -138,7 +138,7 @@ func (in *Injector) Conditions() Conditions {
 
 // add enters the targets of a fault, unless that does nothing before its node crashes.
 func (c *Conditions) add(e *Entry) {
-	if e.Kind.Life.Unarmed != "" || e.Op.Kind == DiskReorder {
+	if e.Kind.LifeCycle.Unarmed != "" || e.Op.Kind == DiskReorder {
 		return
 	}
 	for _, t := range e.Targets {
@@ -152,7 +152,7 @@ func (c *Conditions) add(e *Entry) {
 
 // noteTaint records whether an op that has taken effect leaves a process that cannot be trusted to recover. in.mu is held.
 func (in *Injector) noteTaint(op Op) {
-	switch fate := LifeOf(op.Kind).Fate; {
+	switch fate := LifeCycleOf(op.Kind).Fate; {
 	case fate == Tainted && !op.IsRepair():
 		in.tainted[op.Nodes[0]] = true
 	case fate == Restarted:

@@ -56,7 +56,7 @@ func (in *Injector) HasFaults(layer Layer, node int) bool { return in.active().O
 
 // noteHarm records the harm of an op that has taken effect. in.mu is held.
 func (in *Injector) noteHarm(op Op) {
-	if harm := LifeOf(op.Kind).Harm; harm != Unharmed {
+	if harm := LifeCycleOf(op.Kind).Harm; harm != Unharmed {
 		in.harms[op.Nodes[0]] = harm
 	}
 }

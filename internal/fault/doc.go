@@ -3,7 +3,7 @@
 //
 //   - An [Op] is one fault, or one repair, as plain data (op.go).
 //   - [Kinds] is the table of all kinds of op (kinds.go). The analyzer, doctor, the
-//     report and the manual read it. Schedules and searches follow each kind's [Life] (life.go).
+//     report and the manual read it. Schedules and searches follow each kind's [LifeCycle] (lifecycle.go).
 //   - A [Ledger] holds the active ops. The state of a link or a disk follows from it
 //     (ledger.go).
 //   - [Injector.Apply] checks, executes, records and logs an op (injector.go).

@@ -48,12 +48,12 @@ func (in *Injector) Heal(ctx context.Context) error {
 			repair.Kind = DiskHeal
 		case e.Kind.Layer == Clock, e.Op.Kind == Preempt:
 			repair = e.Op.Undo()
-		case e.Kind.Life.Repair != "":
-			repair.Kind = e.Kind.Life.Repair
+		case e.Kind.LifeCycle.Repair != "":
+			repair.Kind = e.Kind.LifeCycle.Repair
 		default:
 			continue
 		}
-		if in.obstacle(repair) == "" {
+		if in.blocker(repair) == "" {
 			_, err := in.Apply(ctx, repair)
 			errs = append(errs, UnlessExcused(err))
 		}
@@ -67,7 +67,7 @@ func (in *Injector) Heal(ctx context.Context) error {
 	// now.
 	lenient := in.Logging(Log{T: in.log.T, Logf: in.log.Logf})
 	for _, e := range in.active() {
-		if off := (Op{Kind: Failpoint, Nodes: e.Op.Nodes, Args: Args{Name: e.Op.Args.Name}}); e.Op.Kind == Failpoint && in.obstacle(off) == "" {
+		if off := (Op{Kind: Failpoint, Nodes: e.Op.Nodes, Args: Args{Name: e.Op.Args.Name}}); e.Op.Kind == Failpoint && in.blocker(off) == "" {
 			lenient.Apply(ctx, off)
 		}
 	}

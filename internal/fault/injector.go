@@ -369,8 +369,8 @@ func (in *Injector) Applied() []Applied {
 	return all
 }
 
-// obstacle returns the state of the op's node that keeps the op from working, such as "paused"; "" if there is none.
-func (in *Injector) obstacle(op Op) string {
+// blocker returns the state of the op's node that keeps the op from working, such as "paused"; "" if there is none.
+func (in *Injector) blocker(op Op) string {
 	k := Lookup(op.Kind)
 	if k == nil || k.Needs&(NeedRunning|NeedDown) == 0 {
 		return ""

@@ -7,18 +7,18 @@ import (
 
 // A Kind is a row of the table [Kinds].
 type Kind struct {
-	Name    string
-	Doc     string   // its effect, in Markdown, for docs/reference/fault-kinds.md and distkit help
-	Methods []string // the methods of package dist that create such an op: "Link.Cut"
-	Nemesis []string // the functions of package nemesis that create such an op
-	Layer   Layer
-	Needs   Need
-	Places  Place  // where the nodes may run
-	Hits    string // what its hits count; "" for a repair
-	Band    Band   // how the report draws it while it is active; "" if it is instantaneous
-	Effect  Effect // on traffic, for a network fault
-	Drawn   Drawn
-	Life    Life
+	Name      string
+	Doc       string   // its effect, in Markdown, for docs/reference/fault-kinds.md and distkit help
+	Methods   []string // the methods of package dist that create such an op: "Link.Cut"
+	Nemesis   []string // the functions of package nemesis that create such an op
+	Layer     Layer
+	Needs     Need
+	Places    Place  // where the nodes may run
+	Hits      string // what its hits count; "" for a repair
+	Band      Band   // how the report draws it while it is active; "" if it is instantaneous
+	Effect    Effect // on traffic, for a network fault
+	Drawn     Drawn
+	LifeCycle LifeCycle
 
 	cover  func(*Op, *topology) (reach, error) // finds the op's targets; nil: its one node
 	ends   func(op, active Op) bool            // whether op ends active, within its scope; nil: it ends only the kinds whose Repair it is

@@ -120,28 +120,28 @@ var Kinds = []Kind{
 		Name: Kill, Methods: []string{"Node.Kill"}, Nemesis: []string{"Kill", "Crash"},
 		Doc:   "SIGKILL. What was written survives, synced or not.",
 		Layer: Process, Places: Anywhere, Hits: "processes signalled",
-		Drawn: ByDefault, Life: Life{Fate: Down},
+		Drawn: ByDefault, LifeCycle: LifeCycle{Fate: Down},
 		ends: all, say: verb("kill", "killed"),
 	},
 	{
 		Name: Stop, Methods: []string{"Node.Stop"}, Nemesis: []string{"Stop"},
 		Doc:   "A graceful stop.",
 		Layer: Process, Places: Anywhere, Hits: "nodes stopped",
-		Drawn: OnRequest, Life: Life{Fate: Down},
+		Drawn: OnRequest, LifeCycle: LifeCycle{Fate: Down},
 		ends: all, say: verb("stop", "stopped"),
 	},
 	{
 		Name: Restart, Methods: []string{"Node.Restart", "Node.Start", "Cluster.Start"}, Nemesis: []string{"Restart"},
 		Doc:   "A new process, with the same addresses and directory.",
 		Layer: Process, Places: Anywhere, Hits: "nodes started",
-		Life: Life{Fate: Restarted},
-		ends: all, say: sayRestart,
+		LifeCycle: LifeCycle{Fate: Restarted},
+		ends:      all, say: sayRestart,
 	},
 	{
 		Name: Move, Methods: []string{"Node.Move"},
 		Doc:   "A kill, after which the node has new addresses and its old directory.",
 		Layer: Process, Places: InProcess, Hits: "nodes moved",
-		Drawn: OnRequest, Life: Life{Fate: Down},
+		Drawn: OnRequest, LifeCycle: LifeCycle{Fate: Down},
 		ends: all, say: verb("move", "moved"),
 	},
 	{
@@ -158,8 +158,8 @@ var Kinds = []Kind{
 		Name: RestartAs, Methods: []string{"Node.RestartAs"}, Nemesis: []string{"RestartAs"},
 		Doc:   "A restart as another program, for an upgrade.",
 		Layer: Process, Places: Anywhere, Hits: "nodes started",
-		Life: Life{Fate: Restarted},
-		ends: all,
+		LifeCycle: LifeCycle{Fate: Restarted},
+		ends:      all,
 		say: func(op Op) words {
 			return words{do: "restart " + op.Subject() + " as " + op.Args.Program, done: "restarted as " + op.Args.Program}
 		},
@@ -168,7 +168,7 @@ var Kinds = []Kind{
 		Name: Pause, Methods: []string{"Node.Pause"}, Nemesis: []string{"Pause"},
 		Doc:   "SIGSTOP. Connections stay open, and nothing answers.",
 		Layer: Process, Needs: NeedRunning, Places: Anywhere, Hits: "processes signalled", Band: BandPause,
-		Drawn: ByDefault, Life: Life{Repair: Resume},
+		Drawn: ByDefault, LifeCycle: LifeCycle{Repair: Resume},
 		ends: only(Pause), say: verb("pause", "paused"),
 	},
 	{
@@ -181,7 +181,7 @@ var Kinds = []Kind{
 		Name: Failpoint, Methods: []string{"Node.Failpoint"}, Nemesis: []string{"Failpoint"},
 		Doc:   "A panic, delay or error [at a marked line](programs.md#failpoints).",
 		Layer: Process, Needs: NeedFailpoints | NeedRunning, Places: InProcess | InPod, Hits: "evaluations", Band: BandSlow,
-		Drawn: OnRequest, Life: Life{Armed: true, Fate: Tainted},
+		Drawn: OnRequest, LifeCycle: LifeCycle{Armed: true, Fate: Tainted},
 		ends: func(op, active Op) bool {
 			return active.Kind == Failpoint && SameFailpoint(op.Args.Name, active.Args.Name)
 		},
@@ -204,14 +204,14 @@ var Kinds = []Kind{
 		Name: PowerOff, Methods: []string{"Node.PowerOff"}, Nemesis: []string{"PowerOff"},
 		Doc:   "A kill that also loses unsynced writes.",
 		Layer: Process, Needs: NeedDisk, Places: InProcess, Hits: "bytes lost",
-		Drawn: ByDefault, Life: Life{Fate: Down, LosesPower: true},
+		Drawn: ByDefault, LifeCycle: LifeCycle{Fate: Down, LosesPower: true},
 		ends: all, random: func(Args) bool { return true }, say: verb("power off", "powered off"),
 	},
 	{
 		Name:  Preempt,
 		Doc:   "Parks a goroutine, to [provoke a race](../searching.md#finding-races).",
 		Layer: Process, Needs: NeedSites, Places: InProcess, Hits: "goroutines parked", Band: BandSlow,
-		Drawn: ByDefault, Life: Life{Repair: Release},
+		Drawn: ByDefault, LifeCycle: LifeCycle{Repair: Release},
 		check: func(a Args) error {
 			switch {
 			case a.Window <= 0 || a.Window > MaxWindow:
@@ -233,21 +233,21 @@ var Kinds = []Kind{
 		Name: FlipBits, Methods: []string{"Disk.FlipBits"}, Nemesis: []string{"FlipBits"},
 		Doc:   "Corrupts a file.",
 		Layer: Process, Needs: NeedDown, Places: InProcess, Hits: "bits flipped",
-		Drawn: OnRequest, Life: Life{Fate: Down, Harm: Damaged, Reversible: true},
+		Drawn: OnRequest, LifeCycle: LifeCycle{Fate: Down, Harm: Damaged, Reversible: true},
 		check: checkFlipBits, random: func(Args) bool { return true }, say: flipWords,
 	},
 	{
 		Name: Truncate, Methods: []string{"Disk.Truncate"}, Nemesis: []string{"Truncate"},
 		Doc:   "Removes the end of a file.",
 		Layer: Process, Needs: NeedDown, Places: InProcess, Hits: "bytes removed",
-		Drawn: OnRequest, Life: Life{Fate: Down, Harm: Damaged},
+		Drawn: OnRequest, LifeCycle: LifeCycle{Fate: Down, Harm: Damaged},
 		check: checkTruncate, random: func(Args) bool { return true }, say: truncateWords,
 	},
 	{
 		Name: Replace, Methods: []string{"Node.Replace"}, Nemesis: []string{"Replace"},
 		Doc:   "A restart with an empty disk.",
 		Layer: Process, Places: Anywhere, Hits: "nodes started",
-		Drawn: OnRequest, Life: Life{Fate: Restarted, Harm: Replaced},
+		Drawn: OnRequest, LifeCycle: LifeCycle{Fate: Restarted, Harm: Replaced},
 		ends: all, say: verb("replace", "replaced"),
 	},
 
@@ -255,7 +255,7 @@ var Kinds = []Kind{
 		Name: DiskFull, Methods: []string{"Disk.Full"}, Nemesis: []string{"DiskFull"},
 		Doc:   "ENOSPC.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations failed", Band: BandDisk,
-		Drawn: OnRequest, Life: Life{Fate: MayExit},
+		Drawn: OnRequest, LifeCycle: LifeCycle{Fate: MayExit},
 		check: func(a Args) error {
 			if a.Reads && !a.Writes {
 				return errors.New("reads need no space: to make them fail, use Reads().Fail")
@@ -268,7 +268,7 @@ var Kinds = []Kind{
 		Name: DiskFail, Methods: []string{"Disk.Fail"}, Nemesis: []string{"DiskFail", "DiskFailSyncs"},
 		Doc:   "Writes, syncs or reads return an error.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "file operations failed", Band: BandDisk,
-		Drawn: OnRequest, Life: Life{Fate: Tainted},
+		Drawn: OnRequest, LifeCycle: LifeCycle{Fate: Tainted},
 		check: func(a Args) error {
 			const kernelOnly = 512 // FUSE rejects a reply with an errno this high, and the node would hang
 			if a.Errno == 0 || a.Errno >= kernelOnly {
@@ -304,14 +304,14 @@ var Kinds = []Kind{
 		Name: KillAt, Methods: []string{"Trigger.Kill"}, Nemesis: []string{"KillAt"},
 		Doc:   "A kill just before a chosen file operation.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "crashes", Band: BandDisk,
-		Drawn: ByDefault, Life: Life{Armed: true, Unarmed: Kill, Fate: Down},
+		Drawn: ByDefault, LifeCycle: LifeCycle{Armed: true, Unarmed: Kill, Fate: Down},
 		check: checkTrigger, say: triggerWords("kill", "killed"),
 	},
 	{
 		Name: PowerOffAt, Methods: []string{"Trigger.PowerOff"}, Nemesis: []string{"PowerOffAt"},
 		Doc:   "A power failure at that point.",
 		Layer: Disk, Needs: NeedDisk, Places: InProcess, Hits: "crashes", Band: BandDisk,
-		Drawn: ByDefault, Life: Life{Armed: true, Unarmed: PowerOff, Fate: Down, LosesPower: true},
+		Drawn: ByDefault, LifeCycle: LifeCycle{Armed: true, Unarmed: PowerOff, Fate: Down, LosesPower: true},
 		check: checkTrigger, random: func(Args) bool { return true }, say: triggerWords("power off", "powered off"),
 	},
 	{

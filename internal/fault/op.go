@@ -68,7 +68,7 @@ func (op Op) Ends(active Op) bool {
 		return false
 	}
 	other := Lookup(active.Kind)
-	return other.Life.Repair == op.Kind || k.ends != nil && k.Layer == other.Layer && k.ends(op, active)
+	return other.LifeCycle.Repair == op.Kind || k.ends != nil && k.Layer == other.Layer && k.ends(op, active)
 }
 
 // Named returns each node that the op names once, in the order of Nodes, Peers and Sides.

@@ -85,7 +85,7 @@ type Conn interface {
 	// Send forwards bytes, or closes the direction if there are none. Concurrent writes are not interleaved.
 	Send(Direction, []byte)
 	// ReadAhead returns the next bytes, or nil if none arrive in time. Only the direction's Filter may call it.
-	ReadAhead(d Direction, patience time.Duration) []byte
+	ReadAhead(d Direction, timeout time.Duration) []byte
 	// Abandon resets the dialer's end, and leaves the server's end open until End.
 	Abandon()
 	// End closes both ends, with a reset or gracefully.

@@ -39,9 +39,9 @@ func (in *Injector) NeedsRestart(name string) bool {
 
 // mayEnd reports whether an op may have made a process exit, sooner or later.
 func (a Applied) mayEnd() bool {
-	life := LifeOf(a.Op.Kind)
+	lifeCycle := LifeCycleOf(a.Op.Kind)
 	hitsTell := a.Op.Kind != PowerOff && a.Op.Kind != Failpoint
-	return life.Holds() && (a.Hits != 0 || !hitsTell)
+	return lifeCycle.Holds() && (a.Hits != 0 || !hitsTell)
 }
 
 // AwaitExit returns true when a node's current process has exited, or false when ctx ends. Unlike

@@ -19,16 +19,16 @@ func (in *Injector) Spans() (spans []Span) {
 	down := make(map[string][]int) // by node: its spans that a restart ends
 	for _, r := range in.order {
 		s := Span{r.Text, r.began, r.done}
-		switch op, life := r.Op, LifeOf(r.Op.Kind); {
+		switch op, lifeCycle := r.Op, LifeCycleOf(r.Op.Kind); {
 		case op.IsRepair(), in.isSetting(op):
 			continue
 		case r.fired != "":
 			s, down[op.Nodes[0]] = Span{Text: r.fired, From: r.ended}, append(down[op.Nodes[0]], len(spans))
 		case op.Lasts():
 			s.To = r.ended
-		case life.Fate == Down && life.Harm == Unharmed:
+		case lifeCycle.Fate == Down && lifeCycle.Harm == Unharmed:
 			s.To, down[op.Nodes[0]] = time.Time{}, append(down[op.Nodes[0]], len(spans))
-		case life.Fate == Restarted && len(down[op.Nodes[0]]) > 0:
+		case lifeCycle.Fate == Restarted && len(down[op.Nodes[0]]) > 0:
 			down[op.Nodes[0]] = slices.DeleteFunc(down[op.Nodes[0]], func(i int) bool {
 				if spans[i].From.After(r.began) { // a trigger that fired after the restart began
 					return false
@@ -36,7 +36,7 @@ func (in *Injector) Spans() (spans []Span) {
 				spans[i].To = r.done
 				return true
 			})
-			if life.Harm == Unharmed { // otherwise the restart is itself a fault
+			if lifeCycle.Harm == Unharmed { // otherwise the restart is itself a fault
 				continue
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 )
 
 // This file has the queries that package explore makes before it chooses an op.
@@ -28,9 +28,9 @@ func Unprepared(err error) error { return marked{err, ErrUnprepared} }
 var ErrUnavailable = errors.New("the machine cannot inject the fault")
 
 // Unavailable marks an error as ErrUnavailable, and keeps its text. It returns nil, errors that are
-// ErrUnprepared, and the machine's trouble as they are.
+// ErrUnprepared, and an infrastructure error as they are.
 func Unavailable(err error) error {
-	if err == nil || errors.Is(err, ErrUnprepared) || trouble.IsMarked(err) {
+	if err == nil || errors.Is(err, ErrUnprepared) || infra.IsMarked(err) {
 		return err
 	}
 	return marked{err, ErrUnavailable}

@@ -16,8 +16,8 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/nodefiles"
-	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // This file finds damage in the caches of dist and Go. A build that fails because of such damage looks like code that cannot be
@@ -95,7 +95,7 @@ func (b *Builder) checkArchives(importcfg []byte) error {
 			err = fmt.Errorf("%s is damaged", archive)
 		}
 		if err != nil {
-			return b.Fail("read Go's build cache", &trouble.Error{Err: err, Remedy: "remove that file, or run go clean -cache"})
+			return b.Fail("read Go's build cache", &infra.Error{Err: err, Remedy: "remove that file, or run go clean -cache"})
 		}
 	}
 	return nil

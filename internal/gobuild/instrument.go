@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/failure/blame"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/sys/goflags"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/text/spelling"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
@@ -182,7 +182,7 @@ func (b *Builder) listTypes(ctx context.Context, env *GoEnv, roots []string) ([]
 	// In spite of -e it fails for a package with errors, but lists the others. The build itself reports those errors.
 	exit, ok := errors.AsType[*exec.ExitError](err)
 	isInCode := ok && exit.Exited() && len(types) > 0 && !slices.ContainsFunc(Stderr(err), machineLacks().MatchString) &&
-		trouble.Remedy(string(exit.Stderr)) == ""
+		infra.Remedy(string(exit.Stderr)) == ""
 	if err != nil && !isInCode {
 		return nil, b.BuildError(Stderr(err), err)
 	}

@@ -100,9 +100,9 @@ type protocol struct {
 	// begins reports whether b begins with a request, which need not be the first of its connection.
 	begins func(b []byte) bool
 	parser func() parser
-	// patience is how long to wait for the rest of a frame before its beginning is passed on.
-	patience time.Duration
-	atomic   bool // the server handles each request as a whole; see Access
+	// timeout is how long to wait for the rest of a frame before its beginning is passed on.
+	timeout time.Duration
+	atomic  bool // the server handles each request as a whole; see Access
 }
 
 // HTTP1 is the name of a protocol whose servers may close an idle connection at any time.
@@ -114,19 +114,19 @@ const HTTP2 = "HTTP/2"
 // Redis is the name of a protocol whose objects are keys.
 const Redis = "Redis"
 
-const usualPatience = 100 * time.Millisecond
+const usualTimeout = 100 * time.Millisecond
 
 var protocols = []protocol{
-	{HTTP1, beginsHTTP1, func() parser { return new(http1) }, usualPatience, false},
+	{HTTP1, beginsHTTP1, func() parser { return new(http1) }, usualTimeout, false},
 	// Refusals and Movable requests are inserted between frames, so those have to pass whole.
 	{HTTP2, beginsHTTP2, newHTTP2, 5 * time.Second, false},
-	{"PostgreSQL", beginsPostgres, newPostgres, usualPatience, false},
-	{Redis, beginsRedis, func() parser { return new(redis) }, usualPatience, true},
-	{"NATS", beginsNATS, newNATS, usualPatience, false},
-	{"AMQP", beginsAMQP, newAMQP, usualPatience, true},
-	{"MongoDB", beginsMongoDB, func() parser { return new(mongodb) }, usualPatience, false},
-	{"Kafka", beginsKafka, newKafka, usualPatience, true},
-	{"MySQL", beginsMySQL, newMySQL, usualPatience, false},
+	{"PostgreSQL", beginsPostgres, newPostgres, usualTimeout, false},
+	{Redis, beginsRedis, func() parser { return new(redis) }, usualTimeout, true},
+	{"NATS", beginsNATS, newNATS, usualTimeout, false},
+	{"AMQP", beginsAMQP, newAMQP, usualTimeout, true},
+	{"MongoDB", beginsMongoDB, func() parser { return new(mongodb) }, usualTimeout, false},
+	{"Kafka", beginsKafka, newKafka, usualTimeout, true},
+	{"MySQL", beginsMySQL, newMySQL, usualTimeout, false},
 }
 
 // head returns as much of a frame as fits into the window. ok is false if that has not arrived yet.

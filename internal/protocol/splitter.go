@@ -43,7 +43,7 @@ type half struct {
 }
 
 // Split cuts the next bytes of one direction into pieces. It returns as rest the beginning of a frame that it cannot describe
-// yet. Pass that again when more has arrived, or with flush after [Splitter.Patience]; then there is no rest.
+// yet. Pass that again when more has arrived, or with flush after [Splitter.WaitTimeout]; then there is no rest.
 func (s *Splitter) Split(d fault.Direction, b []byte, flush bool) (pieces []Piece, rest []byte) {
 	if d == fault.Replies && s.halves[fault.Requests].passed != nil {
 		s.giveUp()
@@ -99,8 +99,8 @@ func (s *Splitter) CatchUp(past []fault.Burst) {
 	*s = f.splitter
 }
 
-// Patience returns how long to wait for what follows the rest.
-func (s *Splitter) Patience() time.Duration { return cmp.Or(s.protocol.patience, usualPatience/4) }
+// WaitTimeout returns how long to wait for what follows the rest.
+func (s *Splitter) WaitTimeout() time.Duration { return cmp.Or(s.protocol.timeout, usualTimeout/4) }
 
 // recognize looks for a protocol in which b begins a request. It reports whether more bytes could reveal one.
 func (s *Splitter) recognize(b []byte) (wait bool) {

@@ -23,7 +23,7 @@ type pageStory struct {
 	Index int // the index of the test
 	*Test
 	Root  *Failure      // nil if the test's own message explains the failure
-	Trial *replay.Trial // nil for an ordinary test
+	Trial *replay.Trial // nil for a scripted test
 	Folds []fold
 	Steps []pageStep
 

@@ -220,7 +220,7 @@ func nearestChanges(observations []observation, focus moments, limit int) (all [
 	return all[:min(len(all), limit)]
 }
 
-// failedCheck returns the check of an observation that a failure reports; -1 if there is none. An ordinary test runs on after it.
+// failedCheck returns the check of an observation that a failure reports; -1 if there is none. A scripted test runs on after it.
 func failedCheck(all []Event, own []int, failed int) int {
 	for _, i := range own {
 		if e := &all[i]; e.Kind == events.Check && all[failed].Kind == events.Said && strings.Contains(all[failed].Text, firstLine(e.What)) {

@@ -3,7 +3,7 @@ package search
 import (
 	"slices"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 // thoroughEvery is how many trials there are for each that runs the slow checks.
@@ -15,5 +15,5 @@ func isBrief(first bool, seed uint64) bool { return !first && seed%thoroughEvery
 
 // seeksSlowCheck reports whether a missing item may be one that a brief trial does not wait for.
 func (t *Tally) seeksSlowCheck() bool {
-	return slices.ContainsFunc(t.sought(), func(i owed.Item) bool { return i.Kind == owed.Lease.Name || i.Kind == owed.Request.Name })
+	return slices.ContainsFunc(t.sought(), func(i evidence.Item) bool { return i.Kind == evidence.Lease.Name || i.Kind == evidence.Request.Name })
 }

@@ -24,7 +24,7 @@ func newCoverage() coverage {
 
 func (c *coverage) cover(o Outcome) {
 	r := o.Result
-	c.Add(Totals{Operations: r.Operations, Outage: r.Outage, Hits: r.Hits, Points: r.Points[point.Anywhere], Owed: c.admit(owedBy(o)), Sometimes: r.Sometimes, Reached: r.Reached})
+	c.Add(Totals{Operations: r.Operations, Outage: r.Outage, Hits: r.Hits, Points: r.Points[point.Anywhere], EvidenceItems: c.admit(evidenceOf(o)), Sometimes: r.Sometimes, Reached: r.Reached})
 	for _, action := range r.Space.Actions {
 		c.offered.set(faultplan.ActionKey(action))
 	}

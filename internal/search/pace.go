@@ -29,9 +29,9 @@ func (s *Searcher) learn(f *flight, o Outcome) {
 // spares reports whether new trials have to wait for a trial that is taking unusually long on an overloaded machine. If that
 // trial is deadlocked, the load of new trials would excuse its timeout.
 func (s *Searcher) spares(flights []*flight) bool {
-	const patience = 10 * time.Second
+	const timeout = 10 * time.Second
 	return slices.ContainsFunc(flights, func(f *flight) bool {
-		if !f.spared && time.Since(f.began) > max(3*s.usual, patience) {
+		if !f.spared && time.Since(f.began) > max(3*s.usual, timeout) {
 			f.spared = s.Overloaded != nil && s.Overloaded()
 		}
 		return f.spared

@@ -15,7 +15,7 @@ import (
 type Random struct {
 	next   []uint64 // the seeds of the next trials, without their themes
 	seeds  *rand.Rand
-	themes rota
+	themes themeScheduler
 	begun  bool // Next has been called
 
 	// fileMisses is trial.Spec.FileMisses. Stores have many files that they write only once, at startup, and a step that waits
@@ -37,7 +37,7 @@ const maxPatterns = 1000
 
 // NewRandom returns a Random whose first trial has the given seed. The seeds of the other trials are derived from it.
 func NewRandom(seed uint64) *Random {
-	r := &Random{next: []uint64{seed}, seeds: rand.New(rand.NewPCG(seed, 1)), themes: newRota(), fileMisses: make(map[string]int)}
+	r := &Random{next: []uint64{seed}, seeds: rand.New(rand.NewPCG(seed, 1)), themes: newThemeScheduler(), fileMisses: make(map[string]int)}
 	if seed == usualSeeds[0] {
 		r.next = usualSeeds[:]
 	}

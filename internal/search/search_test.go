@@ -53,7 +53,7 @@ func find(t *testing.T, m *searchtest.System, seed uint64, budget time.Duration)
 
 func doubt(r *Tally) string {
 	_, reason := r.Verdict()
-	for _, item := range r.owedVerdicts() {
+	for _, item := range r.evidenceOfVerdicts() {
 		reason += item.Why
 	}
 	return reason

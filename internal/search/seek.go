@@ -1,15 +1,15 @@
 package search
 
 import (
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 // This file adds trials to a series that has reached its goal, but lacks evidence.
 
 // How many added trials in a row may bring no evidence.
 const (
-	realPatience      = UsualTrials - 1
-	simulatedPatience = 20
+	maxFruitlessReal      = UsualTrials - 1
+	maxFruitlessSimulated = 20
 )
 
 // seeking is the state of the added trials.
@@ -18,26 +18,26 @@ type seeking struct {
 	fruitless int // the trials that were added since then
 }
 
-func (t *Tally) patience() int {
+func (t *Tally) maxFruitless() int {
 	if t.Earliest.IsSimulated() {
-		return simulatedPatience
+		return maxFruitlessSimulated
 	}
-	return realPatience
+	return maxFruitlessReal
 }
 
 // sought returns the missing items that another trial may meet. Those that seem to be missing in every run count too, since one trial
 // may have been unlucky. But no trial gives the machine a fault.
-func (t *Tally) sought() owed.List {
+func (t *Tally) sought() evidence.List {
 	if t.goal.Missing == nil {
 		return nil
 	}
-	return t.goal.Missing(t.Due()).Such(func(i owed.Item) bool { return i.Kind != owed.Fault.Name })
+	return t.goal.Missing(t.Due()).Such(func(i evidence.Item) bool { return i.Kind != evidence.Fault.Name })
 }
 
 // lacksEvidence reports whether to add a trial.
 func (t *Tally) lacksEvidence() bool {
 	missing := len(t.sought())
-	return missing > 0 && (missing < t.fewest || t.fruitless < t.patience())
+	return missing > 0 && (missing < t.fewest || t.fruitless < t.maxFruitless())
 }
 
 // seek counts an added trial, and returns the kinds of fault that it should draw; nil for all.
@@ -48,7 +48,7 @@ func (t *Tally) seek() (kinds []string) {
 	}
 	t.fruitless++
 	for _, item := range sought {
-		if item.Kind == owed.Hit.Name {
+		if item.Kind == evidence.Hit.Name {
 			kinds = append(kinds, item.Subject)
 		}
 	}

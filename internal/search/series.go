@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
@@ -24,7 +24,7 @@ type Goal struct {
 	// Least is the number of trials that a search runs in any case.
 	Least int
 	// Missing returns those of some items that keep the test from passing. The series adds trials for them. It is nil for a shard.
-	Missing func(owed.List) owed.List
+	Missing func(evidence.List) evidence.List
 	// Plan is the name of a saved plan, and Needed are its steps if shrinking has shown that its failure needs each.
 	Plan   string
 	Needed []faultplan.Step

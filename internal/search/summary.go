@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -33,7 +33,7 @@ func (t *Tally) Details() string {
 
 // Doubt says why the pass of a search may mean little, although it has no gap; "" if there is no such reason.
 func (t *Tally) Doubt() string {
-	hasChecks := slices.ContainsFunc(t.Owed, func(i owed.Item) bool { return i.Kind == owed.Check.Name && i.Met })
+	hasChecks := slices.ContainsFunc(t.EvidenceItems, func(i evidence.Item) bool { return i.Kind == evidence.Check.Name && i.Met })
 	if t.Operations == 0 && !hasChecks && t.goal.For > 0 && t.With(judge.Passed) > 0 && len(t.Hits) > 0 {
 		return "without a workload or a history, only the test's own checks can show that the faults met any work"
 	}

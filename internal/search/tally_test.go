@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/exit"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/searchtest"
@@ -97,16 +97,16 @@ excused: 2 actions ended with an error
 
 func TestItemsAreBounded(t *testing.T) {
 	r := NewTally(Goal{})
-	r.add(judged(trial.Result{Hits: map[string]int64{"kill": 1}, Owed: owed.List{owed.Request.Unmet("early", owed.Chance, "404")}}))
+	r.add(judged(trial.Result{Hits: map[string]int64{"kill": 1}, EvidenceItems: evidence.List{evidence.Request.Unmet("early", evidence.Chance, "404")}}))
 	for i := range 50 {
-		var items owed.List
+		var items evidence.List
 		for k := range 100 {
-			items = append(items, owed.Request.Met(fmt.Sprint(i, k)))
+			items = append(items, evidence.Request.Met(fmt.Sprint(i, k)))
 		}
-		r.add(judged(trial.Result{Owed: items}))
+		r.add(judged(trial.Result{EvidenceItems: items}))
 	}
-	r.add(judged(trial.Result{Owed: owed.List{owed.Request.Met("early"), owed.Request.Unmet("late", owed.Chance, "404")}}))
-	if unmet := r.Due().Unmet(); len(r.Owed) > maxOwed || len(unmet) != 1 || unmet[0].Subject != "late" {
-		t.Errorf("%d items, and these are not met: %v", len(r.Owed), unmet)
+	r.add(judged(trial.Result{EvidenceItems: evidence.List{evidence.Request.Met("early"), evidence.Request.Unmet("late", evidence.Chance, "404")}}))
+	if unmet := r.Due().Unmet(); len(r.EvidenceItems) > maxRequired || len(unmet) != 1 || unmet[0].Subject != "late" {
+		t.Errorf("%d items, and these are not met: %v", len(r.EvidenceItems), unmet)
 	}
 }

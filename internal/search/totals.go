@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/judge"
@@ -19,18 +19,18 @@ import (
 // Totals are what trials have covered, as far as that can be added up across machines. Their JSON is a part of a
 // shard's result, and so a stored format.
 type Totals struct {
-	Verdicts   map[string]int   `json:"verdicts"` // trials, by the name of their judge.Verdict
-	Operations int              `json:"operations"`
-	Outage     time.Duration    `json:"outage"`    // the longest
-	Hits       map[string]int64 `json:"hits"`      // by kind or action, for those that were planned or injected
-	Uncounted  flags            `json:"uncounted"` // kinds that were injected where hits cannot be counted
-	Points     point.Hits       `json:"points"`
-	Sometimes  flags            `json:"sometimes"`
-	Reached    flags            `json:"reached"`  // by node
-	LeftOut    flags            `json:"left_out"` // only in the results of earlier releases, which have no Owed
-	Owed       owed.List        `json:"owed,omitempty"`
-	Limits     flags            `json:"limits"`
-	Excused    map[string]int   `json:"excused"` // by the name of the excuse
+	Verdicts      map[string]int   `json:"verdicts"` // trials, by the name of their judge.Verdict
+	Operations    int              `json:"operations"`
+	Outage        time.Duration    `json:"outage"`    // the longest
+	Hits          map[string]int64 `json:"hits"`      // by kind or action, for those that were planned or injected
+	Uncounted     flags            `json:"uncounted"` // kinds that were injected where hits cannot be counted
+	Points        point.Hits       `json:"points"`
+	Sometimes     flags            `json:"sometimes"`
+	Reached       flags            `json:"reached"`  // by node
+	LeftOut       flags            `json:"left_out"` // only in the results of earlier releases, which have no EvidenceItems
+	EvidenceItems evidence.List    `json:"owed,omitempty"`
+	Limits        flags            `json:"limits"`
+	Excused       map[string]int   `json:"excused"` // by the name of the excuse
 }
 
 // NewTotals returns empty Totals.
@@ -52,7 +52,7 @@ func (t *Totals) Add(other Totals) {
 	t.Uncounted.merge(other.Uncounted)
 	t.Sometimes.merge(other.Sometimes)
 	t.Reached.merge(other.Reached)
-	t.Owed = t.Owed.With(other.Owed...)
+	t.EvidenceItems = t.EvidenceItems.With(other.EvidenceItems...)
 	t.LeftOut.merge(other.LeftOut)
 	t.Limits.merge(other.Limits)
 }

@@ -54,7 +54,7 @@ type build struct {
 }
 
 // Build builds the binary of the trials, unless that has been done. The error is an Unavailable only if the test can never be
-// simulated here, and not for the machine's trouble or a program that does not compile.
+// simulated here, and not for an infrastructure error or a program that does not compile.
 func (s *Simulator) Build(ctx context.Context) error {
 	_, err := s.binary(ctx)
 	return err

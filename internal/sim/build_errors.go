@@ -14,14 +14,14 @@ import (
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/support"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/text/lazy"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
 // This file decides whether a failed build means that the test cannot be simulated.
 
-// classify returns an Unavailable for an error that another try would repeat. Any other error is the machine's trouble.
+// classify returns an Unavailable for an error that another try would repeat. Any other error is an infrastructure error.
 func classify(err error) error {
 	failed, ok := errors.AsType[*engine.Error](err)
 	switch {
@@ -29,7 +29,7 @@ func classify(err error) error {
 		return Unavailable{err}
 	case errors.Is(err, gobuild.ErrNoArchives):
 		return Unavailable{support.PlatformError("this Go cannot be simulated, because " + gobuild.ErrNoArchives.Error())}
-	case trouble.IsMarked(err):
+	case infra.IsMarked(err):
 		return err
 	case !ok:
 		return troubled(err, remedyOf(err.Error()))
@@ -63,7 +63,7 @@ func troubled(err error, remedy string) error {
 	if remedy == "" {
 		remedy = "check that TMPDIR and the caches of Go and dist are usable, and run the test again"
 	}
-	return &trouble.Error{Err: fmt.Errorf("build the simulation: %w", err), Remedy: remedy}
+	return &infra.Error{Err: fmt.Errorf("build the simulation: %w", err), Remedy: remedy}
 }
 
 // For a probe of the kernel these would be a lack, but any machine that can build the tests can also do them.
@@ -75,7 +75,7 @@ var (
 
 // remedyOf returns what to do about the trouble in the output of a build, or "" if it shows none.
 func remedyOf(output string) string {
-	switch remedy := trouble.Remedy(output); {
+	switch remedy := infra.Remedy(output); {
 	case remedy != "":
 		return remedy
 	case badDirectory().MatchString(output):

@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/support"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/runtime/diagnostics"
 )
 
@@ -69,11 +69,11 @@ func TestClassify(t *testing.T) {
 		said("go: fork/exec compile: resource temporarily unavailable"):                                       "ulimit -u",
 		said("open /cache/go-build/00/00-a: permission denied"):                                               "GOCACHE",
 		said(`a.go:3:2: example.com/b@v1.0.0: Get "https://example.com": EOF`):                                "network",
-		&engine.Error{Failure: diagnostics.Failure{Err: &trouble.Error{Err: io.EOF, Remedy: "clean"}}}:        "clean",
+		&engine.Error{Failure: diagnostics.Failure{Err: &infra.Error{Err: io.EOF, Remedy: "clean"}}}:          "clean",
 		errors.New("an unforeseen error"):                                                                     "again",
 		&engine.Error{Failure: diagnostics.Failure{Code: diagnostics.ProgramBuild, Err: new(exec.ExitError)}}: "again",
 	} {
-		got, ok := errors.AsType[*trouble.Error](classify(err))
+		got, ok := errors.AsType[*infra.Error](classify(err))
 		if !ok || !strings.Contains(got.Remedy, remedy) || isCompileError(err) {
 			t.Errorf("%v: got %v, want trouble with %q in its remedy", err, classify(err), remedy)
 		}

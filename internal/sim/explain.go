@@ -66,10 +66,10 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 		return nil
 	}
 	c := &cause.Cause{Record: last.Record, Failure: failure, Yields: yields, Yielded: last.Facts.Yielded, IsMinimal: isMinimal, Delay: delay, Source: source.Lines}
-	if j.ListsDice && isMinimal && first.CPU < diceCPU {
-		c.Dice = neededDice(ctx, j, last.Dice, run)
+	if j.ListsStreams && isMinimal && first.CPU < streamsCPU {
+		c.Streams = neededStreams(ctx, j, last.Streams, run)
 	}
-	if j.ListsDice && isMinimal && first.CPU < diceCPU/10 && c.Dice == nil && needsMoment(ctx, j, run) {
+	if j.ListsStreams && isMinimal && first.CPU < streamsCPU/10 && c.Streams == nil && needsMoment(ctx, j, run) {
 		c.Moment = j.Epoch.Add(j.Delay).Format("15:04:05.000")
 	}
 	if saves && recorded.Records {
@@ -85,7 +85,7 @@ func (s *Simulator) explain(ctx context.Context, j job.Job, saves bool, run jobR
 // in question, if a result has it. Explain returns nil if that does not repeat, or ctx ends first.
 func (s *Simulator) Explain(ctx context.Context, spec trial.Spec, find func(trial.Result) (trial.Failure, bool), saves bool) *cause.Cause {
 	j := s.newJob(spec)
-	j.ListsDice = j.HasDice
+	j.ListsStreams = j.HasStreams
 	return s.explain(ctx, j, saves, func(ctx context.Context, j job.Job) (job.Report, cause.Failure, bool) {
 		r, report, err := s.result(ctx, &j)
 		f, fails := find(r)

@@ -26,5 +26,5 @@ func describeHang(h *job.Hang) string {
 func whereItHangs(h *job.Hang) string {
 	all := stack.Parse(h.Test)
 	tests := hang.Tests(all) + hang.WaitsOfTest(all)
-	return strings.Join(slices.Concat([]string{tests}, h.Obstacles, hang.Waits(h.Nodes)), "\n")
+	return strings.Join(slices.Concat([]string{tests}, h.Blockers, hang.Waits(h.Nodes)), "\n")
 }

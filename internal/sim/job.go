@@ -54,14 +54,14 @@ func (s *Simulator) searchJob(spec trial.Spec) job.Job {
 
 // wholeJob returns the job for test functions that share no set-up with other trials.
 func (s *Simulator) wholeJob(spec trial.Spec) job.Job {
-	l, seed := s.test.Launch, WithoutDice(spec.Plan.Seed)
+	l, seed := s.test.Launch, WithoutStreams(spec.Plan.Seed)
 	j := s.baseJob(spec, seed)
 	// Otherwise all tests that share a set-up would try the same runs of it, and one seed would fail them all.
 	j.Seed += uint64(crc32.ChecksumIEEE([]byte(s.test.ID.Top))) << 32
 	// Many tests seed their own generator with the time.
 	j.Epoch = j.Epoch.Add(time.Duration(rand.New(rand.NewPCG(j.Seed, 0)).IntN(1e6)) * time.Microsecond)
 	j.Vary, j.Yields, j.Singles, j.Without = spec.Plan.Vary, spec.Plan.Yields, spec.Singles, spec.Without
-	j.Omit, j.MayRestore, j.HasDice = spec.Omit, spec.MayRestore, seed != spec.Plan.Seed || IsShared(seed)
+	j.Omit, j.MayRestore, j.HasStreams = spec.Omit, spec.MayRestore, seed != spec.Plan.Seed || IsShared(seed)
 
 	j.WakesLate, j.YieldsInLibrary = isSecondEdition(spec.Plan.Seed), isSecondEdition(spec.Plan.Seed) && spec.Plan.Seed%2 == 1
 	j.HangsAt, j.ListsAims = spec.HangsAt, spec.ListsAims
@@ -89,7 +89,7 @@ func (s *Simulator) wholeJob(spec trial.Spec) job.Job {
 // sharedJob returns the job for test functions with a shared seed. Their set-up is calm.
 func (s *Simulator) sharedJob(spec trial.Spec) job.Job {
 	var calm trial.Spec
-	calm.Plan.Seed, calm.Discard = WithDice(spec.Plan.Seed%(1<<randomBits)>>numberBits)|spec.Plan.Seed&firstEdition, true
+	calm.Plan.Seed, calm.Discard = WithStreams(spec.Plan.Seed%(1<<randomBits)>>numberBits)|spec.Plan.Seed&firstEdition, true
 	setUp, j := s.wholeJob(calm), s.wholeJob(spec)
 	setUp.IsSetUp, setUp.YieldsInLibrary = true, false
 	j.SetUp, j.Epoch, j.Env = &setUp, setUp.Epoch, nil

@@ -19,7 +19,7 @@ import (
 	"github.com/distkit/dist/internal/sim/simbuild"
 	"github.com/distkit/dist/internal/sim/support"
 	"github.com/distkit/dist/internal/sim/toolchain"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/lazy"
 )
@@ -79,7 +79,7 @@ type Suite struct {
 	OnBuilt  func(*Package)
 }
 
-// BuildSuite builds the tests of some packages. The error is a refusal with a remedy, or the machine's trouble. It is an
+// BuildSuite builds the tests of some packages. The error is a refusal with a remedy, or an infrastructure error. It is an
 // [Unavailable] if nothing can be simulated.
 func BuildSuite(ctx context.Context, suite Suite, o gobuild.Options) error {
 	s, packages := suite.Suite, make(map[*simbuild.SuitePackage]*Package)
@@ -115,7 +115,7 @@ func (p *Package) likeExecutable(o gobuild.Options, dir string) func(context.Con
 	return func(_ context.Context, what *simbuild.Simulation) (gobuild.Options, error) {
 		info, err := buildinfo.ReadFile(p.Executable)
 		if err != nil {
-			return o, trouble.Mark(fmt.Errorf("read the simulated tests of %s: %w", p.Path, err))
+			return o, infra.Mark(fmt.Errorf("read the simulated tests of %s: %w", p.Path, err))
 		}
 		for _, setting := range info.Settings {
 			if setting.Key == "DefaultGODEBUG" {

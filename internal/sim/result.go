@@ -40,7 +40,7 @@ func (s *Simulator) result(ctx context.Context, j *job.Job) (r trial.Result, rep
 	return r, report, err
 }
 
-// limitOf returns the limit for the error of a trial that is not the machine's trouble.
+// limitOf returns the limit for the error of a trial that is not an infrastructure error.
 func limitOf(err error) *trial.Unsupported {
 	limit := &trial.Unsupported{Text: err.Error()}
 	errors.As(err, limit) // which may have the callers

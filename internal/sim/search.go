@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 )
 
 // This file runs the trials of explore.Run.
@@ -43,7 +43,7 @@ func (s *Simulator) run(ctx context.Context, spec trial.Spec) trial.Result {
 	r, report, err := s.result(ctx, &j)
 	if err != nil {
 		r = s.withoutVerdict(ctx, spec, err)
-		if !r.Aborted && !trouble.IsMarked(err) {
+		if !r.Aborted && !infra.IsMarked(err) {
 			r.Unsupported = limitOf(err)
 		}
 		return r
@@ -94,7 +94,7 @@ func (s *Simulator) withoutVerdict(ctx context.Context, spec trial.Spec, err err
 			text += fmt.Sprintf("\nTo repeat the trial, copy %s to the test's directory in testdata/dist.", filepath.Join(dir, name))
 		}
 	}
-	if !s.test.Only && !trouble.IsMarked(err) {
+	if !s.test.Only && !infra.IsMarked(err) {
 		text += "\nDIST_SIMULATE=off runs the test on real processes."
 	}
 	return trial.Result{Plan: plan, Failures: []trial.Failure{trial.NewFailure(finding.New(finding.Unusable, "not simulated"), text)}}

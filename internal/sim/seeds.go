@@ -12,8 +12,8 @@ import "github.com/distkit/dist/internal/search/vary"
 // waits in a loop take longer, every other seed has yields in the standard library, and the rare variations are drawn in another way.
 
 const (
-	randomBits           = 48 // of search.NewSeed
-	diceMark, sharedMark = 12, 13
+	randomBits              = 48 // of search.NewSeed
+	streamsMark, sharedMark = 12, 13
 
 	// firstEdition is a bit of the mark.
 	firstEdition = 2 << randomBits
@@ -32,7 +32,7 @@ func markOf(seed uint64) uint64 { return seed &^ firstEdition >> randomBits }
 
 // isSecondEdition reports whether a seed has a mark, and one of that edition.
 func isSecondEdition(seed uint64) bool {
-	return seed>>randomBits == diceMark || seed>>randomBits == sharedMark
+	return seed>>randomBits == streamsMark || seed>>randomBits == sharedMark
 }
 
 // DrawRare returns the rare variations that a seed draws.
@@ -43,13 +43,13 @@ func DrawRare(seed uint64) []vary.Kind {
 	return vary.DrawFirstRare(seed)
 }
 
-// WithDice returns the seed that has the same variations as one without a mark, and in which each line has its own random numbers:
-// see package dice.
-func WithDice(seed uint64) uint64 { return diceMark<<randomBits | seed%(1<<randomBits) }
+// WithStreams returns the seed that has the same variations as one without a mark, and in which each line has its own random numbers:
+// see package randstream.
+func WithStreams(seed uint64) uint64 { return streamsMark<<randomBits | seed%(1<<randomBits) }
 
-// WithoutDice is the inverse of [WithDice]. It returns any other seed as it is.
-func WithoutDice(seed uint64) uint64 {
-	if markOf(seed) == diceMark {
+// WithoutStreams is the inverse of [WithStreams]. It returns any other seed as it is.
+func WithoutStreams(seed uint64) uint64 {
+	if markOf(seed) == streamsMark {
 		return seed % (1 << randomBits)
 	}
 	return seed
@@ -70,7 +70,7 @@ func WithRareMark(seed uint64) uint64 { return seed | rareMark }
 
 // CutRareMark is the inverse of [WithRareMark]. It returns any other seed as it is.
 func CutRareMark(seed uint64) (_ uint64, isMarked bool) {
-	if rest := seed - rareMark; markOf(rest) == diceMark || IsShared(rest) {
+	if rest := seed - rareMark; markOf(rest) == streamsMark || IsShared(rest) {
 		return rest, true
 	}
 	return seed, false

@@ -11,8 +11,8 @@ import (
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/server"
 	"github.com/distkit/dist/internal/sim/support"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/prebuilt"
-	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // A Test describes what is to be simulated: one call of explore.Run, or some test functions.
@@ -56,7 +56,7 @@ func (p *Package) NewSearch(ctx context.Context, t Test) (*Simulator, error) {
 		all := slices.DeleteFunc(slices.Collect(maps.Keys(t.Config.Programs)), func(name string) bool { return support.Program(t.Config.Programs[name]) != nil })
 		whole := p.Simulator(t)
 		whole.extra = all
-		if err := whole.Build(ctx); err == nil || trouble.IsMarked(err) {
+		if err := whole.Build(ctx); err == nil || infra.IsMarked(err) {
 			return whole, err
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/sim/cause"
 	"github.com/distkit/dist/internal/sim/job"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 )
 
 // This file collects the goroutines that a trial has left stuck for good.
@@ -40,7 +40,7 @@ func decodeReport(output []byte) (r job.Report, err error) {
 }
 
 // addStuck completes the findings in the report of a job. It makes a cycle of locks a failure of its result, and under Test.Leaks
-// all of them. A trial that has not passed has none, because its failure may have left them. The error is the machine's trouble.
+// all of them. A trial that has not passed has none, because its failure may have left them. The error is an infrastructure error.
 func (s *Simulator) addStuck(ctx context.Context, j job.Job, report *job.Report, r *trial.Result) (err error) {
 	j.Discard = true
 	if r.Unsupported != nil || judge.Trial(*r, nil).Verdict != judge.Passed {
@@ -77,7 +77,7 @@ func (s *Simulator) addStuck(ctx context.Context, j job.Job, report *job.Report,
 	return err
 }
 
-// hasCycle reports whether a job has left goroutines that wait for each other's locks. The error is the machine's trouble.
+// hasCycle reports whether a job has left goroutines that wait for each other's locks. The error is an infrastructure error.
 func (s *Simulator) hasCycle(ctx context.Context, j job.Job, report *job.Report) (_ bool, err error) {
 	if !waitsForLock(*report) {
 		return false, nil
@@ -89,12 +89,12 @@ func (s *Simulator) hasCycle(ctx context.Context, j job.Job, report *job.Report)
 }
 
 // addRecord runs a job again, for the record of its events. That takes a run of its own, since one that records does not tell of a
-// crash after its tests, nor of stuck goroutines. The error is the machine's trouble.
+// crash after its tests, nor of stuck goroutines. The error is an infrastructure error.
 func (s *Simulator) addRecord(ctx context.Context, j job.Job, report *job.Report) error {
 	j.Records = true
 	recorded, err := s.execute(ctx, j)
 	report.Record, report.CPU = recorded.Record, report.CPU+recorded.CPU
-	if trouble.IsMarked(err) {
+	if infra.IsMarked(err) {
 		return err
 	}
 	return nil

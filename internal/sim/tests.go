@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/job"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -22,7 +22,7 @@ import (
 func SpecOf(seed uint64, with, without []vary.Kind) trial.Spec {
 	spec := trial.Spec{Plan: faultplan.Plan{Seed: seed}, Without: without, Discard: true}
 	if !faultplan.IsLean(seed) {
-		spec.Plan.Vary = vary.Draw(WithoutDice(seed))
+		spec.Plan.Vary = vary.Draw(WithoutStreams(seed))
 	}
 	spec.Plan.Vary = spec.Plan.Vary.WithRare(with).Without(without)
 	return spec
@@ -39,7 +39,7 @@ func Shrunk(spec trial.Spec, to vary.Shrunk) trial.Spec {
 const costlyHang = 2 * time.Second
 
 // RunTests runs a trial. A limit that ends it is in the result, and so is the deadline of ctx. A failure whose artifacts are wanted is
-// run twice, to show that it repeats. The error is the machine's trouble, or context.Canceled.
+// run twice, to show that it repeats. The error is an infrastructure error, or context.Canceled.
 func (s *Simulator) RunTests(ctx context.Context, spec trial.Spec) (trial.Result, error) {
 	j := s.newJob(spec)
 	r, report, err := s.result(ctx, &j)
@@ -53,7 +53,7 @@ func (s *Simulator) RunTests(ctx context.Context, spec trial.Spec) (trial.Result
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return trial.Result{}, ctx.Err()
-	case trouble.IsMarked(err):
+	case infra.IsMarked(err):
 		return trial.Result{}, err
 	case err == nil || r.Unsupported != nil:
 	case ctx.Err() != nil:
@@ -104,7 +104,7 @@ func (s *Simulator) linger(ctx context.Context, j job.Job, report job.Report) (j
 	case err == nil && isLateCrash(lingering):
 		lingering.CPU += report.CPU
 		return longer, lingering, nil
-	case trouble.IsMarked(err):
+	case infra.IsMarked(err):
 		return j, report, err
 	}
 	return j, report, nil

@@ -16,7 +16,7 @@ import (
 
 // This file has a server whose rare code writes to the same file, with the same function, as its ordinary work.
 
-const patience = 2 * time.Second
+const waitTimeout = 2 * time.Second
 
 // A jobLog has one byte for each record. The node has a job while it has taken as many as it has dropped.
 type jobLog struct{ file *os.File }
@@ -61,10 +61,10 @@ func jobLogOf(ctx context.Context) string { return filepath.Join(dist.Self(ctx).
 
 func superviseWorker(ctx context.Context) error {
 	l := jobLog{must(os.OpenFile(jobLogOf(ctx), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600))}
-	worker, deadline := dist.Self(ctx).Group("worker").Addrs("ping")[0], time.Now().Add(patience)
+	worker, deadline := dist.Self(ctx).Group("worker").Addrs("ping")[0], time.Now().Add(waitTimeout)
 	periodically(ctx, 50*time.Millisecond, func(int) {
 		if answers(worker) {
-			deadline = time.Now().Add(patience)
+			deadline = time.Now().Add(waitTimeout)
 		}
 		isSilent := time.Now().After(deadline)
 		if isSilent {
@@ -108,7 +108,7 @@ func TestRareCode(t *testing.T) {
 		c := dist.Require(t)
 		c.Group("worker").Serve(t.Context(), answerPings)
 		c.Group("supervisor").Serve(t.Context(), superviseWorker)
-		t.Faults(c, explore.Lease(patience), explore.Only("kill", "kill-at", "pause"))
+		t.Faults(c, explore.Lease(waitTimeout), explore.Only("kill", "kill-at", "pause"))
 		time.Sleep(time.Second)
 		if !must(dist.Call(t.Context(), c.Group("supervisor").Node(0), hasJob, 0)) {
 			t.Fatal("the job is lost")

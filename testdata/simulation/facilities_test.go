@@ -25,7 +25,7 @@ import (
 	"github.com/distkit/dist/testdata/simulation/library"
 )
 
-// This file has the ordinary tests that poll, that use what the runtime fakes, or that depend on the seed.
+// This file has the scripted tests that poll, that use what the runtime fakes, or that depend on the seed.
 
 //dist:simulate=only
 func TestPolls(t *testing.T) {

@@ -21,7 +21,7 @@ import (
 // This file has the ways in which TCP fails.
 
 const (
-	tcpPatience  = 8 * time.Second // after which a call counts as hanging; the timeouts take at most 3 s
+	tcpTimeout   = 8 * time.Second // after which a call counts as hanging; the timeouts take at most 3 s
 	tcpReplySize = 256 << 10       // bytes: more than a new receive buffer takes
 )
 
@@ -133,7 +133,7 @@ func tcpAwaitReply(_ context.Context, timeout time.Duration) error {
 }
 
 func (s tcpScenario) dial(ctx context.Context) (net.Conn, error) {
-	d := net.Dialer{Timeout: tcpPatience, KeepAlive: -1}
+	d := net.Dialer{Timeout: tcpTimeout, KeepAlive: -1}
 	d.Control = func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) {
 			unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, tcpUserTimeout, s.userTimeout)
@@ -171,7 +171,7 @@ func tcpObserve(ctx context.Context, i int) (string, error) {
 	stored, _ := tcpConns.Load(i)
 	conn := stored.(*net.TCPConn)
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(tcpPatience))
+	conn.SetDeadline(time.Now().Add(tcpTimeout))
 	conn.SetKeepAliveConfig(net.KeepAliveConfig{Enable: s.probes > 0, Idle: time.Second, Interval: time.Second, Count: s.probes})
 	if s.write > 0 { // even an empty write would consume a pending error
 		if _, err := conn.Write(make([]byte, s.write)); err != nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/envvar"
 )
@@ -122,7 +122,7 @@ some evidence, add its name to distributed.toml:
 The kinds of gap:
 
 `)
-	for _, k := range owed.Table {
+	for _, k := range evidence.Table {
 		b.WriteString(column(k.Name, 14, k.Missed))
 	}
 	b.WriteString("\nRun go tool distkit help <kind> for a gap's remedy, or help <kind>: with a colon if a\ncommand has the same name.\n")
@@ -131,7 +131,7 @@ The kinds of gap:
 
 // gapHelp returns "" if there is no such kind of gap.
 func gapHelp(name string) string {
-	k := owed.Lookup(name)
+	k := evidence.Lookup(name)
 	if k == nil {
 		return ""
 	}
@@ -148,7 +148,7 @@ func entryNames() []string {
 	for _, k := range fault.Kinds {
 		names = append(names, k.Name)
 	}
-	for _, k := range owed.Table {
+	for _, k := range evidence.Table {
 		names = append(names, k.Name)
 	}
 	return names

@@ -13,7 +13,7 @@ import (
 
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/directive/needs"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 // TestHelp checks the help of each command against its flags.
@@ -130,7 +130,7 @@ func TestHelpShowsTrueDefaults(t *testing.T) {
 // The help prints a gap's remedy alone, so it cannot continue or point into the line that reports the gap.
 func TestRemediesStandAlone(t *testing.T) {
 	dangling := regexp.MustCompile(`^(or|and|but) |^\w+ (it|that|this|them)\b|\b(to|does|do) that\b|\bthere\b|\bsuch an? `)
-	for _, k := range owed.Table {
+	for _, k := range evidence.Table {
 		if words := dangling.FindString(k.Remedy); words != "" {
 			t.Errorf("the remedy of %s depends on another text in %q: %s", k.Name, words, k.Remedy)
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/report/kept"
 	"github.com/distkit/dist/internal/search/corpus"
@@ -173,9 +173,9 @@ func (m *merger) withoutRoster(in shard.Input) (paths []string) {
 	return paths
 }
 
-// settle accounts for what a search owes, under the configuration of its package.
+// settle accounts for what a search has to exercise, under the configuration of its package.
 func (m *merger) settle(s *shard.Search) {
-	if len(s.Owed.Unmet()) == 0 {
+	if len(s.EvidenceItems.Unmet()) == 0 {
 		return
 	}
 	cfg, err := config.Load(m.dirOf(s.Package))
@@ -183,13 +183,13 @@ func (m *merger) settle(s *shard.Search) {
 		m.Problems = append(m.Problems, fmt.Sprintf("cannot tell which gaps %s allows: %v", s.Package, err))
 		cfg = config.Default()
 	}
-	v := owed.PolicyOf(cfg).Decide(owed.Evidence{Test: s.Test, Items: s.Owed})
+	v := evidence.PolicyOf(cfg).Decide(evidence.Evidence{Test: s.Test, Items: s.EvidenceItems})
 	m.Notes = append(m.Notes, v.Notes...)
 	for _, line := range v.Lines {
-		if line != owed.StrictFailure {
+		if line != evidence.StrictFailure {
 			line += " in " + s.Package
 		}
-		if v.Outcome == owed.Skip {
+		if v.Outcome == evidence.Skip {
 			m.Gaps = append(m.Gaps, line)
 		} else if !slices.Contains(m.Problems, line) {
 			m.Problems = append(m.Problems, line)

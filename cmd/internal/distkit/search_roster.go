@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/cmd/internal/podsearch"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/search/shard"
 )
 
@@ -53,44 +53,44 @@ func findSearches(ctx context.Context, patterns []string) (packages []*searchedP
 			return nil, err
 		}
 		for _, s := range sources {
-			packageOf(s).oweTagged(s, tags)
+			packageOf(s).requireTagged(s, tags)
 		}
 	}
 	return packages, nil
 }
 
-// oweTagged adds the searches that the package has only under other build tags.
-func (p *searchedPackage) oweTagged(other *searchSource, tags []string) {
+// requireTagged adds the searches that the package has only under other build tags.
+func (p *searchedPackage) requireTagged(other *searchSource, tags []string) {
 	why := "the search is built only with GOFLAGS=-tags=" + strings.Join(tags, ",")
 	for test, surely := range other.tests {
 		if _, built := p.tests[test]; surely && !built {
-			p.roster.Owe(test, owed.Search.Unmet("", owed.Machine, why))
+			p.roster.AddEvidence(test, evidence.Search.Unmet("", evidence.Machine, why))
 		}
 	}
-	if len(p.roster.Owed) > 0 && p.tests == nil { // that says it all
+	if len(p.roster.EvidenceItems) > 0 && p.tests == nil { // that says it all
 		return
 	}
 	for method, searches := range other.methods {
 		if searches && !p.methods[method] {
-			p.roster.Owe("", owed.Search.Unmet(method, owed.Machine, why))
+			p.roster.AddEvidence("", evidence.Search.Unmet(method, evidence.Machine, why))
 		}
 	}
 	for _, file := range other.specFiles {
 		if !slices.Contains(p.specFiles, file) {
-			p.roster.Owe("", owed.Search.Unmet(file, owed.Machine, why))
+			p.roster.AddEvidence("", evidence.Search.Unmet(file, evidence.Machine, why))
 		}
 	}
 	for at, tests := range other.calls {
 		if _, built := p.calls[at]; !built && !slices.ContainsFunc(tests, p.hasGap) {
-			p.roster.Owe(cmp.Or(tests...), owed.Search.Unmet(at, owed.Machine, why))
+			p.roster.AddEvidence(cmp.Or(tests...), evidence.Search.Unmet(at, evidence.Machine, why))
 		}
 	}
 }
 
 // hasGap reports whether the roster already says that a test, or one of its subtests, does not search at all.
 func (p *searchedPackage) hasGap(test string) bool {
-	for name, items := range p.roster.Owed {
-		if shard.IsWithin(name, test) && slices.ContainsFunc(items, func(i owed.Item) bool { return !i.Met && i.Subject == "" }) {
+	for name, items := range p.roster.EvidenceItems {
+		if shard.IsWithin(name, test) && slices.ContainsFunc(items, func(i evidence.Item) bool { return !i.Met && i.Subject == "" }) {
 			return true
 		}
 	}
@@ -109,11 +109,11 @@ func (p *searchedPackage) plan(run dryRun) (err error) {
 	}
 	// These meet the items of shards that lack their build tags.
 	for _, file := range p.specFiles {
-		p.roster.Owe("", owed.Search.Met(file))
+		p.roster.AddEvidence("", evidence.Search.Met(file))
 	}
 	for method, searches := range p.methods {
 		if searches {
-			p.roster.Owe("", owed.Search.Met(method))
+			p.roster.AddEvidence("", evidence.Search.Met(method))
 		}
 	}
 	searches := func(test string) bool {
@@ -121,17 +121,17 @@ func (p *searchedPackage) plan(run dryRun) (err error) {
 	}
 	for test, reason := range run.skipped {
 		if !searches(test) && !p.isOtherMethod(test) {
-			p.roster.Owe(test, shard.Skipped(reason))
+			p.roster.AddEvidence(test, shard.Skipped(reason))
 		}
 	}
 	for test, surely := range p.tests {
 		if surely && !searches(test) && !p.hasGap(test) {
-			p.roster.Owe(test, owed.Search.Unmet("", owed.Machine, "the test ends without calling explore.Run"))
+			p.roster.AddEvidence(test, evidence.Search.Unmet("", evidence.Machine, "the test ends without calling explore.Run"))
 		}
 	}
 	for at, tests := range p.calls {
 		if reached[at] || !slices.ContainsFunc(tests, p.hasGap) {
-			p.roster.Owe(cmp.Or(tests...), owed.Search.Item(at, reached[at], owed.Machine, "this call of explore.Run is not reached"))
+			p.roster.AddEvidence(cmp.Or(tests...), evidence.Search.Item(at, reached[at], evidence.Machine, "this call of explore.Run is not reached"))
 		}
 	}
 	return nil
@@ -195,8 +195,8 @@ func (run dryRun) addSpecs(report []byte, files []string) {
 // gapLines returns the gaps in the rosters of some packages. Each line begins with a newline.
 func gapLines(packages []*searchedPackage) (lines string) {
 	for _, p := range packages {
-		for _, test := range slices.Sorted(maps.Keys(p.roster.Owed)) {
-			for _, line := range (owed.Policy{}).Decide(owed.Evidence{Test: test, Items: p.roster.Owed[test]}).Lines {
+		for _, test := range slices.Sorted(maps.Keys(p.roster.EvidenceItems)) {
+			for _, line := range (evidence.Policy{}).Decide(evidence.Evidence{Test: test, Items: p.roster.EvidenceItems[test]}).Lines {
 				lines += "\n" + line
 			}
 		}
@@ -214,14 +214,14 @@ func sourceRosters(ctx context.Context, paths []string) (rosters []*shard.Roster
 	if err != nil {
 		for _, path := range paths {
 			r := &shard.Roster{Package: path}
-			r.Owe("", owed.Search.Unmet(path, owed.Machine, fmt.Sprint("cannot tell whether the package has other searches: ", err)))
+			r.AddEvidence("", evidence.Search.Unmet(path, evidence.Machine, fmt.Sprint("cannot tell whether the package has other searches: ", err)))
 			rosters = append(rosters, r)
 		}
 	}
 	for _, p := range packages {
 		for test, surely := range p.tests {
 			if surely {
-				p.roster.Owe(test, owed.Search.Unmet("", owed.Machine, "no shard has a result of this search")) // unless the merge finds one
+				p.roster.AddEvidence(test, evidence.Search.Unmet("", evidence.Machine, "no shard has a result of this search")) // unless the merge finds one
 			}
 		}
 		rosters = append(rosters, &p.roster)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 func TestSkipsThatAreGaps(t *testing.T) {
@@ -25,8 +25,8 @@ func TestSkipsThatAreGaps(t *testing.T) {
 	if err := p.plan(run); err != nil {
 		t.Fatal(err)
 	}
-	maps.DeleteFunc(p.roster.Owed, func(_ string, l owed.List) bool { return len(l.Unmet()) == 0 })
-	if got, want := slices.Sorted(maps.Keys(p.roster.Owed)), []string{"TestSuite/TestSearch", "a store waits"}; !slices.Equal(got, want) {
+	maps.DeleteFunc(p.roster.EvidenceItems, func(_ string, l evidence.List) bool { return len(l.Unmet()) == 0 })
+	if got, want := slices.Sorted(maps.Keys(p.roster.EvidenceItems)), []string{"TestSuite/TestSearch", "a store waits"}; !slices.Equal(got, want) {
 		t.Errorf("got gaps for %q, want %q", got, want)
 	}
 }
@@ -49,11 +49,11 @@ func TestTagsFor(t *testing.T) {
 
 func TestNamesakeDoesNotMeetTaggedMethod(t *testing.T) {
 	p := &searchedPackage{searchSource: searchSource{tests: map[string]bool{}, methods: map[string]bool{"TestStore": false}}}
-	p.oweTagged(&searchSource{methods: map[string]bool{"TestStore": true}}, []string{"slow"})
+	p.requireTagged(&searchSource{methods: map[string]bool{"TestStore": true}}, []string{"slow"})
 	if err := p.plan(dryRun{}); err != nil {
 		t.Fatal(err)
 	}
-	if unmet := p.roster.Owed[""].Unmet(); len(unmet) != 1 || unmet[0].Name() != "search:TestStore" {
+	if unmet := p.roster.EvidenceItems[""].Unmet(); len(unmet) != 1 || unmet[0].Name() != "search:TestStore" {
 		t.Errorf("unmet: %v", unmet)
 	}
 }

@@ -22,10 +22,10 @@ import (
 	"github.com/distkit/dist/internal/sim/suite"
 	"github.com/distkit/dist/internal/sim/suite/known"
 	"github.com/distkit/dist/internal/sys/epoch"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/nodefiles"
 	"github.com/distkit/dist/internal/sys/proctree"
 	"github.com/distkit/dist/internal/sys/rerun"
-	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/inert"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/shellword"
@@ -239,7 +239,7 @@ func (r *simulateRun) conclude(ctx context.Context, err error) error {
 	summary.IsInterrupted = ctx.Err() != nil
 	// A reader such as head may have had enough.
 	if err := cmp.Or(r.unwritten, r.tell(summary)); err != nil && !errors.Is(err, syscall.EPIPE) {
-		return trouble.Mark(fmt.Errorf("write the output: %w", err))
+		return infra.Mark(fmt.Errorf("write the output: %w", err))
 	}
 	if err := r.writeProfile(r.coverage); err != nil {
 		return err

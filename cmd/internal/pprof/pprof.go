@@ -20,8 +20,8 @@ import (
 	"github.com/distkit/dist/internal/failure/stack"
 )
 
-// patience is how long an answer may take, beyond the time for which a profile is recorded.
-const patience = 5 * time.Second
+// timeout is how long an answer may take, beyond the time for which a profile is recorded.
+const timeout = 5 * time.Second
 
 // none is why nothing is to be had of a program.
 const none = "the program does not serve net/http/pprof on any of its ports%s, and SIGQUIT would kill it: add the pprof handlers, or read its log (go tool distkit logs)"
@@ -96,7 +96,7 @@ func (e *refusal) Error() string { return e.text }
 
 // get asks one port.
 func get(ctx context.Context, u string, over time.Duration) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, over+patience)
+	ctx, cancel := context.WithTimeout(ctx, over+timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u, nil)
 	if err != nil {

@@ -15,15 +15,15 @@ func between(ctx context.Context, from, to *dist.Node, path string) error {
 	return err
 }
 
-// patience is how long to wait for an answer. A timeout is needed because a connection to an exited container hangs instead of
+// timeout is how long to wait for an answer. A timeout is needed because a connection to an exited container hangs instead of
 // being refused.
-const patience = 2 * time.Second
+const timeout = 2 * time.Second
 
 // reaches waits for an answer. It retries, because earlier connections may have to be reopened.
 func reaches(t *testing.T, from, to *dist.Node) {
 	t.Helper()
 	dist.Eventually(t, 20*time.Second, func(t testing.TB) {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		if err := between(ctx, from, to, "/user"); err != nil {
 			t.Errorf("%s does not reach %s: %v", from.Name(), to.Name(), err)

@@ -74,7 +74,7 @@ func TestDatabaseImage(t *testing.T) {
 		mode = "-rw-r--r-- 0:0" // Podman does not report the volume's owner
 	}
 	wants{"/user": "0", "/stat/etc/server/server.conf": mode}.check(t, n)
-	dist.Eventually(t, patience*10, func(t testing.TB) {
+	dist.Eventually(t, timeout*10, func(t testing.TB) {
 		if _, err := ask(ctx, http.MethodGet, n.Addr("http"), "/file/var/probed", ""); err != nil {
 			t.Error(err)
 		}
@@ -125,7 +125,7 @@ func TestExecEndsWithItsContext(t *testing.T) {
 		_, err := n.Exec(ctx, "/server", "hang")
 		ended <- err
 	}()
-	dist.Eventually(t, patience*10, func(t testing.TB) {
+	dist.Eventually(t, timeout*10, func(t testing.TB) {
 		if _, err := n.ReadFile(ctx, "pid"); err != nil {
 			t.Error(err)
 		}
@@ -138,7 +138,7 @@ func TestExecEndsWithItsContext(t *testing.T) {
 	if os.Getuid() != 0 || n.PID() == 0 {
 		return // only the daemon could kill the command, and it has no request for that
 	}
-	dist.Eventually(t, patience*10, func(t testing.TB) {
+	dist.Eventually(t, timeout*10, func(t testing.TB) {
 		if _, err := ask(t.Context(), http.MethodGet, n.Addr("http"), "/stat/proc/"+string(pid), ""); err == nil {
 			t.Error("the command still runs")
 		}
@@ -243,7 +243,7 @@ func TestExecWhilePausing(t *testing.T) {
 func TestLateNodeStartsDuringExec(t *testing.T) {
 	n, ctx := require(t).Group("late").Node(0), t.Context()
 	go n.Exec(ctx, "/server", "hang")
-	dist.Eventually(t, patience*10, func(t testing.TB) {
+	dist.Eventually(t, timeout*10, func(t testing.TB) {
 		if _, err := n.ReadFile(ctx, "pid"); err != nil {
 			t.Error(err)
 		}

@@ -49,10 +49,10 @@ func TestExplore(t *testing.T) {
 			t.Fatalf("NATS_ACTIONS has %q: set it to none or to some of %s, or unset it", name, allActions)
 		}
 	}
-	var patience []workload.Option
+	var timeout []workload.Option
 	if *production {
-		patience = append(patience, workload.Liveness(150*time.Second)) // what the default amounts to for fast clocks
-		options = append(options, explore.Lease(10*time.Second))        // a leader without a quorum steps down after that
+		timeout = append(timeout, workload.Liveness(150*time.Second)) // what the default amounts to for fast clocks
+		options = append(options, explore.Lease(10*time.Second))      // a leader without a quorum steps down after that
 	}
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
@@ -70,12 +70,12 @@ func TestExplore(t *testing.T) {
 			w = workload.Set(t, c, func(n *dist.Node) (workload.SetClient, error) {
 				client, err := dial(n)
 				return set{client, config.AllowDirect}, err
-			}, patience...)
+			}, timeout...)
 		} else {
 			w = workload.Queue(t, c, workload.AtLeastOnce, func(n *dist.Node) (workload.QueueClient, error) {
 				client, err := dial(n)
 				return queue{client}, err
-			}, patience...)
+			}, timeout...)
 		}
 		t.Faults(c, append([]explore.Option{explore.Role("leader", leader(c))}, options...)...)
 		w.Check()

@@ -90,7 +90,7 @@ func TestRiver(t *testing.T) {
 		return err
 	}
 	check := func(ctx context.Context, id string, _ []error) error {
-		return errors.Join(worked(ctx, id, patience), dist.Do(ctx, app.Try(), stopRiver, id))
+		return errors.Join(worked(ctx, id, timeout), dist.Do(ctx, app.Try(), stopRiver, id))
 	}
 	ways := explore.Only("lost-reply") // a kill after Start would rightly leave no client
 	t.Run("sweep", func(t *testing.T) {

@@ -67,7 +67,7 @@ func TestRueidislock(t *testing.T) {
 		// An attempt lasts up to the default validity of 5 s, and the broken connection prompts a second.
 		time.Sleep(12 * time.Second)
 		redis.Restart(ctx)
-		dist.Eventually(t, patience, func(t testing.TB) { // the locker itself has recovered
+		dist.Eventually(t, timeout, func(t testing.TB) { // the locker itself has recovered
 			_, release, err := locker.TryWithContext(ctx, "another")
 			must(t, err)
 			release()

@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// patience is how long a test waits for what normally takes milliseconds.
-const patience = 2 * time.Second
+// timeout is how long a test waits for what normally takes milliseconds.
+const timeout = 2 * time.Second
 
 func need(t *testing.T, command string) {
 	t.Helper()

@@ -34,13 +34,13 @@ func Leader(c *dist.Cluster, ask func(context.Context, *dist.Node) (Status, erro
 			}()
 		}
 		var latest answer
-		var patience <-chan time.Time
+		var timeout <-chan time.Time
 		answered := 0
 		for range c.Size() {
 			var a answer
 			select {
 			case a = <-answers:
-			case <-patience:
+			case <-timeout:
 				return nil, nil
 			}
 			if a.err != nil {
@@ -53,7 +53,7 @@ func Leader(c *dist.Cluster, ask func(context.Context, *dist.Node) (Status, erro
 				if latest.Leads {
 					return latest.node, nil
 				}
-				patience = time.After(time.Since(began) + 10*time.Millisecond) // the leader may be next
+				timeout = time.After(time.Since(began) + 10*time.Millisecond) // the leader may be next
 			}
 		}
 		return nil, nil

@@ -250,7 +250,7 @@ func (d *Driver) readFinally(ctx context.Context, up []*dist.Node) error {
 		before := count
 		was := state
 		if state == Lacking {
-			limit = d.Patience()
+			limit = d.WaitTimeout()
 		}
 		deadline = time.Now().Add(d.TTL + limit)
 		timeout = eventually.Patiently(d.t, d.TTL+limit, func(ctx context.Context) bool {

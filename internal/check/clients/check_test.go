@@ -255,8 +255,8 @@ func TestFinalRead(t *testing.T) {
 		took  time.Duration // after the first answer, at least
 	}{
 		"finished":            {final: stalls(clients.Finished)},
-		"lacking":             {final: stalls(clients.Lacking), took: patience},
-		"lacking, with a TTL": {final: stalls(clients.Lacking), ttl: time.Minute, took: time.Minute + patience},
+		"lacking":             {final: stalls(clients.Lacking), took: waitTimeout},
+		"lacking, with a TTL": {final: stalls(clients.Lacking), ttl: time.Minute, took: time.Minute + waitTimeout},
 		"overdue":             {final: stalls(clients.Overdue), took: liveness},
 		"unfinished":          {final: stalls(clients.Unfinished), kind: finding.Timeout, took: liveness},
 		"slow progress": {took: 3 * liveness, final: func(answers int) (int, clients.Finality) {

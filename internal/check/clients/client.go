@@ -153,7 +153,7 @@ func (c *client) step(ctx, running context.Context) time.Duration {
 	}
 	timeout := d.Timeout
 	if op.Final { // a final read may be much larger than other operations
-		timeout = max(timeout, min(timeout<<min(c.errors, 5), d.Patience()))
+		timeout = max(timeout, min(timeout<<min(c.errors, 5), d.WaitTimeout()))
 	}
 	c.failed = nil
 	c.do(ctx, op, timeout, d.generated(op.Steps))
@@ -253,8 +253,8 @@ func (c *client) begin() (op *oplog.Op, rest time.Duration) {
 	s := d.served[c.nodeName()]
 	steps := next(Turn{
 		Want: c.intent(), Node: c.nodeName(), Adapter: c.adapter, Rand: c.rand, Reader: c.reader, Healed: d.phase != injecting,
-		ReadOwed:    d.phase == recovering && !d.anyNode(func(s *service) bool { return s.read }),
-		ServesReads: s.read, ServesWrites: s.wrote,
+		ReadEvidence: d.phase == recovering && !d.anyNode(func(s *service) bool { return s.read }),
+		ServesReads:  s.read, ServesWrites: s.wrote,
 	})
 	if steps == nil {
 		return nil, 2 * firstRest

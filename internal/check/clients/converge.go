@@ -36,7 +36,7 @@ func (d *Driver) converge(up []*dist.Node) error {
 		if err := c.connect(ctx); err != nil {
 			return 0, "", err
 		}
-		s, err := invoke(ctx, c, comparing, d.Patience(), func(ctx context.Context, adapter any) (s state, err error) {
+		s, err := invoke(ctx, c, comparing, d.WaitTimeout(), func(ctx context.Context, adapter any) (s state, err error) {
 			r, ok := adapter.(replica)
 			if !ok {
 				return s, fmt.Errorf("%T has no method State, unlike the adapters of other nodes", adapter)

@@ -77,7 +77,7 @@ func (d *Driver) tolerating(look stateFunc) stateFunc {
 	var intactApplied uint64
 	var intactHash string
 	lagging := make(map[*dist.Node]bool)
-	grace := min(d.Patience(), d.Liveness/2)
+	grace := min(d.WaitTimeout(), d.Liveness/2)
 	deadline := time.Now().Add(grace)
 	return func(ctx context.Context, n *dist.Node) (applied uint64, hash string, err error) {
 		if !d.isDamaged(n) {

@@ -6,7 +6,7 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 // This file notices a dial function that ignores its node. All clients then talk to one server, so a stale follower is never read,
@@ -47,8 +47,8 @@ func (t *target) watch(dial func() (any, error)) (any, error) {
 	return adapter, err
 }
 
-// owedDials returns an item for each running node. An adapter may keep its node and use it later, so all of the workload's time counts.
-func (d *Driver) owedDials() (list owed.List) {
+// evidenceOfDials returns an item for each running node. An adapter may keep its node and use it later, so all of the workload's time counts.
+func (d *Driver) evidenceOfDials() (list evidence.List) {
 	if d.targets == nil {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (d *Driver) owedDials() (list owed.List) {
 		}
 		t := d.targets[n]
 		isUsed := !t.unnamed.Load() || t.use.Reached.Load() > t.reached
-		list = append(list, owed.Dial.Item(n.Name(), isUsed, owed.Always, "neither the dial function nor its adapter has used this node, so its clients may all be talking to another"))
+		list = append(list, evidence.Dial.Item(n.Name(), isUsed, evidence.Always, "neither the dial function nor its adapter has used this node, so its clients may all be talking to another"))
 	}
 	return list
 }

@@ -116,7 +116,7 @@ func Start(t testing.TB, c *dist.Cluster, o Options, workload Workload) *Driver 
 	}
 	account.Open(t)
 	t.Cleanup(d.cleanup)
-	if d.scope.Isolated { // the scope of an ordinary test would keep the history
+	if d.scope.Isolated { // the scope of a scripted test would keep the history
 		d.scope.Tally.Expect(scope.Gate{Served: d.awaitService, Lease: d.TTL})
 	}
 

@@ -148,7 +148,7 @@ func (d *Driver) awaitSubscriptions() error {
 		return nil
 	}
 	var method string
-	timeout := d.rec.Demand(d.t, d.Patience(), func() bool {
+	timeout := d.rec.Demand(d.t, d.WaitTimeout(), func() bool {
 		for _, method = range d.listening {
 			return false
 		}

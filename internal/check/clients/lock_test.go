@@ -111,7 +111,7 @@ func (s *system) checkLock(quirk string, ttl time.Duration, opts ...workload.Opt
 func (s *system) wantUnmet(want ...string) {
 	s.t.Helper()
 	var got []string
-	for _, item := range s.tb.scope.Tally.Counts().Owed.Unmet() {
+	for _, item := range s.tb.scope.Tally.Counts().EvidenceItems.Unmet() {
 		got = append(got, item.Name()+" "+string(item.Cause))
 	}
 	if !slices.Equal(got, want) {

@@ -27,10 +27,10 @@ import (
 // nodes are idle: they only have names, and are running or not.
 
 const (
-	latency  = 10 * time.Millisecond // of each request
-	timeout  = time.Second
-	liveness = 10 * time.Second
-	patience = 5 * timeout // see Options.Patience
+	latency     = 10 * time.Millisecond // of each request
+	timeout     = time.Second
+	liveness    = 10 * time.Second
+	waitTimeout = 5 * timeout // see Options.WaitTimeout
 )
 
 // A system has the arguments of clients.Start, which a test may change before it calls start.

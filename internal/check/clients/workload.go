@@ -9,8 +9,8 @@ import (
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 )
 
 // A Workload is what a Driver runs.
@@ -28,9 +28,9 @@ type Workload struct {
 	TTL time.Duration
 
 	Checker Checker
-	// Owed returns the items that only the Generator knows of, once the clients have stopped. isFair reports whether only
-	// the request itself can explain the failure of an operation. Owed may be nil.
-	Owed func(l *oplog.Log, isFair func(*oplog.Op) bool) owed.List
+	// EvidenceItems returns the items that only the Generator knows of, once the clients have stopped. isFair reports whether only
+	// the request itself can explain the failure of an operation. EvidenceItems may be nil.
+	EvidenceItems func(l *oplog.Log, isFair func(*oplog.Op) bool) evidence.List
 	// Pursue is called when the healed cluster serves again. From then on the Generator favors the requests that have never
 	// succeeded, until done returns true. Both are serialized with the methods of the Generator. Pursue may be nil.
 	Pursue func(*oplog.Log) (done func() bool)
@@ -85,8 +85,8 @@ type Turn struct {
 	Rand    *rand.Rand
 	Reader  bool // the client never writes
 	Healed  bool // Check has ended the faults
-	// ReadOwed is true if no node has answered a read since healing, so even an expensive read is worthwhile to prove liveness.
-	ReadOwed bool
+	// ReadEvidence is true if no node has answered a read since healing, so even an expensive read is worthwhile to prove liveness.
+	ReadEvidence bool
 	// ServesReads and ServesWrites say what the node has served in this phase.
 	ServesReads, ServesWrites bool
 }
@@ -145,5 +145,5 @@ type Options struct {
 	ValueSize int // the limit of workload.ValueSizes, in bytes; 0 without it
 }
 
-// Patience is how long the final read waits for data that may only be late.
-func (o Options) Patience() time.Duration { return min(5*o.Timeout, o.Liveness) }
+// WaitTimeout is how long the final read waits for data that may only be late.
+func (o Options) WaitTimeout() time.Duration { return min(5*o.Timeout, o.Liveness) }

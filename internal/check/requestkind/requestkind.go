@@ -9,7 +9,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 // A Call is a request and its outcome.
@@ -47,30 +47,30 @@ func (k *Kind) Has(in any) (has bool) {
 	return has
 }
 
-// Owed returns an item for each kind among calls that have the same chance of success, such as all writes. Subjects begin
+// EvidenceItems returns an item for each kind among calls that have the same chance of success, such as all writes. Subjects begin
 // with prefix. Of several unmet kinds that describe the same calls, only one is listed.
-func Owed(prefix string, calls []Call) (list owed.List) {
+func EvidenceItems(prefix string, calls []Call) (list evidence.List) {
 	met, failing := classify(calls, 2) // a single failure says little about a kind that is only inferred
 	for _, k := range met {
-		list = append(list, owed.Request.Met(prefix+k.String()))
+		list = append(list, evidence.Request.Met(prefix+k.String()))
 	}
 	for _, k := range failing {
-		fair, cause := 0, owed.Chance
+		fair, cause := 0, evidence.Chance
 		for _, i := range k.failed {
 			if calls[i].Fair {
 				fair++
 			}
 		}
 		if fair >= BrokenAfter {
-			cause = owed.Always
+			cause = evidence.Always
 		}
 		last := calls[k.failed[len(k.failed)-1]]
-		list = append(list, owed.Request.Unmet(prefix+k.String(), cause, fmt.Sprintf("never succeeded (last error: %s)", last.Error)))
+		list = append(list, evidence.Request.Unmet(prefix+k.String(), cause, fmt.Sprintf("never succeeded (last error: %s)", last.Error)))
 	}
 	return list
 }
 
-// Failing returns the kinds that are worth more calls, since [Owed] lists them as unmet, or would after another failure.
+// Failing returns the kinds that are worth more calls, since [EvidenceItems] lists them as unmet, or would after another failure.
 func Failing(calls []Call) []*Kind {
 	_, failing := classify(calls, 1)
 	return failing

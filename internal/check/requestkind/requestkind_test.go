@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 type (
@@ -28,14 +28,14 @@ type (
 	}
 )
 
-func subjects(l owed.List) (all []string) {
+func subjects(l evidence.List) (all []string) {
 	for _, item := range l.Unmet() {
 		all = append(all, item.Subject)
 	}
 	return all
 }
 
-func TestOwed(t *testing.T) {
+func TestEvidence(t *testing.T) {
 	verbs := []string{"buy", "sell"}
 	// sale is 1 for a sale, and otherwise 0.
 	for want, request := range map[string]func(id, sale int) any{
@@ -49,14 +49,14 @@ func TestOwed(t *testing.T) {
 		"<0":                  func(id, sale int) any { return (1 - 2*sale) * id },
 		".Sell=true":          func(_, sale int) any { c := new(cycle); c.Next = c; return cycle{c, sale == 1} },
 	} {
-		run := func(salesWork bool) owed.List {
+		run := func(salesWork bool) evidence.List {
 			r := rand.New(rand.NewPCG(1, 1))
 			var calls []Call
 			for i := range 300 {
 				sale, outage := r.IntN(2), i >= 50 && i < 200
 				calls = append(calls, Call{In: request(1+r.IntN(1000), sale), OK: !outage && (salesWork || sale == 0), Error: fmt.Sprint("error ", sale)})
 			}
-			return Owed("", calls)
+			return EvidenceItems("", calls)
 		}
 		broken, sound := run(false), run(true)
 		if got := broken.Unmet(); len(got) != 1 || got[0].Subject != want || !strings.Contains(got[0].Why, "error 1") {
@@ -79,7 +79,7 @@ func TestContentionIsNoGap(t *testing.T) {
 		for range 200 {
 			calls = append(calls, Call{In: struct{ From, To, Amount int }{r.IntN(10), r.IntN(10), 1 + r.IntN(9)}, OK: r.IntN(10) == 0})
 		}
-		if got := subjects(Owed("", calls)); got != nil {
+		if got := subjects(EvidenceItems("", calls)); got != nil {
 			t.Errorf("seed %d: %q", seed, got)
 		}
 	}

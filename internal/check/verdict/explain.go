@@ -11,7 +11,7 @@ import (
 
 	"github.com/distkit/dist/internal/check"
 	"github.com/distkit/dist/internal/check/oplog"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/text/plural"
 )
 
@@ -38,7 +38,7 @@ func Explain(l *oplog.Log, c check.Conclusion) string {
 	switch {
 	case c.Verdict == check.Valid:
 		lines = wrap("", head+c.Checked, 4)
-		for _, gap := range (owed.Policy{}).Decide(owed.Evidence{Items: c.Owed}).Lines {
+		for _, gap := range (evidence.Policy{}).Decide(evidence.Evidence{Items: c.EvidenceItems}).Lines {
 			lines = append(lines, wrap("", gap, 3)...)
 		}
 	case c.Verdict == check.Unknown || len(c.Anomalies) == 0:

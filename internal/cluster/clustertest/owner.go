@@ -17,12 +17,12 @@ import (
 	"github.com/distkit/dist/internal/fault"
 )
 
-// Patience is a generous timeout for steps that take milliseconds on an idle machine.
-const Patience = 60 * time.Second
+// WaitTimeout is a generous timeout for steps that take milliseconds on an idle machine.
+const WaitTimeout = 60 * time.Second
 
 // Group returns a group of nodes that run [Program].
 func Group(nodes int) lease.Group {
-	return lease.Group{Program: Program(), Nodes: nodes, Ports: []string{"main"}, Start: Patience, Ready: Patience, Grace: Patience}
+	return lease.Group{Program: Program(), Nodes: nodes, Ports: []string{"main"}, Start: WaitTimeout, Ready: WaitTimeout, Grace: WaitTimeout}
 }
 
 // Request returns a request for one [Group].
@@ -151,10 +151,10 @@ func Act(t *testing.T, l *lease.Lease, node int, a lease.Kind) lease.State {
 }
 
 // Eventually polls lacks until it returns "". Any other result describes what is still missing, and fails the test after
-// [Patience].
+// [WaitTimeout].
 func Eventually(t *testing.T, lacks func() string) {
 	t.Helper()
-	until := time.Now().Add(Patience)
+	until := time.Now().Add(WaitTimeout)
 	for {
 		s := lacks()
 		if s == "" {

@@ -140,7 +140,7 @@ func (b *barriers) arrive(ctx context.Context, who int, name string, s *step) (_
 	r := bar.round
 	if who == theTest {
 		r.testSince = time.Now()
-		time.AfterFunc(failurePatience, b.review)
+		time.AfterFunc(failureTimeout, b.review)
 	}
 	if observer {
 		r.observers++
@@ -241,9 +241,9 @@ func (b *barriers) doomed(r *round) bool {
 	return false
 }
 
-// failurePatience is how long the test waits for a node whose last function has failed: another
+// failureTimeout is how long the test waits for a node whose last function has failed: another
 // goroutine of the test may be about to call the next one.
-const failurePatience = 50 * time.Millisecond
+const failureTimeout = 50 * time.Millisecond
 
 // returned describes how a function that the round depends on has returned. The round depends on a function that was called
 // together with a waiting function and, if the test is waiting, on the node's last function if that failed.
@@ -255,10 +255,10 @@ func (b *barriers) returned(r *round, index int) (found result) {
 		}
 	}
 	if f := m.lastFailure(); f.text != "" && !r.testSince.IsZero() {
-		if min(time.Since(r.testSince), time.Since(f.at)) >= failurePatience {
+		if min(time.Since(r.testSince), time.Since(f.at)) >= failureTimeout {
 			return result{f.text, found.text == "" || found.consequence}
 		}
-		time.AfterFunc(failurePatience, b.review)
+		time.AfterFunc(failureTimeout, b.review)
 	}
 	return found
 }

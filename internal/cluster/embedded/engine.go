@@ -30,7 +30,7 @@ func (e Engine) Start(_ context.Context, spec engine.Spec) (engine.Node, error) 
 		log.Close()
 		return nil, fmt.Errorf("connect to an embedded node: %w", err)
 	}
-	n := &life{conn: wire.New(ours, spec.Handler), hangUp: hangUp, log: log, logFrom: engine.LogSize(log.Name()), done: make(chan struct{})}
+	n := &incarnation{conn: wire.New(ours, spec.Handler), hangUp: hangUp, log: log, logFrom: engine.LogSize(log.Name()), done: make(chan struct{})}
 	embedding := &node.Embedding{Log: log, Exit: func(status int) {
 		hangUp()
 		<-n.conn.Done() // the test reads the node's last replies first
@@ -57,8 +57,8 @@ func (e Engine) openLog(name string) (*os.File, error) {
 	return os.CreateTemp(root, "embedded-*.log")
 }
 
-// A life is one run of a node. It implements [engine.Node].
-type life struct {
+// An incarnation is one run of a node. It implements [engine.Node].
+type incarnation struct {
 	conn    *wire.Conn
 	hangUp  func() error // closes the node's end of conn
 	log     *os.File
@@ -69,23 +69,23 @@ type life struct {
 	done   chan struct{}
 }
 
-func (n *life) PID() int               { return 0 }
-func (n *life) Conn() *wire.Conn       { return n.conn }
-func (n *life) LogFile() string        { return n.log.Name() }
-func (n *life) LogFrom() int64         { return n.logFrom }
-func (n *life) Done() <-chan struct{}  { return n.done }
-func (n *life) Exit() diagnostics.Exit { return n.exit }
-func (n *life) Pause() error           { return errors.ErrUnsupported }
-func (n *life) Resume() error          { return nil }
-func (n *life) Interrupt(string) error { return errors.ErrUnsupported }
+func (n *incarnation) PID() int               { return 0 }
+func (n *incarnation) Conn() *wire.Conn       { return n.conn }
+func (n *incarnation) LogFile() string        { return n.log.Name() }
+func (n *incarnation) LogFrom() int64         { return n.logFrom }
+func (n *incarnation) Done() <-chan struct{}  { return n.done }
+func (n *incarnation) Exit() diagnostics.Exit { return n.exit }
+func (n *incarnation) Pause() error           { return errors.ErrUnsupported }
+func (n *incarnation) Resume() error          { return nil }
+func (n *incarnation) Interrupt(string) error { return errors.ErrUnsupported }
 
 // Kill only ends the node's calls. The goroutines of its server run on.
-func (n *life) Kill() error {
+func (n *incarnation) Kill() error {
 	n.end(diagnostics.Exit{Code: -1, Signal: "killed"})
 	return nil
 }
 
-func (n *life) end(exit diagnostics.Exit) {
+func (n *incarnation) end(exit diagnostics.Exit) {
 	n.ending.Do(func() {
 		n.exit = exit
 		n.log.Close()

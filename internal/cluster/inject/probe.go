@@ -11,11 +11,11 @@ import (
 	proxies "github.com/distkit/dist/internal/cluster/network/links"
 	"github.com/distkit/dist/internal/cluster/network/namespaces"
 	"github.com/distkit/dist/internal/fault"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 )
 
-// Probe returns an error if the cluster lacks something that an op needs. It injects nothing. If the machine's trouble keeps it from
-// finding out, the error is a *trouble.Error.
+// Probe returns an error if the cluster lacks something that an op needs. It injects nothing. If an infrastructure error keeps it from
+// finding out, the error is an *infra.Error.
 func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 	if l.Shared {
 		return errors.New("the cluster is shared, and the fault would affect the other tests that use it: remove shared from the test")
@@ -33,10 +33,10 @@ func (l Lease) Probe(ctx context.Context, e fault.Entry) error {
 		_, err := l.onDisk(check)
 		return fault.Unavailable(err)
 	case e.Kind.Needs&fault.NeedClock != 0:
-		return fault.Unavailable(trouble.Mark(l.probeClock(ctx, e)))
+		return fault.Unavailable(infra.Mark(l.probeClock(ctx, e)))
 	case e.Kind.Needs&fault.NeedSites != 0:
 		_, err := l.Do(ctx, check)
-		return trouble.Mark(err)
+		return infra.Mark(err)
 	case e.Kind.Needs&fault.NeedFailpoints != 0:
 		// Only the process knows the names of its failpoints. Switching off a failpoint that is already off changes nothing.
 		if s, err := l.Look(node); err == nil && s.Up && !s.Paused && len(s.Failpoints) == 0 {
@@ -64,7 +64,7 @@ func (l Lease) probeNetwork(e fault.Entry) error {
 		return err
 	}
 	if byKernel(net, e.Targets) {
-		return fault.Unavailable(trouble.Mark(namespaces.TryShaping()))
+		return fault.Unavailable(infra.Mark(namespaces.TryShaping()))
 	}
 	if proxy, ok := unwrap(net).(receiver); ok {
 		return proxies.CheckLoss(conditions(fault.Ledger{e}), func() bool { return proxy.Receives(nil) })

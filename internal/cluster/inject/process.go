@@ -26,13 +26,13 @@ type processes struct{ Lease }
 
 func (p processes) Execute(ctx context.Context, c fault.Change) (r fault.Result, err error) {
 	node := c.Node()
-	if c.Kind.Life.Fate == fault.Restarted {
+	if c.Kind.LifeCycle.Fate == fault.Restarted {
 		done := p.Witness.Restarting(ctx, c.Op.Nodes[0], c.Damaged)
 		defer func() { done(err) }()
 	}
 	before, _ := p.Look(node) // if the owner is gone, the op fails too, and says why
 	if before.Up && p.Info.Nodes[node].Embedded && slices.Contains([]string{fault.Kill, fault.Pause, fault.PowerOff}, c.Op.Kind) {
-		simulated.NoteVictim(before.PID, p.Calls.Serves(node))
+		simulated.NoteTarget(before.PID, p.Calls.Serves(node))
 	}
 	op := lease.Op{Kind: lease.Inject, Node: node, Fault: c.Op}
 	switch r.Hits = 1; c.Op.Kind {

@@ -53,5 +53,5 @@ func (t trigger) Missed() (int64, error) {
 // diagnosis.
 func crashedAtStart(c fault.Change, err error) bool {
 	lost, ok := errors.AsType[*supervisor.LostError](err)
-	return ok && lost.Diagnosis == nil && c.Kind.Life.Fate == fault.Restarted
+	return ok && lost.Diagnosis == nil && c.Kind.LifeCycle.Fate == fault.Restarted
 }

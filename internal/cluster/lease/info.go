@@ -47,13 +47,13 @@ type NodeInfo struct {
 
 // State is what a node is doing.
 type State struct {
-	PID    int    `json:"pid"`              // of its latest process
-	Up     bool   `json:"up"`               // that process exists, paused or not
-	Paused bool   `json:"paused,omitempty"` // by Pause
-	Reason string `json:"reason,omitempty"` // why it is down: "killed by the test", "exit status 2"
-	As     string `json:"as,omitempty"`     // the program that it has been restarted as; "" for its group's program
-	From   int64  `json:"-" cbor:"from"`    // the offset in the log where that process's output begins, in bytes
-	Life   int    `json:"-" cbor:"life"`    // tells its processes apart, which PID does not for pods and embedded nodes
+	PID         int    `json:"pid"`              // of its latest process
+	Up          bool   `json:"up"`               // that process exists, paused or not
+	Paused      bool   `json:"paused,omitempty"` // by Pause
+	Reason      string `json:"reason,omitempty"` // why it is down: "killed by the test", "exit status 2"
+	As          string `json:"as,omitempty"`     // the program that it has been restarted as; "" for its group's program
+	From        int64  `json:"-" cbor:"from"`    // the offset in the log where that process's output begins, in bytes
+	Incarnation int    `json:"-" cbor:"life"`    // tells its processes apart, which PID does not for pods and embedded nodes
 
 	Failpoints []string `json:"failpoints,omitempty"` // the failpoints that are set: "beforeSave=panic"
 }

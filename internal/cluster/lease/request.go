@@ -43,7 +43,7 @@ type Local struct {
 	Stuck    func() bool         // see quota.Request
 }
 
-// Terms are the ways in which a request differs from an ordinary test's request, which has the zero value.
+// Terms are the ways in which a request differs from a scripted test's request, which has the zero value.
 type Terms struct {
 	// Disposable asks for a new cluster, which is removed afterwards without a long wait for its nodes.
 	Disposable bool
@@ -58,7 +58,7 @@ type Terms struct {
 	// FinishBuilds lets the build for a RestartAs outlast its context. The timeout of an action must neither
 	// hide a build error nor prevent every build.
 	FinishBuilds bool
-	// Witness replaces the witness of an ordinary test. It needs a disposable cluster. Only witness.For reads it.
+	// Witness replaces the witness of a scripted test. It needs a disposable cluster. Only witness.For reads it.
 	Witness Witness
 
 	Sinks     *Sinks                       // nil selects the owner's sinks

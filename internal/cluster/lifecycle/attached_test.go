@@ -23,7 +23,7 @@ func TestAttached(t *testing.T) {
 	ctx := t.Context()
 	p := clustertest.NewPool(t)
 	running := clustertest.Acquire(t, p, clustertest.Request(t, 2))
-	o := &attached.Owner{Attach: &config.Attach{Name: "staging", Ready: config.Ready{TCP: "main"}}, Engine: p.Host.Engine, Timeout: clustertest.Patience}
+	o := &attached.Owner{Attach: &config.Attach{Name: "staging", Ready: config.Ready{TCP: "main"}}, Engine: p.Host.Engine, Timeout: clustertest.WaitTimeout}
 	for _, n := range running.Info.Nodes {
 		o.Attach.Nodes = append(o.Attach.Nodes, n.Addr)
 	}

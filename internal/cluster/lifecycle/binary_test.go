@@ -54,7 +54,7 @@ func block(ctx context.Context, v string) (bool, error) {
 
 func binaryRequest(t *testing.T, nodes int) lease.Request {
 	a := clustertest.Request(t, nodes)
-	a.Test, a.Groups[0].Program, a.Binary = t.Name(), nil, &lease.Binary{Stop: clustertest.Patience, Env: os.Environ}
+	a.Test, a.Groups[0].Program, a.Binary = t.Name(), nil, &lease.Binary{Stop: clustertest.WaitTimeout, Env: os.Environ}
 	return a
 }
 

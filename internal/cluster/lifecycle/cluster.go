@@ -24,7 +24,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/witness"
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/exit"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/text/secret"
 )
 
@@ -120,7 +120,7 @@ func (c *Cluster) populate() (err error) {
 	c.describePeers()
 	for i, g := range c.groups {
 		for _, n := range g.nodes {
-			if err == nil && trouble.IsMarked(n.noDisk) { // the cluster would lack disks for as long as it is reused
+			if err == nil && infra.IsMarked(n.noDisk) { // the cluster would lack disks for as long as it is reused
 				err = clustererr.Prepare("give "+n.Name+" a disk", "", n.noDisk)
 			}
 			log, place := "", len(supervisors)

@@ -52,7 +52,7 @@ func (n *node) state() lease.State {
 	if p == nil {
 		return s
 	}
-	s.PID, s.From, s.Life = p.Node.PID(), p.Node.LogFrom(), p.Life
+	s.PID, s.From, s.Incarnation = p.Node.PID(), p.Node.LogFrom(), p.Incarnation
 	switch e := p.Exit(); {
 	case e == nil:
 		s.Up, s.Paused, s.Reason = true, p.Paused(), ""

@@ -96,7 +96,7 @@ func TestRestartAs(t *testing.T) {
 				a := clustertest.Request(t, 2)
 				a.Groups[0].Program.Reset.Mode = reset
 				l := clustertest.Acquire(t, o, a)
-				next := lease.As{Dir: "/", Ready: clustertest.Patience, Grace: clustertest.Patience}
+				next := lease.As{Dir: "/", Ready: clustertest.WaitTimeout, Grace: clustertest.WaitTimeout}
 				as := func(program *config.Program) (lease.State, error) {
 					next.Program = program
 					r, err := l.Do(t.Context(), clustertest.RestartAs(next))

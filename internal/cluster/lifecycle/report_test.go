@@ -167,7 +167,7 @@ func TestUnnoticedBefore(t *testing.T) {
 		}
 		clustertest.Act(t, l, 0, fault.Restart)
 		check(t, "noticed", clustertest.Release(t, l).Problems, "signal: killed", "the test got this exit as an error")
-		// Who comes to share the cluster has it mended, which is not to keep it from
+		// Who comes to share the cluster has it repaired, which is not to keep it from
 		// who has it, and is nothing to the next.
 		a := clustertest.Request(t, 1)
 		a.Shared = true

@@ -25,7 +25,7 @@ func TestSlow(t *testing.T) {
 	t.Parallel()
 	p := clustertest.NewPool(t)
 	a := clustertest.Request(t, 2)
-	a.Shared = true // or a restart mends it
+	a.Shared = true // or a restart repairs it
 	l := clustertest.Acquire(t, p, a)
 	clustertest.MustTalk(t, l.Info.Nodes[0], "put slow to load")
 	clustertest.Talk(l.Info.Nodes[0], "exit 4")
@@ -139,9 +139,9 @@ func TestBroken(t *testing.T) {
 	}
 }
 
-// TestMended: what a lease has left broken is mended when it has ended, not
+// TestRepaired: what a lease has left broken is repaired when it has ended, not
 // only when the next one comes.
-func TestMended(t *testing.T) {
+func TestRepaired(t *testing.T) {
 	clustertest.BothWays(t, func(t *testing.T, o lease.Owner, p *pool.Pool) {
 		l := clustertest.Acquire(t, o, clustertest.Request(t, 3))
 		clustertest.Act(t, l, 0, fault.Kill)

@@ -419,7 +419,7 @@ func (s *scene) act(actions ...lease.Kind) {
 func (s *scene) restartAs(name, value string) {
 	p := clustertest.Program()
 	p.Name, p.Env[name] = "next", value
-	r, err := s.do(clustertest.RestartAs(lease.As{Program: p, Dir: "/", Ready: clustertest.Patience, Grace: clustertest.Patience}))
+	r, err := s.do(clustertest.RestartAs(lease.As{Program: p, Dir: "/", Ready: clustertest.WaitTimeout, Grace: clustertest.WaitTimeout}))
 	s.record("restart as", s.describeState(r.State), err)
 	s.steps[len(s.steps)-1].Detail += fmt.Sprint(r.Inputs)
 }

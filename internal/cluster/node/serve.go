@@ -151,7 +151,7 @@ func isBusy(g stack.Goroutine) bool {
 
 // status answers MethodStatus.
 func (l *Lease) status() ([]byte, error) {
-	status := nodeproto.Status{Restarted: l.id.Life > 0, Unbound: l.unbound(), Listen: l.id.Listen}
+	status := nodeproto.Status{Restarted: l.id.Incarnation > 0, Unbound: l.unbound(), Listen: l.id.Listen}
 	for _, addr := range netsockets.Bound() {
 		status.Bound = append(status.Bound, addr.String())
 	}

@@ -219,7 +219,7 @@ func TestAbandoned(t *testing.T) {
 			if !strings.Contains(reason, "is leased: "+t.Name()+" has held it for") {
 				t.Errorf("announced: %s", reason)
 			}
-		case <-time.After(clustertest.Patience):
+		case <-time.After(clustertest.WaitTimeout):
 			t.Error("nothing was announced")
 		}
 		ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -265,7 +265,7 @@ func TestStartFails(t *testing.T) {
 		if err == nil || !strings.Contains(clustertest.Diagnosed(err), "broken on purpose") {
 			t.Errorf("Acquire() = %v", err)
 		}
-		if d := time.Since(begin); d > clustertest.Patience/2 {
+		if d := time.Since(begin); d > clustertest.WaitTimeout/2 {
 			t.Errorf("it took %v", d)
 		}
 		if infos := clustertest.AllClusters(p); len(infos) > 0 {
@@ -313,7 +313,7 @@ func TestAbandonedStart(t *testing.T) {
 			t.Error("there is a lease")
 		}
 		delete(a.Groups[0].Program.Env, "DIST_TEST_SLOW")
-		a.Groups[0].Start = clustertest.Patience
+		a.Groups[0].Start = clustertest.WaitTimeout
 		clustertest.Acquire(t, o, a)
 	})
 }

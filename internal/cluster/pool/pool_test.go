@@ -18,8 +18,8 @@ import (
 	"github.com/distkit/dist/internal/config"
 )
 
-// patience bounds every wait. Only a test that fails uses it up.
-const patience = 20 * time.Second
+// waitTimeout bounds every wait. Only a test that fails uses it up.
+const waitTimeout = 20 * time.Second
 
 // newPool returns a pool on a fake engine, without a quota.
 func newPool(t *testing.T) (*Pool, *fakeEngine) {
@@ -61,14 +61,14 @@ func request(t *testing.T, nodes int, args ...string) lease.Request {
 	}
 	return lease.Request{
 		Who: t.Name(), Dir: "/", Env: []string{}, Network: config.Default().Network,
-		Groups: []lease.Group{{Program: p, Nodes: nodes, Start: patience, Ready: patience, Grace: patience}},
+		Groups: []lease.Group{{Program: p, Nodes: nodes, Start: waitTimeout, Ready: waitTimeout, Grace: waitTimeout}},
 	}
 }
 
 func variant(t *testing.T, i int) lease.Request { return request(t, 1, fmt.Sprint(i)) }
 
 func bounded(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -141,7 +141,7 @@ func wantClusters(t *testing.T, p *Pool, want ...string) {
 
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	timeout := time.After(patience)
+	timeout := time.After(waitTimeout)
 	for tick := time.Tick(time.Millisecond); !ok(); {
 		select {
 		case <-tick:

@@ -176,7 +176,7 @@ func TestMute(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Remove()
-	ctx, cancel := context.WithTimeout(t.Context(), clustertest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), clustertest.WaitTimeout)
 	defer cancel()
 	found, err := new(remote.Finder).Find(shortTimeoutsOnly{ctx, helloTime - time.Second}, &lease.Request{Groups: []lease.Group{clustertest.Group(1)}}, "", placement.Builder{})
 	if ctx.Err() != nil {

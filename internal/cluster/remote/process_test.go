@@ -138,7 +138,7 @@ func runClient() {
 			case <-found.Owner.Done(): // killed with its nodes, which is how it was noticed
 				fmt.Println("gone")
 				os.Exit(0)
-			case <-time.After(clustertest.Patience):
+			case <-time.After(clustertest.WaitTimeout):
 			}
 			die("use:", clustertest.Diagnosed(err))
 		}
@@ -202,7 +202,7 @@ func runStranger() {
 		fmt.Println("cannot connect:", err)
 		os.Exit(0)
 	}
-	c.SetDeadline(time.Now().Add(clustertest.Patience))
+	c.SetDeadline(time.Now().Add(clustertest.WaitTimeout))
 	var w greeting
 	err = wire.Greet(c, greeting{Secret: secret})
 	if err == nil { // its own user is answered whatever the version
@@ -266,7 +266,7 @@ func (c *child) line(t *testing.T) string {
 	select {
 	case line := <-c.lines:
 		return line
-	case <-time.After(clustertest.Patience):
+	case <-time.After(clustertest.WaitTimeout):
 		t.Fatalf("%v says nothing; stderr: %s", c.cmd.Process, &c.stderr)
 	}
 	return ""
@@ -285,7 +285,7 @@ func (c *child) finish(t *testing.T) {
 		if c.err != nil {
 			t.Errorf("%v: %s", c.err, &c.stderr)
 		}
-	case <-time.After(clustertest.Patience):
+	case <-time.After(clustertest.WaitTimeout):
 		t.Errorf("pid %d does not end", c.cmd.Process.Pid)
 		c.cmd.Process.Signal(syscall.SIGQUIT)
 		<-c.ended

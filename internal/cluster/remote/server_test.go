@@ -47,13 +47,13 @@ func serve(t *testing.T) (context.Context, *Server) {
 		defer close(done)
 		s.Serve(t.Context())
 	}()
-	const patience = 20 * time.Second
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	const waitTimeout = 20 * time.Second
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	t.Cleanup(func() {
 		cancel()
 		select {
 		case <-done:
-		case <-time.After(patience):
+		case <-time.After(waitTimeout):
 			t.Error("the server does not exit")
 		}
 	})

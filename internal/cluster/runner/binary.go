@@ -116,16 +116,16 @@ func (r *Binary) Start(ctx context.Context, l supervisor.Launch) (s supervisor.S
 	if s.Node == nil { // the engine does not call Spawned
 		spec.Spawned(p)
 	}
-	if err = r.assign(ctx, p, l.Life); err != nil {
+	if err = r.assign(ctx, p, l.Incarnation); err != nil {
 		p.Kill()
 	}
 	return s, err
 }
 
 // assign tells a process that is ready which node it is, and of which test.
-func (r *Binary) assign(ctx context.Context, p engine.Node, life int) error {
+func (r *Binary) assign(ctx context.Context, p engine.Node, incarnation int) error {
 	id := r.identity()
-	id.Life, id.Debug = life, r.debugger.isWanted()
+	id.Incarnation, id.Debug = incarnation, r.debugger.isWanted()
 	body, err := wire.Marshal(id)
 	if err == nil {
 		err = p.Conn().TellFirst(ctx, nodeproto.MethodAssign, body) // it reads the message together with the test's first call

@@ -41,7 +41,7 @@ func (d *debugger) tell(text string) { d.node.Request.Binary.Debug.Tell(text) }
 
 // attach makes a restarted node wait. The first process waits when the test has its cluster, so that all nodes wait at once.
 func (d *debugger) attach(ctx context.Context, p *supervisor.Process) error {
-	if p.Life == 0 || !d.isWanted() {
+	if p.Incarnation == 0 || !d.isWanted() {
 		return nil
 	}
 	return d.await(ctx, p.Node)

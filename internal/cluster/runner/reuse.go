@@ -18,7 +18,7 @@ import (
 // Reset ends the lease on the node's process, and reports whether that is provably clean. If it is not, EndLease reports why.
 func (r *Binary) Reset(ctx context.Context, s *supervisor.Supervisor) bool {
 	p := s.Current()
-	if !p.Running() || p.Signaled() || p.Life > 0 {
+	if !p.Running() || p.Signaled() || p.Incarnation > 0 {
 		return false
 	}
 	end, err := r.runCleanups(ctx, p, nodeproto.MethodReset, nil)
@@ -62,5 +62,5 @@ func (r *Binary) Reassign(ctx context.Context, s *supervisor.Supervisor) error {
 	if !engine.IsFit(p.Node) {
 		return errors.New("the process has exited since its last test")
 	}
-	return r.assign(ctx, p.Node, p.Life)
+	return r.assign(ctx, p.Node, p.Incarnation)
 }

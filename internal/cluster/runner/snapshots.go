@@ -23,7 +23,7 @@ import (
 
 const (
 	maxSnapshotSize = 256 << 20 // bytes
-	maxRecipes      = 4         // of one node, since its templates may expand differently in each trial
+	maxInputSets    = 4         // of one node, since its templates may expand differently in each trial
 )
 
 // A snapshotOwner identifies one node across all trials of a run. Other nodes never get its files, which may contain a node
@@ -32,7 +32,7 @@ type snapshotOwner struct{ root, program, node string }
 
 // A snapshot is a copy of a freshly prepared directory. It is in the engine's root directory, and is removed with it.
 type snapshot struct {
-	recipe string
+	inputs string
 	search string // that took it
 	path   string // "" while the copy is being made, or if no copy is possible
 	users  int    // trials that are making or reading the copy
@@ -48,15 +48,15 @@ var snapshots = struct {
 // since it must be a different node.
 func (d *directory) prepareFirst(ctx context.Context, spec program.Spec) error {
 	e := d.node.Site.Engine
-	recipe := d.recipe(spec)
-	if recipe == "" {
+	inputs := d.inputs(spec)
+	if inputs == "" {
 		return program.Prepare(ctx, e, spec)
 	}
 	root, err := e.Root()
 	if err != nil {
 		return err
 	}
-	path, take, release := findSnapshot(snapshotOwner{root, spec.Program.Name, d.node.Name}, recipe, d.node.Request.Search)
+	path, take, release := findSnapshot(snapshotOwner{root, spec.Program.Name, d.node.Name}, inputs, d.node.Request.Search)
 	defer func() { release(path) }()
 	if path != "" {
 		p := *spec.Program
@@ -65,7 +65,7 @@ func (d *directory) prepareFirst(ctx context.Context, spec program.Spec) error {
 	}
 	began := time.Now()
 	err = program.Prepare(ctx, e, spec)
-	if err == nil && take && d.recipe(spec) == recipe { // an input may have changed while init ran
+	if err == nil && take && d.inputs(spec) == inputs { // an input may have changed while init ran
 		path = takeSnapshot(ctx, d.node.Dir, root, spec.Program, began)
 	}
 	return err
@@ -73,13 +73,13 @@ func (d *directory) prepareFirst(ctx context.Context, spec program.Spec) error {
 
 // findSnapshot returns the path of an existing snapshot, or else whether the caller should take one. The caller must call
 // release when it is done, with the path of the snapshot if it has taken one.
-func findSnapshot(owner snapshotOwner, recipe, search string) (path string, take bool, release func(path string)) {
+func findSnapshot(owner snapshotOwner, inputs, search string) (path string, take bool, release func(path string)) {
 	snapshots.Lock()
 	defer snapshots.Unlock()
 	all := snapshots.of[owner]
-	i := slices.IndexFunc(all, func(s *snapshot) bool { return s.recipe == recipe })
+	i := slices.IndexFunc(all, func(s *snapshot) bool { return s.inputs == inputs })
 	if take = i < 0; take {
-		if len(all) == maxRecipes {
+		if len(all) == maxInputSets {
 			old := slices.IndexFunc(all, func(s *snapshot) bool { return s.search != search && s.users == 0 })
 			if old < 0 {
 				return "", false, func(string) {}
@@ -89,7 +89,7 @@ func findSnapshot(owner snapshotOwner, recipe, search string) (path string, take
 			}
 			all = slices.Delete(all, old, old+1)
 		}
-		i, all = len(all), append(all, &snapshot{recipe: recipe, search: search})
+		i, all = len(all), append(all, &snapshot{inputs: inputs, search: search})
 		snapshots.of[owner] = all
 	}
 	s := all[i]
@@ -104,9 +104,9 @@ func findSnapshot(owner snapshotOwner, recipe, search string) (path string, take
 	}
 }
 
-// recipe returns all inputs to the preparation of the directory, as text. It is "" if the result must not be reused, for
+// inputs returns all inputs to the preparation of the directory, as text. It is "" if the result must not be reused, for
 // example if init may talk to another node.
-func (d *directory) recipe(spec program.Spec) string {
+func (d *directory) inputs(spec program.Spec) string {
 	p := spec.Program
 	if d.wiped || !d.node.Request.Disposable || !d.node.Site.Local() || len(p.Init) == 0 || len(p.After) > 0 {
 		return ""

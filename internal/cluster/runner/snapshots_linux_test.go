@@ -130,7 +130,7 @@ func TestSnapshotInputs(t *testing.T) {
 			t.Errorf("%s: another search gets the snapshot: %t", p.Name, shared)
 		}
 	}
-	for i := range maxRecipes + 1 {
+	for i := range maxInputSets + 1 {
 		p, search := config.Program{Name: "many"}, fmt.Sprint(i)
 		if first := trial(p, search, ""); trial(p, search, "") != first {
 			t.Errorf("search %d gets no snapshot", i)

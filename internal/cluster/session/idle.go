@@ -7,18 +7,18 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/simulated"
 	"github.com/distkit/dist/internal/sys/sleep"
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// This file finds out whether the faults of an ordinary test have hit anything, and if not, whether they could have.
+// This file finds out whether the faults of a scripted test have hit anything, and if not, whether they could have.
 
-// OwedHits returns what the faults of a lease had to exercise. Call it when the test has ended, before Release: it may
+// HitEvidence returns what the faults of a lease had to exercise. Call it when the test has ended, before Release: it may
 // watch the nodes for a moment.
-func OwedHits(ctx context.Context, h *tenant.Tenant) owed.List {
+func HitEvidence(ctx context.Context, h *tenant.Tenant) evidence.List {
 	if h.Scope.MayMiss { // a search accounts for the faults of all its trials
 		return nil
 	}
@@ -27,11 +27,11 @@ func OwedHits(ctx context.Context, h *tenant.Tenant) owed.List {
 		return nil
 	}
 	why := fault.Idle(faults)
-	byChance := owed.Idle.Unmet("", owed.Chance, why)
+	byChance := evidence.Idle.Unmet("", evidence.Chance, why)
 	if account.Accepts(h.Test(), byChance) || mayHitByChance(ctx, h, faults) {
-		return owed.List{byChance}
+		return evidence.List{byChance}
 	}
-	return owed.List{owed.Idle.Unmet("", owed.Always, why+", and the nodes sent nothing meanwhile")}
+	return evidence.List{evidence.Idle.Unmet("", evidence.Always, why+", and the nodes sent nothing meanwhile")}
 }
 
 // inVain returns the faults of which one had to hit something, if none has.
@@ -53,7 +53,7 @@ func needsWork(a fault.Applied) bool {
 		return true
 	case k.Name == fault.DiskReorder: // a careful store leaves nothing to reorder
 		return false
-	case k.Life.Armed: // it fails the test if it never fires, unless the test has disarmed it
+	case k.LifeCycle.Armed: // it fails the test if it never fires, unless the test has disarmed it
 		return false
 	default:
 		return k.Layer == fault.Network || k.Layer == fault.Disk

@@ -14,14 +14,14 @@ import (
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// An outlet receives all output about a test: its recording, artifacts and report. Ordinary tests share the session's outlet, and
+// An outlet receives all output about a test: its recording, artifacts and report. Scripted tests share the session's outlet, and
 // an isolated scope has its own.
 type outlet struct {
 	recording *recording.Recording // nil if nothing is recorded
 	artifacts artifacts.Store
 	report    *leaselog.Writer // nil unless distkit test has asked for a report
 	told      told
-	leases    *atomic.Int32 // counts the leases of this kind of scope: ordinary tests, or trials
+	leases    *atomic.Int32 // counts the leases of this kind of scope: scripted tests, or trials
 	terms     lease.Terms
 }
 

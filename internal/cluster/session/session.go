@@ -42,7 +42,7 @@ type Session struct {
 	start    time.Time // roughly when this process started
 
 	cover     coverDirs
-	shared    outlet // of ordinary tests
+	shared    outlet // of scripted tests
 	stalls    stalls
 	inspector inspector
 	onReal    map[string]bool // by top-level test: whether it has the word simulate; see noteRealCluster

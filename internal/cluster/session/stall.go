@@ -12,10 +12,10 @@ import (
 // stalls tells the tests that wait for capacity when no other test is going to free any.
 type stalls struct {
 	trials atomic.Int32 // the number of leases that trials hold now
-	tests  atomic.Int32 // the number of leases that ordinary tests hold now
+	tests  atomic.Int32 // the number of leases that scripted tests hold now
 }
 
-// acquireAsTrial waits for the cluster of a trial, as long as another trial is going to free capacity. An ordinary test that
+// acquireAsTrial waits for the cluster of a trial, as long as another trial is going to free capacity. A scripted test that
 // holds a cluster may be the enclosing test, or may be waiting for it. To other tests, the enclosing test counts as running.
 func (s *Session) acquireAsTrial(ctx context.Context, r manager.Request) (*manager.Lease, error) {
 	r.Stalled = func() bool { return s.stalls.trials.Load() == 0 && s.stalls.tests.Load() > 0 }
@@ -28,7 +28,7 @@ const (
 	teardownFrame stack.Symbol = "teardown.Run"
 )
 
-// testsAreStalled returns the [manager.Request.Stalled] of an ordinary test. That function is not safe for concurrent use.
+// testsAreStalled returns the [manager.Request.Stalled] of a scripted test. That function is not safe for concurrent use.
 func testsAreStalled() func() bool {
 	// Each check stops the world, so checks become less and less frequent.
 	var next time.Time

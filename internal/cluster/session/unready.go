@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/tenant"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// OwedReadiness waits for the nodes that the test has started without waiting, and returns a gap if they do not become ready although
+// ReadinessEvidence waits for the nodes that the test has started without waiting, and returns a gap if they do not become ready although
 // nothing stops them.
-func OwedReadiness(ctx context.Context, h *tenant.Tenant) owed.List {
+func ReadinessEvidence(ctx context.Context, h *tenant.Tenant) evidence.List {
 	places := startedWithoutWait(h)
 	mayBeMissed := func(n *manager.Node) bool { return !n.Running() || n.State().Paused }
 	limit := h.Request.StartTimeout()
@@ -34,12 +34,12 @@ func OwedReadiness(ctx context.Context, h *tenant.Tenant) owed.List {
 	if err == nil || limited.Err() == nil { // an exit is judged by itself
 		return nil
 	}
-	cause := owed.Always
+	cause := evidence.Always
 	if isStarved || ctx.Err() != nil {
-		cause = owed.Chance
+		cause = evidence.Chance
 	}
 	_, reasons, _ := strings.Cut(err.Error(), "\n")
-	return owed.List{owed.Unready.Unmet("", cause, fmt.Sprintf("a node that was started with NoWait is not ready %v after the test: %s", limit, excerpt.FirstLine(reasons)))}
+	return evidence.List{evidence.Unready.Unmet("", cause, fmt.Sprintf("a node that was started with NoWait is not ready %v after the test: %s", limit, excerpt.FirstLine(reasons)))}
 }
 
 // mayHinderStart reports whether a fault is active, and may keep a node from becoming ready within a limit.
@@ -58,7 +58,7 @@ func mayHinderStart(a fault.Applied, limit time.Duration) bool {
 func startedWithoutWait(h *tenant.Tenant) (places []int) {
 	noWait := make(map[string]bool)
 	for _, a := range h.Faults().Applied() {
-		if fault.Lookup(a.Op.Kind).Life.Fate == fault.Restarted {
+		if fault.Lookup(a.Op.Kind).LifeCycle.Fate == fault.Restarted {
 			noWait[a.Op.Nodes[0]] = a.Op.Args.Start != nil && a.Op.Args.Start.NoWait
 		}
 	}

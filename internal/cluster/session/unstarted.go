@@ -4,12 +4,12 @@ import (
 	"slices"
 
 	"github.com/distkit/dist/internal/cluster/session/tenant"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/runtime/manager"
 )
 
-// OwedStart returns a gap if the test has served a function, and has ended without starting any of its late nodes.
-func OwedStart(h *tenant.Tenant) owed.List {
+// StartEvidence returns a gap if the test has served a function, and has ended without starting any of its late nodes.
+func StartEvidence(h *tenant.Tenant) evidence.List {
 	if h.Scope.MayMiss { // an action may start them in another trial
 		return nil
 	}
@@ -17,5 +17,5 @@ func OwedStart(h *tenant.Tenant) owed.List {
 	if !slices.ContainsFunc(h.Nodes, (*manager.Node).Serves) || slices.ContainsFunc(h.Nodes, hasStarted) {
 		return nil
 	}
-	return owed.List{owed.Unstarted.Unmet("", owed.Always, "no node was started, so the served function never ran")}
+	return evidence.List{evidence.Unstarted.Unmet("", evidence.Always, "no node was started, so the served function never ran")}
 }

@@ -31,7 +31,7 @@ func (s *Session) Watch(h *tenant.Tenant, deadline time.Time, over func() bool, 
 		}
 		own := string(stack.All())
 		text := fmt.Sprintf("dist: %s is still running %v before -timeout expires; state of its nodes (collected in %v):\n%s",
-			h.Test(), time.Until(deadline).Round(time.Millisecond), time.Since(begin).Round(time.Millisecond), watchdog.Describe(dumps, h.Obstacles(), own))
+			h.Test(), time.Until(deadline).Round(time.Millisecond), time.Since(begin).Round(time.Millisecond), watchdog.Describe(dumps, h.Blockers(), own))
 		text += s.keepStacks(h, dumps)
 		rec := s.recordingOf(h)
 		if rec == nil {

@@ -16,10 +16,10 @@ import (
 // A Control is the exclusive right to change a node. When one of its methods has ended a process,
 // the exit has been published.
 type Control struct {
-	node    *node
-	lives   int  // processes so far
-	damaged bool // the node's files are damaged
-	closed  bool
+	node         *node
+	incarnations int  // processes so far
+	damaged      bool // the node's files are damaged
+	closed       bool
 }
 
 // Current returns the node's latest process; nil before the first. If the process has exited, its exit has been judged.
@@ -81,7 +81,7 @@ func (c *Control) Launch(ctx context.Context, noWait bool) error {
 		n.Disk.Await() // what the last process has written to mapped memory must arrive first
 	}
 	n.disk.reset()
-	started, err := n.Runner.Start(ctx, Launch{Life: c.lives, Log: n.logFile(), NoWait: noWait, Spawned: func(p engine.Node) {
+	started, err := n.Runner.Start(ctx, Launch{Incarnation: c.incarnations, Log: n.logFile(), NoWait: noWait, Spawned: func(p engine.Node) {
 		n.newest.Store(&p)
 		n.Listener.Spawned(p)
 	}})
@@ -109,12 +109,12 @@ func (c *Control) Launch(ctx context.Context, noWait bool) error {
 // adopt makes a process the current one. The node must be down.
 func (c *Control) adopt(process engine.Node) {
 	n := c.node
-	p := &Process{Node: process, Life: c.lives, damaged: c.damaged, exited: make(chan struct{})}
+	p := &Process{Node: process, Incarnation: c.incarnations, damaged: c.damaged, exited: make(chan struct{})}
 	e := &entry{process: p}
 	n.newest.Store(&process)
 	n.last.Load().next.Store(e)
 	n.last.Store(e)
-	c.lives++
+	c.incarnations++
 	standby.When(func() { n.publish(p) }, process.Done())
 }
 

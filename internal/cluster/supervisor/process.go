@@ -10,8 +10,8 @@ import (
 // A Process is one incarnation of a node: a process that has become ready. It is safe for
 // concurrent use. Only the supervisor and its Runner may signal Node.
 type Process struct {
-	Node engine.Node
-	Life int // how many processes the node has had before this one
+	Node        engine.Node
+	Incarnation int // how many processes the node has had before this one
 
 	damaged  bool          // it was started on damaged files
 	exited   chan struct{} // closed when exit is set

@@ -29,10 +29,10 @@ type Runner interface {
 
 // A Launch has the parameters of one start.
 type Launch struct {
-	Life    int               // how many processes the node has had
-	Log     string            // the node's log file; "" if it has none yet
-	NoWait  bool              // return without waiting until the process is ready
-	Spawned func(engine.Node) // to be called as soon as a process exists
+	Incarnation int               // how many processes the node has had
+	Log         string            // the node's log file; "" if it has none yet
+	NoWait      bool              // return without waiting until the process is ready
+	Spawned     func(engine.Node) // to be called as soon as a process exists
 }
 
 // Started is the result of a start, successful or not.

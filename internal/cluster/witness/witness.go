@@ -1,4 +1,4 @@
-// Package witness has the [lease.Witness] of an ordinary test, on which a trial's witness builds.
+// Package witness has the [lease.Witness] of a scripted test, on which a trial's witness builds.
 package witness
 
 import (
@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/failure/exit"
 )
 
-// For returns the witness that a request brings, or else a new one for an ordinary test.
+// For returns the witness that a request brings, or else a new one for a scripted test.
 func For(r *lease.Request) lease.Witness {
 	if r.Witness != nil {
 		return r.Witness

@@ -1,6 +1,6 @@
 // Package exit decides whether the exit of a node fails a test.
 //
-// The caller collects [Facts], and [Rules.Judge] turns them into a [Verdict]. Ordinary tests, trials and sweeps
+// The caller collects [Facts], and [Rules.Judge] turns them into a [Verdict]. Scripted tests, trials and sweeps
 // differ only in their [Rules]. Nothing here touches a process, a file or the clock.
 package exit
 

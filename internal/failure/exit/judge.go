@@ -12,7 +12,7 @@ type Rules struct {
 
 // The rules of each kind of test. docs/reference/tests.md#exits describes them to users.
 var (
-	// Ordinary tests have a script, so they can ask for any exit.
+	// Scripted tests have a script, so they can ask for any exit.
 	Ordinary = Rules{JobsMayFinish: true, WaitExcuses: true}
 	// Trial is for explore.Run, whose faults are random, so that a test cannot know why an awaited node has panicked.
 	Trial = Rules{JobsMayFinish: true, WaitExcuses: true, PanicsFail: true, OutagesExcuse: true}

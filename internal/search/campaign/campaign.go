@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
@@ -23,7 +23,7 @@ const (
 // A Test describes the subject of a campaign, and what the user wants of it.
 type Test struct {
 	Name   string
-	Policy owed.Policy
+	Policy evidence.Policy
 	// IsShard says that distkit merge decides on the evidence, since another shard may have what this one lacks.
 	IsShard bool
 
@@ -62,7 +62,7 @@ type Campaign struct {
 	trials   newTrials
 	failures failures
 
-	gaps owed.List // of the replays, met or not
+	gaps evidence.List // of the replays, met or not
 
 	hasPassed atomic.Bool // some trial has, at any stage
 }
@@ -109,19 +109,19 @@ func (c *Campaign) conclude(r Result) Result {
 }
 
 // missing returns the search.Goal.Missing of the campaign's series.
-func (c *Campaign) missing() func(owed.List) owed.List {
+func (c *Campaign) missing() func(evidence.List) evidence.List {
 	if c.test.IsShard {
 		return nil
 	}
-	return func(l owed.List) owed.List { return c.test.Policy.Missing(c.test.Name, l) }
+	return func(l evidence.List) evidence.List { return c.test.Policy.Missing(c.test.Name, l) }
 }
 
 // account returns the verdict on the evidence of a replay or a search that has no failure.
-func (c *Campaign) account(items owed.List) owed.Verdict {
+func (c *Campaign) account(items evidence.List) evidence.Verdict {
 	if c.test.IsShard {
-		return owed.Verdict{}
+		return evidence.Verdict{}
 	}
-	return c.test.Policy.Decide(owed.Evidence{Test: c.test.Name, Items: items})
+	return c.test.Policy.Decide(evidence.Evidence{Test: c.test.Name, Items: items})
 }
 
 // Failures returns the number of different failures so far.

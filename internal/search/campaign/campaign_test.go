@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -228,7 +228,7 @@ func TestStepWithoutEffectIsAGap(t *testing.T) {
 		put(t, test, "fixed", planOf(fault.Kill, fault.Pause), "lost", "")
 		secondMisses := trial.Result{Steps: []trial.Step{{}, {Missed: "never fired"}}, Hits: map[string]int64{fault.Kill: 1}}
 		_, replays := begin(t, test, realBackend(&searchtest.System{Behave: searchtest.Always(secondMisses)}))
-		if v := replays[0].Account; replays[0].Fails() || v.Outcome != owed.Skip || !strings.HasSuffix(v.Lines[0], "[plan:fixed, step 2]") {
+		if v := replays[0].Account; replays[0].Fails() || v.Outcome != evidence.Skip || !strings.HasSuffix(v.Lines[0], "[plan:fixed, step 2]") {
 			t.Errorf("the verdict is %v, and that on the evidence %+v", replays[0].Verdict, v)
 		}
 	})

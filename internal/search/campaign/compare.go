@@ -33,7 +33,7 @@ const (
 // A Comparison is what real processes have made of a simulated failure.
 type Comparison struct {
 	Passes, Failures, Others int    // the tries that have passed, failed alike, and failed in another way
-	Obstacle                 string // why a try had no verdict, or none was made
+	Blocker                  string // why a try had no verdict, or none was made
 	Begun                    bool
 }
 
@@ -77,20 +77,20 @@ func (c *Campaign) confirm(ctx context.Context, f *Failure) {
 func (c *Campaign) tryOnReal(ctx context.Context, f *Failure, plan faultplan.Plan, simulated search.Outcome) *Comparison {
 	length := simulated.Simulation.Length
 	if c.backend.NoComparison != "" {
-		return &Comparison{Obstacle: c.backend.NoComparison}
+		return &Comparison{Blocker: c.backend.NoComparison}
 	}
 	if simulated.Simulation.Stuck != nil { // which is then its failure
-		return &Comparison{Obstacle: "only a simulation looks for stuck goroutines"}
+		return &Comparison{Blocker: "only a simulation looks for stuck goroutines"}
 	}
 	if length > realTime {
-		return &Comparison{Obstacle: fmt.Sprintf("the trial takes %v of virtual time", length.Round(time.Second))}
+		return &Comparison{Blocker: fmt.Sprintf("the trial takes %v of virtual time", length.Round(time.Second))}
 	}
 	c.test.Observe(Comparing{})
 	limit := 2*length + realSlack
 	ctx, cancel := context.WithTimeout(ctx, realTime+limit) // a trial's own limit grows on a busy machine, and excludes builds
 	defer cancel()
 
-	result := &Comparison{Obstacle: "there was no time", Begun: true}
+	result := &Comparison{Blocker: "there was no time", Begun: true}
 	began, tries := time.Now(), realTries
 	search.Stage{Searcher: c.real, Known: f.known}.Each(ctx, false, func() (trial.Spec, bool) {
 		tries--
@@ -103,12 +103,12 @@ func (c *Campaign) tryOnReal(ctx context.Context, f *Failure, plan faultplan.Pla
 			result.Failures++
 			return false // which shows that the model is not to blame
 		case o.Took >= limit:
-			result.Obstacle = fmt.Sprintf("a try was cut off after %v", o.Took.Round(time.Second))
+			result.Blocker = fmt.Sprintf("a try was cut off after %v", o.Took.Round(time.Second))
 			return false
 		case o.Verdict == judge.Failed:
 			result.Others++
 		default:
-			result.Obstacle = excerpt.FirstLine(o.Failure.Text + o.Skipped)
+			result.Blocker = excerpt.FirstLine(o.Failure.Text + o.Skipped)
 			return o.Verdict == judge.Unknown
 		}
 		return true

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/judge"
@@ -68,10 +68,10 @@ func (ms marks) observe(r trial.Result) {
 }
 
 // gaps returns one for each mark that may hide a bug which needs the mark's faults and others.
-func (ms marks) gaps() (gaps owed.List) {
+func (ms marks) gaps() (gaps evidence.List) {
 	for _, m := range ms {
 		if m.mayHideBug.Load() {
-			gaps = append(gaps, owed.Known.Unmet(m.Name(), owed.Chance, "its mark has excused trials whose disk errors, damage or clock faults may have hit another bug"))
+			gaps = append(gaps, evidence.Known.Unmet(m.Name(), evidence.Chance, "its mark has excused trials whose disk errors, damage or clock faults may have hit another bug"))
 		}
 	}
 	return gaps

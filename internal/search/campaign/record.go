@@ -19,7 +19,7 @@ func (c *Campaign) Record(r *shard.Result) {
 		r.Seed, r.Verdict, r.Reason = c.test.Seed, verdict.String(), reason
 		r.Totals, r.Hung = tally.Totals, tally.MayHang()
 	}
-	r.Totals.Owed = r.Totals.Owed.With(slices.Concat(c.gaps, c.marks.gaps())...)
+	r.Totals.EvidenceItems = r.Totals.EvidenceItems.With(slices.Concat(c.gaps, c.marks.gaps())...)
 
 	r.Replays = nil
 	for _, replay := range c.replays.results {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/judge"
@@ -81,13 +81,13 @@ func (c *Campaign) judgeReplay(ctx context.Context, p *corpus.Entry) Result {
 		c.replays.blocked = true
 	case r.Verdict == judge.Passed:
 		untried := "not tried with " + plural.Of(r.Tally.Untried, "combination") + ` of the new choices: add those that matter to "choices", or raise "tries"`
-		return c.owe(r, append(r.Tally.Due(), owed.Plan.Item(p.Name(), r.Tally.Untried == 0, owed.Chance, untried))...)
+		return c.addEvidence(r, append(r.Tally.Due(), evidence.Plan.Item(p.Name(), r.Tally.Untried == 0, evidence.Chance, untried))...)
 	}
 	return r
 }
 
-// owe returns the result of a replay with the verdict on its items, and keeps those for a shard's result.
-func (c *Campaign) owe(r Result, items ...owed.Item) Result {
+// addEvidence returns the result of a replay with the verdict on its items, and keeps those for a shard's result.
+func (c *Campaign) addEvidence(r Result, items ...evidence.Item) Result {
 	c.gaps, r.Account = c.gaps.With(items...), c.account(items)
 	return r
 }
@@ -190,7 +190,7 @@ func (c *Campaign) refuse(p *corpus.Entry, f trial.Failure) Result {
 		r.SkipCause = "this machine cannot inject the faults of a saved plan"
 	}
 	if r.Verdict == judge.Skipped {
-		return c.owe(r, owed.Plan.Unmet(p.Name(), owed.Allowed, r.Reason))
+		return c.addEvidence(r, evidence.Plan.Unmet(p.Name(), evidence.Allowed, r.Reason))
 	}
 	return r
 }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -18,11 +18,11 @@ import (
 // A Result is the outcome of a replay, or of a search so far.
 type Result struct {
 	Verdict judge.Verdict
-	Reason  string        // for a verdict that is neither a pass nor a failure
-	Account owed.Verdict  // on the evidence, which may yet skip or fail a test whose trials have passed
-	Tally   *search.Tally // nil if Reason is all that there is to say; a search that is resumed adds to it
-	Failure *Failure      // if the verdict is Failed
-	Blame   *Failure      // for a search without a verdict: the simulated trial that may explain that; may be nil
+	Reason  string           // for a verdict that is neither a pass nor a failure
+	Account evidence.Verdict // on the evidence, which may yet skip or fail a test whose trials have passed
+	Tally   *search.Tally    // nil if Reason is all that there is to say; a search that is resumed adds to it
+	Failure *Failure         // if the verdict is Failed
+	Blame   *Failure         // for a search without a verdict: the simulated trial that may explain that; may be nil
 
 	Warnings []string // what the user should act on, even after a pass
 	Notes    []string // what belongs in the log

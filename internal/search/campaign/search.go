@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/judge"
 	"github.com/distkit/dist/internal/search/trial"
@@ -89,7 +89,7 @@ func (c *Campaign) searchResult(ctx context.Context) Result {
 		r.Account = c.account(tally.Due().With(c.marks.gaps()...))
 	}
 	for _, replay := range c.replays.results {
-		if replay.Verdict == judge.Passed && replay.Account.Outcome == owed.Pass {
+		if replay.Verdict == judge.Passed && replay.Account.Outcome == evidence.Pass {
 			r.PlansPassed++
 		}
 	}

@@ -101,7 +101,7 @@ func (x *Executor) prove(action string, clients bool) {
 
 // act executes a step that is an action.
 func (x *Executor) act(s *step, nodes []string) {
-	if !x.operator.lockWithin(x.paced(faultplan.Patience)) {
+	if !x.operator.lockWithin(x.paced(faultplan.WaitTimeout)) {
 		x.journal.miss(s.index, "skipped: another action was running")
 		return
 	}
@@ -170,7 +170,7 @@ func (c *actionCall) do(node string) error {
 }
 
 // failedStart returns an error if the action could not start a node. The action then counts as failed even if it ignored that
-// error, as the code of an ordinary test may. before has the number of each node's Unbegun restarts before the action.
+// error, as the code of a scripted test may. before has the number of each node's Unbegun restarts before the action.
 func (c *actionCall) failedStart(before map[string]int) error {
 	for _, node := range c.up {
 		if e := c.x.Nodes.Exit(node); e.Start {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
 )
@@ -23,7 +23,7 @@ func (x *Executor) aim(s *step) {
 	case kind.Layer == fault.Network && x.traffic != nil:
 		s.Step = x.aimAtTraffic(s.Step)
 	}
-	if s.Aim != "" && fault.LifeOf(s.Kind).Armed {
+	if s.Aim != "" && fault.LifeCycleOf(s.Kind).Armed {
 		x.aimAtPoints(s)
 	}
 	if s.Args.Files == faultplan.AnyFile {
@@ -141,7 +141,7 @@ func (x *Executor) noteUnusedLinks() {
 	for _, n := range all {
 		isPeer := func(other fault.Node) bool { return other.Group != n.Group && x.traffic.Carries(n.Name, other.Name) }
 		if x.members[n.Name] == nil {
-			x.journal.owe(owed.Link.Item(n.Name, slices.ContainsFunc(all, isPeer), owed.Always, "no link to it was broken, because no other group has traffic with it"))
+			x.journal.addEvidence(evidence.Link.Item(n.Name, slices.ContainsFunc(all, isPeer), evidence.Always, "no link to it was broken, because no other group has traffic with it"))
 		}
 	}
 }

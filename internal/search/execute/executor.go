@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/message"
@@ -141,7 +141,7 @@ func (x *Executor) noteUntested(began time.Time) {
 	wrote := func(node string) bool { return x.Lenient.Inventory(x.lasting, node).Modified.After(began) }
 	if slices.ContainsFunc(x.Named, needsDisk) {
 		const why = "no node wrote to its own directory during the faults, so none could lose unsynced data"
-		x.journal.owe(owed.Disk.Item("", slices.ContainsFunc(x.Targets, wrote), owed.Always, why))
+		x.journal.addEvidence(evidence.Disk.Item("", slices.ContainsFunc(x.Targets, wrote), evidence.Always, why))
 	}
 }
 

@@ -170,14 +170,14 @@ func (w *world) Execute(_ context.Context, c fault.Change) (r fault.Result, err 
 	for _, name := range c.Op.Nodes {
 		n := w.nodes[name]
 		n.ops = append(n.ops, w.stamp(c.Op.Kind))
-		switch life := c.Kind.Life; {
-		case life.Harm == fault.Damaged:
+		switch lifeCycle := c.Kind.LifeCycle; {
+		case lifeCycle.Harm == fault.Damaged:
 			n.refuses = !n.refuses
-		case life.Fate == fault.Down && life.Armed:
+		case lifeCycle.Fate == fault.Down && lifeCycle.Armed:
 			r.Trigger = w.arm(n, c.Op.Args.Files == "log")
-		case life.Fate == fault.Down:
+		case lifeCycle.Fate == fault.Down:
 			n.exit = fault.ExitByOp
-		case life.Fate == fault.Restarted:
+		case lifeCycle.Fate == fault.Restarted:
 			if n.refuses {
 				return r, fault.Excused(errors.New("bad checksum"))
 			}

@@ -201,7 +201,7 @@ func (x *Executor) opOf(s *step, c *message.Catch, nodes []string) fault.Op {
 	return op
 }
 
-// A step stops waiting for a message after faultplan.Patience. In a simulation it waits longer for a known one, which may be periodic,
+// A step stops waiting for a message after faultplan.WaitTimeout. In a simulation it waits longer for a known one, which may be periodic,
 // as long as that is cheap.
 const (
 	maxVirtualWait = 70 * time.Second
@@ -220,7 +220,7 @@ func (x *Executor) awaitMessage(s *step, trap *message.Trap) {
 		}
 		return true
 	}
-	if springsWithin(x.paced(faultplan.Patience)) || !x.Virtual || s.Args.Message == point.AnyMessage {
+	if springsWithin(x.paced(faultplan.WaitTimeout)) || !x.Virtual || s.Args.Message == point.AnyMessage {
 		return
 	}
 	defer x.Clients.Doze(shift)()

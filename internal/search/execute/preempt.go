@@ -10,7 +10,7 @@ import (
 )
 
 // maxAcross limits how long goroutines stay parked across the next step. It covers a failover.
-const maxAcross = 3 * faultplan.Patience
+const maxAcross = 3 * faultplan.WaitTimeout
 
 // maxPace limits the extra time that a round of a preemption gets because the clients are slow.
 const maxPace = 200 * time.Millisecond

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/fault/preempt"
@@ -18,14 +18,14 @@ import (
 
 // A Report describes what an Executor has done so far.
 type Report struct {
-	Steps   []faultplan.Step // ready for a replay: with the file patterns and the sites that were chosen for them
-	Results []trial.Step     // one for each step
-	Reached int              // how many steps were reached; later steps did not even wait for their triggers
-	Hits    map[string]int64 // by faultplan.ActionKey, for each action that had a step: the number of calls that succeeded
-	Points  point.Table      // the points that drawn steps have passed and hit
-	Outage  time.Duration    // the longest outage
-	Excuses []excuse.Use
-	Owed    owed.List
+	Steps         []faultplan.Step // ready for a replay: with the file patterns and the sites that were chosen for them
+	Results       []trial.Step     // one for each step
+	Reached       int              // how many steps were reached; later steps did not even wait for their triggers
+	Hits          map[string]int64 // by faultplan.ActionKey, for each action that had a step: the number of calls that succeeded
+	Points        point.Table      // the points that drawn steps have passed and hit
+	Outage        time.Duration    // the longest outage
+	Excuses       []excuse.Use
+	EvidenceItems evidence.List
 }
 
 // Report returns what has been done so far. It can be called while steps are running, in case they never end.
@@ -36,7 +36,7 @@ func (x *Executor) Report() Report {
 	r.Steps, r.Results, r.Hits = slices.Clone(r.Steps), slices.Clone(r.Results), maps.Clone(r.Hits)
 	r.Excuses = slices.Clone(r.Excuses)
 	r.Points = point.Sum(r.Points)
-	r.Owed = r.Owed.With(x.owedTraffic(r.Steps[:r.Reached])...)
+	r.EvidenceItems = r.EvidenceItems.With(x.evidenceOfTraffic(r.Steps[:r.Reached])...)
 	for i := range r.Steps {
 		s := &r.Steps[i]
 		if s.Aim != "" { // it was skipped, or is still armed
@@ -51,9 +51,9 @@ func (x *Executor) Report() Report {
 	return r
 }
 
-// owedTraffic returns an item if some drawn steps break the network between nodes with ports. Kills hit even nodes that nobody talks to,
+// evidenceOfTraffic returns an item if some drawn steps break the network between nodes with ports. Kills hit even nodes that nobody talks to,
 // so a load with a wrong address would pass otherwise.
-func (x *Executor) owedTraffic(steps []faultplan.Step) owed.List {
+func (x *Executor) evidenceOfTraffic(steps []faultplan.Step) evidence.List {
 	proxy, err := x.Lenient.Proxy()
 	onLinks := slices.ContainsFunc(steps, func(s faultplan.Step) bool {
 		return s.Kind != faultplan.Wait && fault.Lookup(s.Kind).Layer == fault.Network
@@ -62,7 +62,7 @@ func (x *Executor) owedTraffic(steps []faultplan.Step) owed.List {
 	if err != nil || !onLinks || !x.drawn || !hasPorts {
 		return nil
 	}
-	return owed.List{owed.Idle.Item("ports", proxy.Meter().IsUsed(), owed.Chance, "nothing was ever sent to the address of a node")}
+	return evidence.List{evidence.Idle.Item("ports", proxy.Meter().IsUsed(), evidence.Chance, "nothing was ever sent to the address of a node")}
 }
 
 // A journal is the Report that concurrent steps write to.
@@ -104,8 +104,8 @@ func (j *journal) hit(action string, hits int64) {
 	})
 }
 
-func (j *journal) owe(item owed.Item) {
-	j.update(func(r *Report) { r.Owed = r.Owed.With(item) })
+func (j *journal) addEvidence(item evidence.Item) {
+	j.update(func(r *Report) { r.EvidenceItems = r.EvidenceItems.With(item) })
 }
 
 // park records the goroutines that a step has parked. A step without sites gets the sites of those goroutines, so that a replay

@@ -69,7 +69,7 @@ func (x *Executor) resolve(targets []faultplan.Target) []string {
 
 // holders is like look, but waits for the role's first holder.
 func (x *Executor) holders(role string) (h holders) {
-	x.poll(x.paced(faultplan.Patience), slowPoll, func() bool {
+	x.poll(x.paced(faultplan.WaitTimeout), slowPoll, func() bool {
 		h = x.look(role)
 		return h.last != ""
 	})

@@ -147,7 +147,7 @@ func (x *Executor) execute(s *step) {
 // loseReplies is like injectAll, for the test's own connections.
 func (x *Executor) loseReplies(s *step, ops []fault.Op) {
 	entered := false
-	x.poll(x.paced(faultplan.Patience), time.Millisecond, func() bool {
+	x.poll(x.paced(faultplan.WaitTimeout), time.Millisecond, func() bool {
 		entered = x.own.enter(losingReplies)
 		return entered
 	})
@@ -163,7 +163,7 @@ func (x *Executor) loseReplies(s *step, ops []fault.Op) {
 // injectAll applies the ops of a step, and undoes them. Its targets are independent of each other: one may
 // be restarting, and wait for another to be back.
 func (x *Executor) injectAll(s *step, ops []fault.Op) {
-	armed := fault.LifeOf(s.Kind).Armed
+	armed := fault.LifeCycleOf(s.Kind).Armed
 	var injected atomic.Int64
 	var effective atomic.Bool
 	var wg sync.WaitGroup

@@ -12,7 +12,7 @@ import (
 
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 )
 
 func TestLifeCycles(t *testing.T) {
@@ -102,12 +102,12 @@ func TestStepsFollowRoles(t *testing.T) {
 	})
 }
 
-func TestTroubleDoesNotLeaveOutANode(t *testing.T) {
+func TestInfrastructureErrorDoesNotLeaveOutANode(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.refusals = map[string]error{"a1": errors.New("a lack"), "a2": trouble.Mark(errors.New("too many open files"))}
+		w.refusals = map[string]error{"a1": errors.New("a lack"), "a2": infra.Mark(errors.New("too many open files"))}
 		w.prepare("")
 		_, refused := w.x.Survey([]string{fault.Kill})
-		w.want("trouble", trouble.IsMarked(refused[fault.Kill]), "true")
+		w.want("trouble", infra.IsMarked(refused[fault.Kill]), "true")
 	})
 }
 

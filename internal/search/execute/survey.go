@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/search/faultplan"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 )
 
 // This file finds out what steps can do on a cluster. It injects nothing.
@@ -87,7 +87,7 @@ func (x *Executor) probe(s faultplan.Step) (able []string, err error) {
 	for _, node := range x.Targets {
 		if refused := x.check(s, node); refused == nil {
 			able = append(able, node)
-		} else if trouble.IsMarked(refused) {
+		} else if infra.IsMarked(refused) {
 			return nil, refused
 		} else if err == nil {
 			err = refused

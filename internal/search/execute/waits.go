@@ -17,7 +17,7 @@ func (x *Executor) expect(e faultplan.Event, every time.Duration) (wait func()) 
 	}
 	return func() {
 		if e.New != "" {
-			x.poll(x.paced(faultplan.Patience), every, func() bool { return x.look(e.New).handovers > before.handovers })
+			x.poll(x.paced(faultplan.WaitTimeout), every, func() bool { return x.look(e.New).handovers > before.handovers })
 		}
 		if e.Answers > 0 {
 			x.awaitAnswers(x.answers() + e.Answers)
@@ -30,7 +30,7 @@ func (x *Executor) answers() int {
 	return answers
 }
 
-// answersPerRound is the number of awaited answers for which a step may wait one more faultplan.Patience.
+// answersPerRound is the number of awaited answers for which a step may wait one more faultplan.WaitTimeout.
 const answersPerRound = 200
 
 // maxAnswerWait keeps a step that waits for many answers from a slow system well within the trial's timeout.
@@ -39,7 +39,7 @@ const maxAnswerWait = time.Minute
 // awaitAnswers waits until the clients have had n answers in all. It waits longer as long as their pace will soon get them there,
 // so that a step means the same on a busy machine.
 func (x *Executor) awaitAnswers(n int) {
-	round := x.paced(faultplan.Patience)
+	round := x.paced(faultplan.WaitTimeout)
 	for rounds := min(2+(n-x.answers())/answersPerRound, int(maxAnswerWait/round)-1); rounds >= 0; rounds-- {
 		before := x.answers()
 		if x.answered(n, round) {

@@ -168,7 +168,7 @@ func isAction(s Step) bool { return s.Kind == fault.Action }
 // estimate returns roughly how long the step lasts.
 func (s Step) estimate() time.Duration {
 	took := time.Duration(s.After + s.For)
-	for _, waits := range []bool{s.On.New != "", s.Until.New != "", s.Until.Answers > 0, fault.LifeOf(s.Kind).Armed} {
+	for _, waits := range []bool{s.On.New != "", s.Until.New != "", s.Until.Answers > 0, fault.LifeCycleOf(s.Kind).Armed} {
 		if waits {
 			took += 300 * time.Millisecond
 		}
@@ -204,7 +204,7 @@ func (d *drawer) add(s Step) {
 		s.Until = Event{}
 		s.For = d.ms(3, 25)
 	}
-	s.Reorder = fault.LifeOf(s.Kind).LosesPower && d.Kinds[fault.DiskReorder] != nil && d.flip()
+	s.Reorder = fault.LifeCycleOf(s.Kind).LosesPower && d.Kinds[fault.DiskReorder] != nil && d.flip()
 	if s.Args == (fault.Args{}) {
 		s.Args = d.args(s.Kind)
 	}

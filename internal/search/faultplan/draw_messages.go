@@ -65,15 +65,15 @@ func (d *drawer) intercept() {
 
 	s := d.messageStep()
 	s.With = true
-	victim := oneOf(d, []Target{Sender}, []Target{Sender}, []Target{Receiver}, []Target{Receiver}, d.anyNode())
+	target := oneOf(d, []Target{Sender}, []Target{Sender}, []Target{Receiver}, []Target{Receiver}, d.anyNode())
 	armed := d.kind(fault.KillAt, fault.PowerOffAt)
 	var meanwhile Step
 	switch n := d.IntN(10); {
 	case n < 3:
-		meanwhile = Step{Kind: d.crash(), Nodes: victim, For: oneOf(d, d.ms(0, 50), d.outageLength())}
+		meanwhile = Step{Kind: d.crash(), Nodes: target, For: oneOf(d, d.ms(0, 50), d.outageLength())}
 		meanwhile.After = oneOf(d, 0, 0, d.ms(0, int(s.Args.Delay.Milliseconds())))
 	case n < 4:
-		meanwhile = Step{Kind: d.cutOff(), Nodes: victim, For: d.outageLength()}
+		meanwhile = Step{Kind: d.cutOff(), Nodes: target, For: d.outageLength()}
 	case n < 7 && d.Actions != nil:
 		meanwhile = d.action()
 	case n == 7 && s.Kind == fault.LateMessage && armed != "": // halfway through its handler
@@ -81,7 +81,7 @@ func (d *drawer) intercept() {
 		meanwhile = Step{Kind: armed, Nodes: []Target{Receiver}, Args: fault.Args{At: 1 + d.Int64N(6)}, For: d.ms(0, 50)}
 	case n < 9: // often the message that would have put things right
 		meanwhile = d.messageStep()
-		meanwhile.Nodes = victim
+		meanwhile.Nodes = target
 	}
 	switch {
 	case hasOutage:

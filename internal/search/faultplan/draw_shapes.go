@@ -200,19 +200,19 @@ func (d *drawer) damage() {
 	node := oneOf(d, able...)
 	group := slices.DeleteFunc(d.group(node), func(n string) bool { return !slices.Contains(able, n) })
 	d.Shuffle(len(group), func(i, j int) { group[i], group[j] = group[j], group[i] })
-	victims := group[:min(len(group), d.Minority(node))]
+	targets := group[:min(len(group), d.Minority(node))]
 	// No other fault follows: a state transfer would repair the node before any client has read from it.
-	rounds := len(victims)
+	rounds := len(targets)
 	if kind == fault.FlipBits { // a node notices most flips, and they are then flipped back
 		rounds *= 2 + d.IntN(5)
 	}
 	for round := range rounds {
-		victim := victims[round%len(victims)]
+		target := targets[round%len(targets)]
 		d.episode(func(d *drawer) {
-			if slices.Contains(d.Kinds[fault.Stop], victim) && d.flip() { // a node trusts its files more after a clean stop
-				d.add(Step{Kind: fault.Stop, Nodes: []Target{Target(victim)}, For: d.ms(20, 40)})
+			if slices.Contains(d.Kinds[fault.Stop], target) && d.flip() { // a node trusts its files more after a clean stop
+				d.add(Step{Kind: fault.Stop, Nodes: []Target{Target(target)}, For: d.ms(20, 40)})
 			}
-			d.add(Step{Kind: kind, Nodes: []Target{Target(victim)}})
+			d.add(Step{Kind: kind, Nodes: []Target{Target(target)}})
 		})
 		first := &d.steps[d.first]
 		if first.On, first.After = (Event{}), 0; round == 0 && d.Clients {

@@ -55,15 +55,15 @@ type Step struct {
 const Wait = "wait"
 
 // An Event is something that a step waits for. If both fields are set, the step waits for the role first. It stops waiting after
-// [Patience].
+// [WaitTimeout].
 type Event struct {
 	New     string `json:"new,omitempty"`     // this role gets a new holder
 	Answers int    `json:"answers,omitempty"` // clients get this many more answers; in a workload, only writes count
 }
 
 const (
-	// Patience is how long a step waits for each part of an Event. It covers an election of etcd.
-	Patience = 2 * time.Second
+	// WaitTimeout is how long a step waits for each part of an Event. It covers an election of etcd.
+	WaitTimeout = 2 * time.Second
 	// ArmedFor and ArmedAnswers limit how long a step waits for a file operation or a failpoint.
 	ArmedFor     = time.Second
 	ArmedAnswers = 100
@@ -117,7 +117,7 @@ func OnLinks(kind string) bool {
 func (s Step) IsOnMessages() bool { return fault.OnMessages(s.Kind) }
 
 // Harms reports whether a kind destroys data permanently.
-func Harms(kind string) bool { return fault.LifeOf(kind).Harm != fault.Unharmed }
+func Harms(kind string) bool { return fault.LifeCycleOf(kind).Harm != fault.Unharmed }
 
 // Validate returns an error if the step is invalid on any cluster.
 func (s Step) Validate() error {
@@ -139,7 +139,7 @@ func (s Step) Validate() error {
 		return fmt.Errorf("%s is not a fault of single links, so it cannot target %q or %q: name other nodes", s.Kind, Dependencies, Client)
 	case slices.Contains(s.Nodes, Client), s.LosesReplies() && (s.Kind != fault.Sever || s.Both || len(s.Peers) > 1):
 		return fmt.Errorf(`%q can only lose replies: make it the only one of the "peers" of a sever, without "both"`, Client)
-	case s.Reorder && !fault.LifeOf(s.Kind).LosesPower:
+	case s.Reorder && !fault.LifeCycleOf(s.Kind).LosesPower:
 		return fmt.Errorf(`%s is not a power failure: remove "reorder"`, s.Kind)
 	case s.Throughout && s.Kind != fault.KillAt && s.Kind != fault.PowerOffAt:
 		return fmt.Errorf(`%s is not a crash at a file operation: remove "throughout"`, s.Kind)
@@ -186,7 +186,7 @@ func (s Step) LosesReplies() bool { return slices.Contains(s.Peers, Client) }
 
 // TakesAway reports whether steps of a kind cause an outage.
 func TakesAway(kind string) bool {
-	return slices.Contains(crashes, kind) || slices.Contains(cutOffs, kind) || fault.LifeOf(kind).Armed
+	return slices.Contains(crashes, kind) || slices.Contains(cutOffs, kind) || fault.LifeCycleOf(kind).Armed
 }
 
 // Name returns the key of the step's hits: the [ActionKey] of its action, or else its kind.
@@ -209,7 +209,7 @@ func (s Step) Simpler() (steps []Step) {
 	const longOutage = Duration(4 * time.Second) // perhaps only its time matters
 	const short = Duration(200 * time.Millisecond)
 	half := func(d Duration) Duration { return Duration(time.Duration(d / 2).Round(time.Millisecond)) }
-	unarmed := fault.LifeOf(s.Kind).Unarmed
+	unarmed := fault.LifeCycleOf(s.Kind).Unarmed
 	try(s.Kind != Wait && s.For > longOutage, func(s *Step) {
 		*s = Step{At: s.At, With: s.With, Then: s.Then, Healed: s.Healed, On: s.On, After: s.After, Kind: Wait, For: s.For}
 	})

@@ -72,7 +72,7 @@ func (g *goroutines) close() {
 }
 
 // leave undoes a join. It frees the trial's name and directory when nothing of the trial runs any more. Until
-// then, an abandoned body must not be mistaken for an ordinary test or for another trial.
+// then, an abandoned body must not be mistaken for a scripted test or for another trial.
 func (t *Trial) leave() {
 	g := &t.goroutines
 	g.mu.Lock()

@@ -13,16 +13,16 @@ import (
 
 	"github.com/distkit/dist"
 	"github.com/distkit/dist/internal/cluster/session/observe"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/fault/preempt"
 	"github.com/distkit/dist/internal/search/execute"
 	"github.com/distkit/dist/internal/search/faultplan"
 	"github.com/distkit/dist/internal/search/trial"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/sleep"
-	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/nodeset"
 )
 
@@ -125,7 +125,7 @@ func (t *Trial) explore(tb testing.TB, x *execute.Executor, o FaultOptions) {
 	x.AwaitClients()
 	space, refused := x.Survey(o.Kinds)
 	for _, kind := range o.Kinds {
-		if trouble.IsMarked(refused[kind]) { // no reason to leave out any kind
+		if infra.IsMarked(refused[kind]) { // no reason to leave out any kind
 			t.Refuse("explore: Faults: %v", refused[kind])
 		}
 		if t.isOptional(kind, o) {
@@ -145,16 +145,16 @@ func (t *Trial) explore(tb testing.TB, x *execute.Executor, o FaultOptions) {
 	hasFaults := space.Replies || slices.ContainsFunc(o.Kinds, func(kind string) bool { return space.Kinds[kind] != nil })
 	if !hasFaults && (space.Actions == nil || leftOut != nil) { // actions are enough only if the test has asked for nothing else
 		text := "explore: Faults: none of the faults can be injected, so the trials would test nothing:\n" + strings.Join(leftOut, "\n")
-		if !slices.ContainsFunc(o.Kinds, func(kind string) bool { return t.causeOf(kind, refused[kind], o) != owed.Allowed }) {
+		if !slices.ContainsFunc(o.Kinds, func(kind string) bool { return t.causeOf(kind, refused[kind], o) != evidence.Allowed }) {
 			tb.Skip(text)
 		}
 		t.Refuse("%s", text)
 	}
-	t.scope.Tally.Owe(t.owedKinds(o, refused)...)
+	t.scope.Tally.AddEvidence(t.evidenceOfKinds(o, refused)...)
 	defer t.beginSteps(x, space)()
 	x.Explore(space, faultplan.DrawWanted(t.spec.Plan.Seed, space, t.spec.Wanted), t.spec.Proven)
 	if o.Lease > 0 {
-		t.scope.Tally.Owe(owedOutage(o.Lease, space, x.Report()))
+		t.scope.Tally.AddEvidence(evidenceOfOutage(o.Lease, space, x.Report()))
 	}
 }
 
@@ -198,7 +198,7 @@ func (t *Trial) replay(x *execute.Executor, o FaultOptions) {
 		steps = append(steps, s)
 		t.faults.noteChanges(changes)
 		switch err := x.Admit(s); {
-		case errors.Is(err, fault.ErrUnprepared), trouble.IsMarked(err):
+		case errors.Is(err, fault.ErrUnprepared), infra.IsMarked(err):
 			t.Refuse("explore: Faults: %v", err)
 		case errors.Is(err, preempt.ErrNotInstrumented) && plan.IsSimulated():
 			t.misfit(trial.Misfit{Step: i + 1, NoSites: true}, "step %d preempts a goroutine, but outside a simulation %s", i+1, reasonOf(err))
@@ -285,7 +285,7 @@ func (f *faults) report(r *trial.Result, replay bool) {
 	r.Steps = done.Results
 	r.Outage = done.Outage
 	r.Points, r.Adapted = done.Points, append(r.Adapted, f.adapted...)
-	r.Owed = done.Owed
+	r.EvidenceItems = done.EvidenceItems
 	r.Excuses = append(r.Excuses, done.Excuses...)
 	if r.Hits == nil {
 		r.Hits = make(map[string]int64)

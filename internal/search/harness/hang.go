@@ -16,24 +16,24 @@ const dumpTime = 500 * time.Millisecond
 // noteWaits records what each node waits for, at the first timeout of a trial. Later the test may have given up its requests.
 func (t *Trial) noteWaits() {
 	if t.waits.CompareAndSwap(nil, new([]string)) {
-		t.waits.Store(new(append(obstacles(tenant.Current.Get(t.scope)), hang.Waits(t.nodeStacks())...)))
+		t.waits.Store(new(append(blockers(tenant.Current.Get(t.scope)), hang.Waits(t.nodeStacks())...)))
 	}
 }
 
-// Obstacles returns the barriers, faults and stopped nodes that the tests of this process may be waiting for.
-func Obstacles() (lines []string) {
+// Blockers returns the barriers, faults and stopped nodes that the tests of this process may be waiting for.
+func Blockers() (lines []string) {
 	for _, h := range tenant.Current.All() {
-		lines = append(lines, obstacles(h)...)
+		lines = append(lines, blockers(h)...)
 	}
 	return lines
 }
 
-// obstacles returns the barriers, faults and stopped nodes that a test may be waiting for. h is nil if it has no cluster.
-func obstacles(h *tenant.Tenant) []string {
+// blockers returns the barriers, faults and stopped nodes that a test may be waiting for. h is nil if it has no cluster.
+func blockers(h *tenant.Tenant) []string {
 	if h == nil {
 		return nil
 	}
-	lines := h.Obstacles()
+	lines := h.Blockers()
 	for _, n := range h.Nodes {
 		if !n.Running() {
 			lines = append(lines, n.Name()+" is not running")

@@ -138,8 +138,8 @@ func (t *Trial) conclude(r *trial.Result) {
 		r.Adapted = []string{t.spec.Change}
 	}
 	t.faults.report(r, t.spec.Replay)
-	t.scope.Tally.Owe(r.Owed...) // for the trial's recording
-	r.Owed = r.Owed.With(counts.Owed...)
+	t.scope.Tally.AddEvidence(r.EvidenceItems...) // for the trial's recording
+	r.EvidenceItems = r.EvidenceItems.With(counts.EvidenceItems...)
 	t.choices.report(r)
 	r.Adapted = slices.Compact(slices.Sorted(slices.Values(r.Adapted)))
 	r.Artifacts = t.closeArtifacts(*r)

@@ -45,10 +45,10 @@ func (name Namer) Apply(m Message, data []byte) Message {
 
 // An unfinished is a request or a reply of HTTP whose body may have more to name.
 type unfinished struct {
-	of      *protocol.Request
-	head    Message   // what it is without a name
-	isOwed  bool      // head has not been reported in any form
-	written time.Time // when its body last grew
+	of         *protocol.Request
+	head       Message   // what it is without a name
+	isRequired bool      // head has not been reported in any form
+	written    time.Time // when its body last grew
 }
 
 // maxUnfinished bounds Reader.unfinished, since some bodies never end.
@@ -85,8 +85,8 @@ func (r *Reader) collect(d fault.Direction, p protocol.Piece, begun Message, sen
 		u = &unfinished{head: Message{Label: point.LaterIn + labelOf(p.Of), IsReply: d == fault.Replies}}
 		r.unfinished[body] = u
 	}
-	if u.of, u.written = p.Of, sent; begun.Label != "" && !u.isOwed {
-		u.head, u.isOwed = begun, true
+	if u.of, u.written = p.Of, sent; begun.Label != "" && !u.isRequired {
+		u.head, u.isRequired = begun, true
 	}
 	return body
 }
@@ -99,8 +99,8 @@ func (r *Reader) nameBody(body *protocol.Body) (messages []Message) {
 	}
 	offer := func(data []byte) (isNamed bool) {
 		m := r.Name.Apply(u.head, data)
-		if m.Name != "" || u.isOwed {
-			messages, u.isOwed = append(messages, m), false
+		if m.Name != "" || u.isRequired {
+			messages, u.isRequired = append(messages, m), false
 		}
 		if m.Name != "" && !m.IsReply && r.labels[u.of] != "" {
 			r.labels[u.of] = m.Label // for its reply

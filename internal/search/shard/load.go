@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/text/excerpt"
 )
 
@@ -53,7 +53,7 @@ func Load(dirs ...string) (Input, error) {
 	for dir, r := range l.rosters {
 		for _, test := range r.Planned {
 			if !l.begun[searchIn{test, dir}] {
-				r.Owe(test, owed.Search.Unmet("start", owed.Always, "it has not been searched in "+dir))
+				r.AddEvidence(test, evidence.Search.Unmet("start", evidence.Always, "it has not been searched in "+dir))
 			}
 		}
 		in.Rosters = append(in.Rosters, r)

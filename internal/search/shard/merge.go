@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/search"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/search/faultplan"
@@ -27,16 +27,16 @@ type Search struct {
 	Findings      []*Finding        // the best first
 	Replays       map[string]Replay // by name; each with the gravest verdict of any shard
 
-	Owed     owed.List // by all shards together
-	Notes    []string  // what a reader should know
-	Problems []string  // why it does not pass, even without findings
+	EvidenceItems evidence.List // by all shards together
+	Notes         []string      // what a reader should know
+	Problems      []string      // why it does not pass, even without findings
 
 	passed, unproven int  // numbers of shards
 	hasSubsearch     bool // a subtest or spec has a result
 }
 
 // searched meets the item of a test that has a search in its source.
-var searched = owed.Search.Met("")
+var searched = evidence.Search.Met("")
 
 // A Finding is the best plan among the failures that have the same identity.
 type Finding struct {
@@ -56,8 +56,8 @@ func Merge(in Input, code func(pkg string) string) []*Search {
 		return byName[name]
 	}
 	for _, r := range in.Rosters {
-		for test, items := range r.Owed {
-			named(r.Package, test).owe(items...)
+		for test, items := range r.EvidenceItems {
+			named(r.Package, test).addEvidence(items...)
 		}
 	}
 	for _, r := range in.Results {
@@ -85,14 +85,16 @@ func IsWithin(test, parent string) bool { return strings.HasPrefix(test+"/", par
 // parentOf returns the parent of a subtest, and "" for a top-level test.
 func parentOf(test string) string { return test[:max(strings.LastIndexByte(test, '/'), 0)] }
 
-func (s *Search) owe(items ...owed.Item) { s.Owed = s.Owed.With(items...) }
+func (s *Search) addEvidence(items ...evidence.Item) {
+	s.EvidenceItems = s.EvidenceItems.With(items...)
+}
 
 func (s *Search) add(r *Result, code string) {
 	s.Begun = true
 	if r.Verdict == judge.Skipped.String() && len(r.Failures) == 0 {
-		s.owe(Skipped(r.Reason))
+		s.addEvidence(Skipped(r.Reason))
 	} else {
-		s.owe(searched)
+		s.addEvidence(searched)
 	}
 	for _, f := range r.Failures {
 		found := &Finding{File: f.file, Count: 1}
@@ -195,16 +197,16 @@ func (s *Search) judge() {
 		if r.isInconclusive() || failedWithoutFinding {
 			s.Problems = append(s.Problems, fmt.Sprintf("the saved plan %s could not be replayed: the shards' output says why", name))
 		} else if r.Is(judge.Skipped) {
-			s.owe(owed.Plan.Unmet((&corpus.Entry{Path: name}).Name(), owed.Machine, "every shard skipped this saved plan"))
+			s.addEvidence(evidence.Plan.Unmet((&corpus.Entry{Path: name}).Name(), evidence.Machine, "every shard skipped this saved plan"))
 		}
 	}
 	if s.hasSubsearch && !s.Begun {
-		s.owe(searched)
+		s.addEvidence(searched)
 	}
 	if items := s.Totals.Items(); s.Findings == nil {
-		s.owe(items...)
+		s.addEvidence(items...)
 	} else {
-		s.owe(items.OfFailedRun()...)
+		s.addEvidence(items.OfFailedRun()...)
 	}
 	if s.Findings == nil && s.unproven > s.passed {
 		s.Problems = append(s.Problems, fmt.Sprintf("only %d of %s passed with evidence", s.passed, plural.Of(s.Shards, "shard")))

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 // RosterName is the name of a roster's file. The results of its searches are below the same directory.
@@ -16,18 +16,18 @@ const RosterName = "searches.json"
 // A Roster lists the searches in the source of one package. distkit search writes it before it begins any of them, so that a
 // merge knows what is missing, whatever has ended the command. Its JSON is a stored format, like that of a [Result].
 type Roster struct {
-	Version int                  `json:"version"`
-	Package string               `json:"package"`
-	Planned []string             `json:"planned,omitempty"` // the tests that have to leave a result
-	Owed    map[string]owed.List `json:"owed,omitempty"`    // by test: what was found in the source, and whether it can run
+	Version       int                      `json:"version"`
+	Package       string                   `json:"package"`
+	Planned       []string                 `json:"planned,omitempty"` // the tests that have to leave a result
+	EvidenceItems map[string]evidence.List `json:"owed,omitempty"`    // by test: what was found in the source, and whether it can run
 }
 
-// Owe adds an item of a test.
-func (r *Roster) Owe(test string, item owed.Item) {
-	if r.Owed == nil {
-		r.Owed = make(map[string]owed.List)
+// AddEvidence adds an item of a test.
+func (r *Roster) AddEvidence(test string, item evidence.Item) {
+	if r.EvidenceItems == nil {
+		r.EvidenceItems = make(map[string]evidence.List)
 	}
-	r.Owed[test] = r.Owed[test].With(item)
+	r.EvidenceItems[test] = r.EvidenceItems[test].With(item)
 }
 
 // Write writes the roster's file in dir.
@@ -50,6 +50,6 @@ func readRoster(f io.Reader) (*Roster, error) {
 }
 
 // Skipped returns the gap of a search that was skipped.
-func Skipped(reason string) owed.Item {
-	return owed.Search.Unmet("", owed.Machine, "the search was skipped: "+reason)
+func Skipped(reason string) evidence.Item {
+	return evidence.Search.Unmet("", evidence.Machine, "the search was skipped: "+reason)
 }

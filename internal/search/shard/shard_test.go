@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 // version1 is a stored format.
@@ -84,7 +84,7 @@ func TestNoEvidence(t *testing.T) {
 	}
 }
 
-func TestMergeAccountsForWhatIsOwed(t *testing.T) {
+func TestMergeAccountsForEvidence(t *testing.T) {
 	holds := []string{`"compacts":false`, `"compacts":true`}
 	result := func(id string, edits ...string) string {
 		return shardWith(t, slices.Concat(edits, holds, []string{`"A"`, `"` + id + `"`})...)
@@ -133,7 +133,7 @@ func TestMergeAccountsForWhatIsOwed(t *testing.T) {
 		}
 		var lines []string
 		for _, s := range Merge(in, func(string) string { return "c1" }) {
-			lines = append(lines, owed.Policy{}.Decide(owed.Evidence{Test: s.Test, Items: s.Owed}).Lines...)
+			lines = append(lines, evidence.Policy{}.Decide(evidence.Evidence{Test: s.Test, Items: s.EvidenceItems}).Lines...)
 		}
 		if len(lines) != min(len(test.want), 1) || !strings.HasPrefix(cmp.Or(lines...), test.want) {
 			t.Errorf("%s: got %q, want %q", name, lines, test.want)

@@ -24,7 +24,7 @@ import (
 func (k *shrinker) attemptRepeatedly(ctx context.Context, until time.Time, searched int) {
 	lastStart := k.schedule(until)(70)
 	for attempts := 1; ; attempts++ {
-		a := raceAttempt{shrinker: k, number: attempts, patience: max(minPatience, searched), lastStart: lastStart}
+		a := raceAttempt{shrinker: k, number: attempts, maxPasses: max(minPasses, searched), lastStart: lastStart}
 		try := func(r round) { k.try(ctx, a.untilStalled(r)) }
 		k.attempt(try, until)
 		k.measureLeader(try, until)
@@ -70,21 +70,21 @@ func manySites(p faultplan.Plan) bool { return len(sitesOf(p.Steps)) > faultplan
 // namesRace reports whether the candidate has few sites, and fails at least every other time.
 func (c *candidate) namesRace() bool { return !manySites(c.plan) && 2*c.failures >= c.runs }
 
-// minPatience is the minimum number of candidates in a row that have to pass before an attempt counts as stalled.
-const minPatience = 25
+// minPasses is the minimum number of candidates in a row that have to pass before an attempt counts as stalled.
+const minPasses = 25
 
 // A raceAttempt is an attempt at shrinking that is abandoned if it makes no progress.
 type raceAttempt struct {
 	shrinker  *shrinker
 	number    int       // from 1
 	passes    int       // the number of passing runs since a candidate last failed
-	patience  int       // the attempt is stalled after this many passes
+	maxPasses int       // the attempt is stalled after this many passes
 	lastStart time.Time // after this time it is too late for another attempt
 }
 
 // stalled reports whether a new starting point is more promising than more candidates from the current one.
 func (a *raceAttempt) stalled() bool {
-	if a.passes < a.patience || !a.shrinker.now().Before(a.lastStart) {
+	if a.passes < a.maxPasses || !a.shrinker.now().Before(a.lastStart) {
 		return false
 	}
 	k := a.shrinker

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/point"
 	"github.com/distkit/dist/internal/fault/preempt"
@@ -21,9 +21,9 @@ import (
 // A Result holds everything that a trial has observed. It has no verdict: package judge derives the verdict.
 type Result struct {
 	// What the trial could have done.
-	Space      faultplan.Space // zero if it has not called Faults
-	NewChoices int             // the combinations of values in the calls that a replayed plan lacks
-	Owed       owed.List       // what it had to exercise, met or not
+	Space         faultplan.Space // zero if it has not called Faults
+	NewChoices    int             // the combinations of values in the calls that a replayed plan lacks
+	EvidenceItems evidence.List   // what it had to exercise, met or not
 
 	// What it did.
 	Plan       faultplan.Plan   // as drawn, or as replayed

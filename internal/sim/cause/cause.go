@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/search/vary"
-	"github.com/distkit/dist/internal/sim/kernel/dice"
+	"github.com/distkit/dist/internal/sim/kernel/randstream"
 	"github.com/distkit/dist/internal/sim/record"
 	"github.com/distkit/dist/internal/text/columns"
 	"github.com/distkit/dist/internal/text/inert"
@@ -27,7 +27,7 @@ type Cause struct {
 	IsMinimal bool           // the failure needs each of them
 	Delay     time.Duration  // that they have to add up to; 0 for none, and if that is not known
 
-	Dice []dice.Die // with other numbers from any of which the trial passes
+	Streams []randstream.Stream // with other numbers from any of which the trial passes
 	// Moment is the time of day at which the trial starts, "12:00:00.998", if it passes when that has another fraction of a second.
 	Moment string
 
@@ -53,12 +53,12 @@ const (
 	maxYields, fewYields = 3, 5
 )
 
-// diceNeeds completes "it needs".
-var diceNeeds = map[dice.Kind]string{
-	dice.Number: "certain random numbers",
-	dice.Map:    "a certain order of the map",
-	dice.Select: "a certain choice among the ready cases of the select",
-	dice.Clock:  "certain numbers from the generator that is seeded with the time",
+// streamsNeeds completes "it needs".
+var streamsNeeds = map[randstream.Kind]string{
+	randstream.Number: "certain random numbers",
+	randstream.Map:    "a certain order of the map",
+	randstream.Select: "a certain choice among the ready cases of the select",
+	randstream.Clock:  "certain numbers from the generator that is seeded with the time",
 }
 
 // Lines returns what is to be added to a result: the random numbers and a table of the operations that matter, and the goroutines
@@ -67,8 +67,8 @@ func (c *Cause) Lines(rest result.Text) (lines []string) {
 	if c == nil {
 		return nil
 	}
-	for _, d := range c.Dice {
-		lines = append(lines, inert.Line(fmt.Sprintf("it needs %s at %s, in %s", diceNeeds[d.Kind], d.At.Place(), lastName(d.At))))
+	for _, d := range c.Streams {
+		lines = append(lines, inert.Line(fmt.Sprintf("it needs %s at %s, in %s", streamsNeeds[d.Kind], d.At.Place(), lastName(d.At))))
 	}
 	if c.Moment != "" {
 		lines = append(lines, "it depends on the moment within a second: it fails if it starts at "+c.Moment+", and passes at others")
@@ -86,7 +86,7 @@ func (c *Cause) Lines(rest result.Text) (lines []string) {
 	}
 	const aboveRows = 2 // a doubt, and the heads
 	rows, doubt := l.selectRows(c, min(max(screen-rest.Lines()-len(lines)-len(below)-aboveRows, minRows), maxRows))
-	if (len(c.Dice) > 0 || c.Moment != "") && len(c.Yields) == 0 { // the order of the operations is not to blame
+	if (len(c.Streams) > 0 || c.Moment != "") && len(c.Yields) == 0 { // the order of the operations is not to blame
 		return append(lines, below...)
 	}
 	if table := w.table(l, rows); len(table.Heads) > 1 || len(rows) > 1 && len(c.Yields) > 0 {

@@ -35,7 +35,7 @@ func init() {
 	simulation.BeforeRelease = machine.BeforeRelease
 	simulation.BeginOperation = machine.BeginOperation
 	simulated.ActAsTest, simulated.Visit, simulated.TakeBypasses = machine.ActAsTest, machine.Visit, machine.TakeBypasses
-	simulated.NoteVictim, simulated.NoteFinding, simulated.IsGhost = machine.NoteVictim, machine.NoteFinding, machine.IsGhost
+	simulated.NoteTarget, simulated.NoteFinding, simulated.IsGhost = machine.NoteTarget, machine.NoteFinding, machine.IsGhost
 	simulated.OwnTrial, simulated.CleanUp, simulated.EndPause = machine.OwnTrial, machine.CleanUp, machine.EndPause
 	simulated.ExpectBypasses, simulated.GoOn, simulated.NoteSender = machine.ExpectBypasses, machine.GoOn, machine.NoteSender
 	simulated.Replace, simulated.LookUp, simulated.AwaitOverdue = machine.Replace, machine.LookUp, machine.AwaitOverdue
@@ -74,11 +74,11 @@ func (Guest) Install(s simulation.Session) error {
 		machine.NotePlan(plan)
 	}
 	machine.OnHang = func(isCutOff bool) []string {
-		obstacles := append(machine.TakeBypasses(), harness.Obstacles()...)
+		blockers := append(machine.TakeBypasses(), harness.Blockers()...)
 		if !isCutOff {
 			s.RecordHang()
 		}
-		return obstacles
+		return blockers
 	}
 	return nil
 }

@@ -327,7 +327,7 @@ func (c *channel) state(end int) (r readiness) {
 // awaitState waits for Linux to reach a state, and returns the last one that it has seen.
 func (c *channel) awaitState(end int, want readiness) readiness {
 	got := c.state(end)
-	for deadline := time.Now().Add(patience); got != want && time.Now().Before(deadline); got = c.state(end) {
+	for deadline := time.Now().Add(waitTimeout); got != want && time.Now().Before(deadline); got = c.state(end) {
 		time.Sleep(time.Millisecond)
 	}
 	return got
@@ -335,7 +335,7 @@ func (c *channel) awaitState(end int, want readiness) readiness {
 
 func (c *channel) awaitEdge(end int) result {
 	for {
-		if r := c.nextEvent(c.epolls[end], int(patience.Milliseconds())); r != failure(unix.EINTR) {
+		if r := c.nextEvent(c.epolls[end], int(waitTimeout.Milliseconds())); r != failure(unix.EINTR) {
 			return r
 		}
 	}

@@ -28,7 +28,7 @@ type description struct {
 	knowsInput bool     // the program has been told what has arrived, so a read must not be short
 	isChannel  bool     // see Connect
 	isStandard bool     // a process has started with it
-	owner      *Process // it has opened the description, or is the life that has taken it over
+	owner      *Process // it has opened the description, or is the incarnation that has taken it over
 	users      int
 	interests  []*interest // of the epolls that watch it
 }
@@ -42,7 +42,7 @@ type descriptor struct {
 	*description
 	closeOnExec bool
 	poller      poller
-	user        *Process // it has made the descriptor, or is the life that has used it
+	user        *Process // it has made the descriptor, or is the incarnation that has used it
 }
 
 // A descriptorTable has descriptors by their numbers. A test shares its table with its embedded nodes.
@@ -55,8 +55,8 @@ func (p *Process) descriptor(fd int) *descriptor {
 	if fd < 0 || fd >= len(p.descriptors) {
 		return nil
 	}
-	if p.life != nil && fd < len(p.life.standard) {
-		return p.life.standard[fd]
+	if p.incarnation != nil && fd < len(p.incarnation.standard) {
+		return p.incarnation.standard[fd]
 	}
 	return p.descriptors[fd]
 }
@@ -91,7 +91,7 @@ func (p *Process) duplicate(d *description, fd int, closeOnExec bool) int {
 
 func (p *Process) close(fd int) {
 	d := p.descriptor(fd)
-	if d == nil || d != p.descriptors[fd] { // a life keeps its standard descriptors
+	if d == nil || d != p.descriptors[fd] { // an incarnation keeps its standard descriptors
 		return
 	}
 	p.descriptors[fd] = nil

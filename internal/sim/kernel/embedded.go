@@ -9,48 +9,48 @@ import (
 	"github.com/distkit/dist/internal/sim/kernel/unix"
 )
 
-// This file has embedded nodes. Each run of one, a life, is a process on the node's host that shares the test's descriptors, except for
+// This file has embedded nodes. Each run of one, an incarnation, is a process on the node's host that shares the test's descriptors, except for
 // the standard ones. Its goroutines may run on after its exit, so the exit fences it: nothing that it does has any effect.
 
-// A life is the part of a Process that only an embedded node has.
-type life struct {
+// An incarnation is the part of a Process that only an embedded node has.
+type incarnation struct {
 	test     *Process
 	standard []*descriptor
 	isFenced bool
 }
 
-// A LifeBody is the Body of a life.
-type LifeBody interface {
+// A IncarnationBody is the Body of an incarnation.
+type IncarnationBody interface {
 	Body
-	// IsClosing reports whether the test is shutting down the life after its exit. Its changes to files then succeed, and are discarded.
+	// IsClosing reports whether the test is shutting down the incarnation after its exit. Its changes to files then succeed, and are discarded.
 	IsClosing() bool
-	// Stores is told of each write to a regular file that the life has opened, and of each sync.
+	// Stores is told of each write to a regular file that the incarnation has opened, and of each sync.
 	Stores(file *memfs.Inode, isOnDisk, isSync bool)
 }
 
-// Embed is like [Host.Start], for a life in the process p.
-func (p *Process) Embed(h *Host, c Command, run func(*Process) LifeBody) (*Process, error) {
+// Embed is like [Host.Start], for an incarnation in the process p.
+func (p *Process) Embed(h *Host, c Command, run func(*Process) IncarnationBody) (*Process, error) {
 	h.clock = p.Host.clock // a deadline may be set by one, and awaited by the other
 	h.Net.Embed(p.Host.Net)
 	l, err := h.newProcess(c)
 	if err != nil {
 		return nil, err
 	}
-	l.life = &life{test: p, standard: l.descriptors}
+	l.incarnation = &incarnation{test: p, standard: l.descriptors}
 	l.descriptorTable = p.descriptorTable
 	l.files.Memory, l.dir, l.umask = p.files.Memory, p.dir, p.umask
 	l.Body = run(l)
 	return l, nil
 }
 
-// IsEmbedded reports whether the process is a life.
-func (p *Process) IsEmbedded() bool { return p.life != nil }
+// IsEmbedded reports whether the process is an incarnation.
+func (p *Process) IsEmbedded() bool { return p.incarnation != nil }
 
-func (p *Process) isFenced() bool { return p.life != nil && p.life.isFenced }
+func (p *Process) isFenced() bool { return p.incarnation != nil && p.incarnation.isFenced }
 
-// fence ends a life. Its descriptors keep their numbers, or its code would close those of others.
+// fence ends an incarnation. Its descriptors keep their numbers, or its code would close those of others.
 func (p *Process) fence() {
-	p.life.isFenced, p.files.IsFenced = true, true
+	p.incarnation.isFenced, p.files.IsFenced = true, true
 	p.files.Memory.Detach(&p.files)
 	for _, d := range p.descriptors {
 		switch {
@@ -65,15 +65,15 @@ func (p *Process) fence() {
 	}
 	for _, d := range p.descriptors { // as on Linux, a port stays open while the test holds a descriptor of its own for it
 		if d != nil && d.owner == p && d.user != p && d.isSocket() {
-			d.owner = p.life.test
+			d.owner = p.incarnation.test
 			d.socket.MoveTo(d.owner.Host.Net)
 		}
 	}
 }
 
-// refuse returns the result of a change to a file by a fenced life.
+// refuse returns the result of a change to a file by a fenced incarnation.
 func (p *Process) refuse(size int) (int, syscall.Errno) {
-	if p.Body.(LifeBody).IsClosing() {
+	if p.Body.(IncarnationBody).IsClosing() {
 		return size, 0
 	}
 	return 0, syscall.EIO
@@ -89,7 +89,7 @@ func alters(c call) call {
 	}
 }
 
-// openFenced is open(2) for a fenced life that is about to change a file.
+// openFenced is open(2) for a fenced incarnation that is about to change a file.
 func (p *Process) openFenced() (int, syscall.Errno) {
 	if _, errno := p.refuse(0); errno != 0 {
 		return 0, errno
@@ -114,21 +114,21 @@ func (t target) writeFile(b []byte) (int, syscall.Errno) {
 }
 
 func (t target) noteStore(isSync bool) {
-	if p := t.process; p.life != nil && t.owner == p && !t.isStandard {
-		p.Body.(LifeBody).Stores(t.file.Inode, p.files.IsOnDisk(t.file.Inode), isSync)
+	if p := t.process; p.incarnation != nil && t.owner == p && !t.isStandard {
+		p.Body.(IncarnationBody).Stores(t.file.Inode, p.files.IsOnDisk(t.file.Inode), isSync)
 	}
 }
 
-// useSocket precedes traffic. A socket of the test belongs to the first life that uses it: harnesses open their listeners first, to
+// useSocket precedes traffic. A socket of the test belongs to the first incarnation that uses it: harnesses open their listeners first, to
 // learn the addresses.
 func (t target) useSocket() syscall.Errno {
 	switch p := t.process; {
-	case p.life == nil, t.isChannel:
+	case p.incarnation == nil, t.isChannel:
 	case t.owner == p:
 		t.user = p
-	case p.life.isFenced:
+	case p.incarnation.isFenced:
 		return syscall.ENETDOWN
-	case t.owner == p.life.test:
+	case t.owner == p.incarnation.test:
 		t.owner, t.user = p, p
 		t.socket.MoveTo(p.Host.Net)
 	}

@@ -129,7 +129,7 @@ func TestEachHostHasItsOwnLocalhost(t *testing.T) {
 }
 
 // Tests do these things on real nodes, which share a machine.
-func TestHabitsOfOneMachine(t *testing.T) {
+func TestBehaviorsOfOneMachine(t *testing.T) {
 	eachProtocol(t, func(t *testing.T, kind int) {
 		l := newLab(kind)
 		handOver := func(n node, port uint16) string {

@@ -87,12 +87,12 @@ type Host struct {
 	// several things to do at once. A cost for each instruction would let any edit change a run.
 	Quantum time.Duration
 
-	kernel *Kernel
-	disk   *memfs.Disk // may be nil
-	clock  Clock
-	step   time.Duration // of its wall clock
-	skew   time.Duration // see maxSkew
-	lives  int
+	kernel       *Kernel
+	disk         *memfs.Disk // may be nil
+	clock        Clock
+	step         time.Duration // of its wall clock
+	skew         time.Duration // see maxSkew
+	incarnations int
 }
 
 // NewHost adds a host outside any cluster. The test's host is the client.

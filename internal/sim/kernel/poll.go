@@ -131,7 +131,7 @@ func pollWait(t target, a Args) (int, syscall.Errno) {
 		return pollReady, 0
 	}
 	for mode := a[1].int(); ; {
-		readable, writable := t.signals() // the exit of a life replaces its sockets
+		readable, writable := t.signals() // the exit of an incarnation replaces its sockets
 		signal := readable
 		if mode == 'w' {
 			signal = writable

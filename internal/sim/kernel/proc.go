@@ -115,7 +115,7 @@ func (p *Process) sysctls() memfs.Tree {
 	}
 }
 
-// bootID is the same for all hosts and all their lives, as it is for real nodes, which share a machine.
+// bootID is the same for all hosts and all their incarnations, as it is for real nodes, which share a machine.
 const bootID = "01234567-89ab-4def-8123-456789abcdef"
 
 func (p *Process) newUUID() string {

@@ -37,21 +37,21 @@ type Process struct {
 
 	*descriptorTable
 
-	kernel    *Kernel
-	files     memfs.Caller
-	view      memfs.View
-	command   Command
-	started   time.Duration // by the host's monotonic clock
-	dir       *memfs.Inode
-	umask     uint32
-	life      *life // nil unless it is an embedded node
-	entropy   *rand.Rand
-	pending   []syscall.Signal // while it is stopped
-	unhandled []syscall.Signal // see sigaction
-	polled    sched.Signal     // when a descriptor changes that poll or select waits for
-	spins     spins
-	stopped   bool
-	exited    bool
+	kernel      *Kernel
+	files       memfs.Caller
+	view        memfs.View
+	command     Command
+	started     time.Duration // by the host's monotonic clock
+	dir         *memfs.Inode
+	umask       uint32
+	incarnation *incarnation // nil unless it is an embedded node
+	entropy     *rand.Rand
+	pending     []syscall.Signal // while it is stopped
+	unhandled   []syscall.Signal // see sigaction
+	polled      sched.Signal     // when a descriptor changes that poll or select waits for
+	spins       spins
+	stopped     bool
+	exited      bool
 }
 
 // A Command says how a process starts. Its paths are absolute.
@@ -78,11 +78,11 @@ func (h *Host) Start(c Command, run func(p *Process, seed uint64) Body) (*Proces
 func (h *Host) newProcess(c Command) (*Process, error) {
 	k := h.kernel
 	k.pids++
-	h.lives++
+	h.incarnations++
 	h.Net.PowerOn()
 	p := &Process{
 		Host: h, Done: make(chan struct{}), kernel: k, command: c, started: h.monotonic(), umask: 0o022, descriptorTable: new(descriptorTable),
-		entropy: k.Queue.Stream(fmt.Sprint("process ", h.lives, " of ", h.Net.Name)),
+		entropy: k.Queue.Stream(fmt.Sprint("process ", h.incarnations, " of ", h.Net.Name)),
 	}
 	p.files = memfs.Caller{PID: k.pids, Disk: h.disk, Memory: k.FS.NewMemory(), Kill: func() { p.Signal(syscall.SIGKILL) }, Guard: p.permit}
 	p.mountGenerated()
@@ -172,7 +172,7 @@ func (p *Process) exit(status int, killer syscall.Signal) {
 	p.Status = status
 	p.Killer = killer
 	p.Body.Kill()
-	if p.life != nil {
+	if p.incarnation != nil {
 		p.fence()
 	} else {
 		p.files.Memory.Free()

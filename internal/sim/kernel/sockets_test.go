@@ -160,12 +160,12 @@ func (p *socketProgram) do(verb string, slot, to int) []any {
 	panic("unknown verb " + verb)
 }
 
-// patience is how long Linux may take to do what the model has predicted.
-const patience = 30 * time.Second
+// waitTimeout is how long Linux may take to do what the model has predicted.
+const waitTimeout = 30 * time.Second
 
 // await waits for Linux to reach a state, and returns the last one that it has seen.
 func await(fd result, want readiness) readiness {
-	s, deadline := system(linux), time.Now().Add(patience)
+	s, deadline := system(linux), time.Now().Add(waitTimeout)
 	got := s.readiness(fd)
 	for ; got != want && time.Now().Before(deadline); got = s.readiness(fd) {
 		s.poll(fd, want.events&^got.events, 10*time.Millisecond) // more bytes are not an event

@@ -75,10 +75,10 @@ func userPlace() string {
 	return " at " + frames[0].Place()
 }
 
-func (l *life) host() *netstack.Host { return l.process.Host.Net }
+func (l *incarnation) host() *netstack.Host { return l.process.Host.Net }
 
-// isAway reports whether the life is dead or paused.
-func (l *life) isAway() bool { return l.process.Exited() || l.process.IsStopped() }
+// isAway reports whether the incarnation is dead or paused.
+func (l *incarnation) isAway() bool { return l.process.Exited() || l.process.IsStopped() }
 
 // noteSend is netstack.Net.Sends.
 func noteSend(from, to *netstack.Host) {
@@ -91,9 +91,9 @@ func noteSend(from, to *netstack.Host) {
 		noteSendToTest(from)
 	}
 	acting, origin, isOutside := actorOfCaller()
-	sender := lives[acting]
+	sender := incarnations[acting]
 	if origin != 0 {
-		sender = lives[origin]
+		sender = incarnations[origin]
 	}
 	if sender == nil || sender.host() == from || sender.host() == to || to == Test.Host.Net {
 		return
@@ -122,21 +122,21 @@ func runsTestCode() bool {
 	return slices.ContainsFunc(frames[max(trap, 0):], func(f stack.Frame) bool { return isTestFile(&f) || f.IsOwn() })
 }
 
-// workingLife returns the life that the calling goroutine acts as, or else the one that has started the server which it is in.
-func workingLife() *life {
+// workingIncarnation returns the incarnation that the calling goroutine acts as, or else the one that has started the server which it is in.
+func workingIncarnation() *incarnation {
 	acting, origin, isOutside := actorOfCaller()
 	if isOutside {
-		return lives[origin]
+		return incarnations[origin]
 	}
-	return lives[acting]
+	return incarnations[acting]
 }
 
 // lastStraggler is how long after a restart a request may still be on its way to the old server.
 const lastStraggler = time.Second
 
-// noteHandOver follows a value that the calling goroutine has passed in memory to a goroutine of another life.
-func noteHandOver(to *life, through string) {
-	from := workingLife()
+// noteHandOver follows a value that the calling goroutine has passed in memory to a goroutine of another incarnation.
+func noteHandOver(to *incarnation, through string) {
+	from := workingIncarnation()
 	if from.isAway() || !to.isAway() && (from.host() == to.host() || !from.host().To(to.host()).HasFault()) {
 		return
 	}
@@ -153,9 +153,9 @@ func noteHandOver(to *life, through string) {
 
 const useSend = "let nodes talk over sockets or through dist.Send, and start what they share before the first Embed"
 
-// notePeerCall follows an operation of the calling goroutine within a method of another node's life.
-func notePeerCall(peer *life) {
-	from := workingLife()
+// notePeerCall follows an operation of the calling goroutine within a method of another node's incarnation.
+func notePeerCall(peer *incarnation) {
+	from := workingIncarnation()
 	if !from.isAway() && (peer.isAway() || from.host().To(peer.host()).HasFault() || peer.host().To(from.host()).HasFault()) {
 		aside(func() {
 			noteBypass(fmt.Sprintf("%s calls a method of an object of %s", nameOf(from.host()), nameOf(peer.host())), useSend)
@@ -163,37 +163,37 @@ func notePeerCall(peer *life) {
 	}
 }
 
-// NoteSender precedes a request of dist.Send between the lives with two process IDs. Another node must not use it to get past a fault.
+// NoteSender precedes a request of dist.Send between the incarnations with two process IDs. Another node must not use it to get past a fault.
 func NoteSender(fromPID, toPID int) {
 	acting, _, _ := actorOfCaller()
 	defer enter()()
-	caller, from, to := lives[acting], lifeOf(fromPID), lifeOf(toPID)
+	caller, from, to := incarnations[acting], incarnationOf(fromPID), incarnationOf(toPID)
 	if caller != nil && from != nil && to != nil && caller.host() != from.host() && caller.host().To(to.host()).HasFault() {
 		noteBypass(fmt.Sprintf("%s sends to %s in the name of %s", nameOf(caller.host()), nameOf(to.host()), nameOf(from.host())), "pass the calling node to dist.Send")
 	}
 }
 
-// noteReplaced follows a call that a life has answered although a restart has replaced it.
-func noteReplaced(old *life) {
+// noteReplaced follows a call that an incarnation has answered although a restart has replaced it.
+func noteReplaced(old *incarnation) {
 	aside(func() {
 		noteBypass("a server that the restart of "+nameOf(old.host())+" has replaced still answers", "call the newest one, which dist.Embed keeps track of")
 	})
 }
 
-// noteDeadSocket follows the use of a socket that has died with a life.
-func noteDeadSocket(owner *life) {
+// noteDeadSocket follows the use of a socket that has died with an incarnation.
+func noteDeadSocket(owner *incarnation) {
 	acting, _, _ := actorOfCaller()
 	aside(func() {
-		noteBypass(fmt.Sprintf("%s uses a socket that was closed when %s went down", lives[acting].host().Name, nameOf(owner.host())),
+		noteBypass(fmt.Sprintf("%s uses a socket that was closed when %s went down", incarnations[acting].host().Name, nameOf(owner.host())),
 			"listen and dial inside the closure of Embed, which runs again after a restart")
 	})
 }
 
-// NoteVictim precedes a fault that freezes the life with a process ID. If that life has no file or socket, then a server of the test
+// NoteTarget precedes a fault that freezes the incarnation with a process ID. If that incarnation has no file or socket, then a server of the test
 // may be the one that was meant. hasClosure says whether Embed has been called on its node.
-func NoteVictim(pid int, hasClosure bool) {
+func NoteTarget(pid int, hasClosure bool) {
 	defer enter()()
-	victim := lifeOf(pid)
+	victim := incarnationOf(pid)
 	if victim == nil {
 		return
 	}
@@ -212,7 +212,7 @@ func NoteVictim(pid int, hasClosure bool) {
 	addBypass("a fault hits "+nameOf(victim.host())+", "+why, "start the server inside the closure of Embed, and start it again with Restart or Embed")
 }
 
-// A storage is what the lives of one node have done with files.
+// A storage is what the incarnations of one node have done with files.
 type storage struct {
 	host      *kernel.Host
 	hasFaults bool
@@ -239,8 +239,8 @@ func NoteDiskFault(h *kernel.Host) {
 	}
 }
 
-// Stores implements kernel.LifeBody.
-func (l *life) Stores(file *memfs.Inode, isOnDisk, isSync bool) {
+// Stores implements kernel.IncarnationBody.
+func (l *incarnation) Stores(file *memfs.Inode, isOnDisk, isSync bool) {
 	s := l.storage
 	first := &s.written
 	if isSync {

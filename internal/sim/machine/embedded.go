@@ -13,33 +13,33 @@ import (
 	"github.com/distkit/dist/internal/sim/kernel/sched"
 )
 
-// This file joins the runtime's lives to those of the kernel. A life is one run of an embedded node.
+// This file joins the runtime's incarnations to those of the kernel. An incarnation is one run of an embedded node.
 
-// lives has them by the runtime's numbers. The test has the number 0.
-var lives = []*life{nil}
+// incarnations has them by the runtime's numbers. The test has the number 0.
+var incarnations = []*incarnation{nil}
 
-// A life implements kernel.LifeBody.
-type life struct {
+// An incarnation implements kernel.IncarnationBody.
+type incarnation struct {
 	*body
 	storage     *storage
 	servesSince time.Duration // when the closure of Embed has returned, or 0
 }
 
-// Embed starts a life in the test's process, which is the caller. It has no goroutine until [GoAs].
+// Embed starts an incarnation in the test's process, which is the caller. It has no goroutine until [GoAs].
 func Embed(h *kernel.Host, c kernel.Command) (*kernel.Process, error) {
 	defer enter()()
 	Kernel.Net.Sends = noteSend
-	return Test.Embed(h, c, func(p *kernel.Process) kernel.LifeBody {
-		l := &life{body: &body{process: p}, storage: storageOf(h)}
-		if l.handle = newLife(bodyOf(Test).handle, h.Net.Name, l.body); l.handle == nil {
-			Refuse(fmt.Sprintf("unsupported: embedded nodes have started more than the limit of %d times in one trial", len(lives)-1))
+	return Test.Embed(h, c, func(p *kernel.Process) kernel.IncarnationBody {
+		l := &incarnation{body: &body{process: p}, storage: storageOf(h)}
+		if l.handle = newIncarnation(bodyOf(Test).handle, h.Net.Name, l.body); l.handle == nil {
+			Refuse(fmt.Sprintf("unsupported: embedded nodes have started more than the limit of %d times in one trial", len(incarnations)-1))
 		}
-		lives = append(lives, l)
+		incarnations = append(incarnations, l)
 		return l
 	})
 }
 
-// GoAs starts a goroutine of a life.
+// GoAs starts a goroutine of an incarnation.
 func GoAs(p *kernel.Process, f func()) { goAs(bodyOf(p).handle, f) }
 
 // ActAsTest has the calling goroutine act as the test, until it calls restore.
@@ -48,7 +48,7 @@ func ActAsTest() (restore func()) {
 	return func() { restoreActor(saved) }
 }
 
-// Visit says that the calling goroutine of a life is about to run a closure of the test's. The argument is a simulated.Closure.
+// Visit says that the calling goroutine of an incarnation is about to run a closure of the test's. The argument is a simulated.Closure.
 func Visit(closure uint8) { visit(closure) }
 
 // OwnTrial says that the calling goroutine is the one of a trial, so its deferred calls are cleanups.
@@ -60,17 +60,17 @@ func CleanUp() (done func()) {
 	return endCleanup
 }
 
-// EndPause lets the life with a process ID run, because its test is over.
+// EndPause lets the incarnation with a process ID run, because its test is over.
 func EndPause(pid int) {
 	defer enter()()
-	if l := lifeOf(pid); l != nil && l.process.IsStopped() {
+	if l := incarnationOf(pid); l != nil && l.process.IsStopped() {
 		endPause(l.handle)
 	}
 }
 
 // ExpectBypasses precedes each fault.
 func ExpectBypasses() {
-	if len(lives) > 1 {
+	if len(incarnations) > 1 {
 		InKernel(func() {
 			watchWaits()
 			hasSoughtOutsiders = make(map[*netstack.Host]bool)
@@ -78,14 +78,14 @@ func ExpectBypasses() {
 	}
 }
 
-// IsGhost reports whether the calling goroutine is one of a dead life.
+// IsGhost reports whether the calling goroutine is one of a dead incarnation.
 func IsGhost() bool { return isGhost() }
 
 // Replace follows the start of a server by the calling goroutine. Until then, the former one counts as down.
 func Replace() {
 	replace()
 	acting, _, _ := actorOfCaller()
-	InKernel(func() { lives[acting].servesSince = now() })
+	InKernel(func() { incarnations[acting].servesSince = now() })
 }
 
 // LookUp says that the calling goroutine has asked for the newest server of a node.
@@ -117,21 +117,21 @@ func AwaitOverdue(stop <-chan struct{}) (test string) {
 	return test
 }
 
-// GoOn starts a goroutine of the life with a process ID, and returns a channel that is closed when the life ends. It returns nil if
-// there is no such life, or if the caller is a dead one, which must not act as its successor.
+// GoOn starts a goroutine of the incarnation with a process ID, and returns a channel that is closed when the incarnation ends. It returns nil if
+// there is no such incarnation, or if the caller is a dead one, which must not act as its successor.
 func GoOn(pid int, f func()) (ended <-chan struct{}) {
-	var l *life
-	InKernel(func() { l = lifeOf(pid) })
-	if caller, _, _ := actorOfCaller(); l == nil || l.process.Exited() || caller != 0 && lives[caller].process.Exited() {
+	var l *incarnation
+	InKernel(func() { l = incarnationOf(pid) })
+	if caller, _, _ := actorOfCaller(); l == nil || l.process.Exited() || caller != 0 && incarnations[caller].process.Exited() {
 		return nil
 	}
 	goAs(l.handle, f)
 	return l.process.Done
 }
 
-// lifeOf returns the life with a process ID, or nil.
-func lifeOf(pid int) *life {
-	for _, l := range slices.Backward(lives[1:]) {
+// incarnationOf returns the incarnation with a process ID, or nil.
+func incarnationOf(pid int) *incarnation {
+	for _, l := range slices.Backward(incarnations[1:]) {
 		if l.process.PID() == pid {
 			return l
 		}
@@ -140,13 +140,13 @@ func lifeOf(pid int) *life {
 }
 
 // Kill implements kernel.Body.
-func (l *life) Kill() {
+func (l *incarnation) Kill() {
 	l.body.Kill()
 	watchWaits()
 }
 
 // SetPaused implements kernel.Body.
-func (l *life) SetPaused(paused bool) {
+func (l *incarnation) SetPaused(paused bool) {
 	l.body.SetPaused(paused)
 	watchWaits()
 }
@@ -173,16 +173,16 @@ func watchWaits() {
 
 // The handlers of signals, the clock and the random numbers are those of the test's process.
 
-func (l *life) Signal(s syscall.Signal) bool { return s == syscall.SIGCONT }
-func (l *life) SetClock(kernel.Clock)        {}
-func (l *life) SetSeed(uint64)               {}
+func (l *incarnation) Signal(s syscall.Signal) bool { return s == syscall.SIGCONT }
+func (l *incarnation) SetClock(kernel.Clock)        {}
+func (l *incarnation) SetSeed(uint64)               {}
 
-func (l *life) IsClosing() bool { return isClosing(l.handle) }
+func (l *incarnation) IsClosing() bool { return isClosing(l.handle) }
 
-// actingBody returns the body of the life that the calling goroutine acts as, or else b.
+// actingBody returns the body of the incarnation that the calling goroutine acts as, or else b.
 func (b *body) actingBody() *body {
 	if number, _, _ := actorOfCaller(); number != 0 {
-		return lives[number].body
+		return incarnations[number].body
 	}
 	return b
 }

@@ -27,10 +27,10 @@ const (
 	eventSelected                 // the test that the text names is about to run; the answer 1 leaves it out
 	eventTestsBegin               // the first test is about to run; the answer 1 has it wait for eventTestsResume
 	eventTestsResume              // the answer is the value for DIST_SEED
-	eventHandOver                 // a life has woken a goroutine of the life n, through what text names
-	eventDeadSocket               // a life uses a socket of the dead life n
-	eventPeerCall                 // a life synchronizes in a method of the life n
-	eventReplaced                 // the life n has answered a call, although a restart has replaced it
+	eventHandOver                 // an incarnation has woken a goroutine of the incarnation n, through what text names
+	eventDeadSocket               // an incarnation uses a socket of the dead incarnation n
+	eventPeerCall                 // an incarnation synchronizes in a method of the incarnation n
+	eventReplaced                 // the incarnation n has answered a call, although a restart has replaced it
 	eventSetting                  // a variable is set; the text is NAME=VALUE
 )
 
@@ -101,13 +101,13 @@ func (b *body) observe(e event, text string, n time.Duration, callers []uintptr)
 			return 1
 		}
 	case eventHandOver:
-		noteHandOver(lives[n], text)
+		noteHandOver(incarnations[n], text)
 	case eventDeadSocket:
-		noteDeadSocket(lives[n])
+		noteDeadSocket(incarnations[n])
 	case eventPeerCall:
-		notePeerCall(lives[n])
+		notePeerCall(incarnations[n])
 	case eventReplaced:
-		noteReplaced(lives[n])
+		noteReplaced(incarnations[n])
 	case eventOperation:
 		withRecorder(func(r *recorder) { r.noteOperation(b, text, uint64(n), callers) })
 	}

@@ -8,29 +8,29 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/distkit/dist/internal/sim/hangwatch"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel/unix"
-	"github.com/distkit/dist/internal/sim/patience"
 )
 
 // This file watches test functions for hangs. The watch runs in the machine's process, so the test's checks for leaks see no
 // goroutine or timer of it.
 
-// OnHang may be set by the test's process, and is called there when the test hangs or is cut off. It returns job.Hang.Obstacles.
-var OnHang func(isCutOff bool) (obstacles []string)
+// OnHang may be set by the test's process, and is called there when the test hangs or is cut off. It returns job.Hang.Blockers.
+var OnHang func(isCutOff bool) (blockers []string)
 
 // idleTime is how long a test waits without being woken before nothing is going to wake it.
 const idleTime = 24 * time.Hour
 
 // A hangWatch follows the test. Its zero value is ready.
-type hangWatch struct{ patience patience.Watch }
+type hangWatch struct{ timeout hangwatch.Watch }
 
 // samples returns the channel that says when to call check. For a search it is nil, since the harness watches the trial.
 func (w *hangWatch) samples() <-chan time.Time {
 	if Job.IsSearch() {
 		return nil
 	}
-	return time.Tick(patience.Interval)
+	return time.Tick(hangwatch.Interval)
 }
 
 // overdue returns the channel that says when Job.HangsAt has come; nil without that.
@@ -43,10 +43,10 @@ func (w *hangWatch) overdue() <-chan time.Time {
 
 // check reports whether the simulation has to end. It then notes where the tests are.
 func (w *hangWatch) check() (ends bool) {
-	s := patience.Sample{Now: now()}
-	s.Turns, s.Sleep, s.Timer = progress(bodyOf(Test).handle, patience.MaxTime)
+	s := hangwatch.Sample{Now: now()}
+	s.Turns, s.Sleep, s.Timer = progress(bodyOf(Test).handle, hangwatch.MaxTime)
 	switch {
-	case w.patience.Hangs(s), Job.HangsAt > 0 && s.Now >= Job.HangsAt:
+	case w.timeout.Hangs(s), Job.HangsAt > 0 && s.Now >= Job.HangsAt:
 		isForGood := isIdle(userGoroutines(Test)) || slices.ContainsFunc(withProofs(Kernel.Processes()...), userGoroutine.explainsHang)
 		h := describeHang(false)
 		h.IsForGood = isForGood
@@ -84,21 +84,21 @@ func isPastCutOff() bool {
 }
 
 func describeHang(isCutOff bool) *job.Hang {
-	h := &job.Hang{After: now().Truncate(patience.Interval), Test: bodyOf(Test).stacks(), Nodes: NodeStacks()}
+	h := &job.Hang{After: now().Truncate(hangwatch.Interval), Test: bodyOf(Test).stacks(), Nodes: NodeStacks()}
 	if h.After == 0 {
 		h.After = now().Round(time.Millisecond)
 	}
 	if OnHang == nil {
 		return h
 	}
-	obstacles := make(chan []string, 1)
+	blockers := make(chan []string, 1)
 	startGoroutine(bodyOf(Test).handle, func() {
 		hide() // nothing orders this goroutine after those of the test
-		obstacles <- OnHang(isCutOff)
+		blockers <- OnHang(isCutOff)
 	})
 	select {
-	case h.Obstacles = <-obstacles:
-	case <-time.After(patience.Interval): // it may need a lock that the test holds
+	case h.Blockers = <-blockers:
+	case <-time.After(hangwatch.Interval): // it may need a lock that the test holds
 	}
 	return h
 }

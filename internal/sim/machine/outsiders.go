@@ -23,9 +23,9 @@ func noteSendToTest(from *netstack.Host) {
 	}
 	aside(func() {
 		hasSoughtOutsiders[from] = true
-		var running []*life
+		var running []*incarnation
 		isCutOff := false
-		for _, l := range lives[1:] {
+		for _, l := range incarnations[1:] {
 			if !l.process.Exited() {
 				running = append(running, l)
 				isCutOff = isCutOff || from.To(l.host()).HasFault() || l.host().To(from).HasFault()
@@ -40,8 +40,8 @@ func noteSendToTest(from *netstack.Host) {
 	})
 }
 
-// outsiderLike returns the line at which a goroutine of the test waits for clients with the same stack as one of a life, or "".
-func outsiderLike(running []*life) (place string) {
+// outsiderLike returns the line at which a goroutine of the test waits for clients with the same stack as one of an incarnation, or "".
+func outsiderLike(running []*incarnation) (place string) {
 	listening := make(map[uint64]string)
 	visitGoroutines(bodyOf(Test).handle, func(g *goroutine) {
 		frames := framesOf(g.callers)

@@ -22,8 +22,8 @@ import (
 // A recorder writes a record.Record.
 type recorder struct {
 	record.Record
-	recent []record.Event // that are dropped unless a yield or a failure follows soon
-	owed   int            // how many more events are kept in any case
+	recent        []record.Event // that are dropped unless a yield or a failure follows soon
+	evidenceItems int            // how many more events are kept in any case
 
 	owners     *yield.Chooser                        // only tells whose an operation is
 	origins    map[uint64]origin                     // by a hash of the return addresses
@@ -111,7 +111,7 @@ func (r *recorder) add(g *recorded, e record.Event) {
 	// Yields must leave room for the failure, and that for the end.
 	isFailure, room := e.Op == record.Fail || e.Op == record.Crash, record.MaxEvents-len(r.Events)
 	if e.Op == record.Yield && room > 5*record.Margin || isFailure && room > 3*record.Margin {
-		r.owed = record.Margin
+		r.evidenceItems = record.Margin
 		r.Dropped += max(len(r.recent)-record.Margin, 0)
 		r.Events, r.recent = append(r.Events, r.recent[max(len(r.recent)-record.Margin, 0):]...), r.recent[:0]
 	}
@@ -121,8 +121,8 @@ func (r *recorder) add(g *recorded, e record.Event) {
 }
 
 func (r *recorder) keep(e record.Event) {
-	if r.owed > 0 {
-		r.Events, r.owed = append(r.Events, e), r.owed-1
+	if r.evidenceItems > 0 {
+		r.Events, r.evidenceItems = append(r.Events, e), r.evidenceItems-1
 		return
 	}
 	if len(r.recent) == 2*record.Margin {

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/search/facts"
+	"github.com/distkit/dist/internal/sim/hangwatch"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/kernel"
-	"github.com/distkit/dist/internal/sim/patience"
 	"github.com/distkit/dist/internal/sim/record"
 )
 
@@ -137,7 +137,7 @@ func runOn(first budget, processes ...*kernel.Process) []facts.Stuck {
 func outlastSleepers(processes []*kernel.Process) {
 	longest, began := time.Duration(0), now()
 	for _, p := range processes {
-		_, sleep, timer := progress(bodyOf(p).handle, patience.MaxTime)
+		_, sleep, timer := progress(bodyOf(p).handle, hangwatch.MaxTime)
 		longest = max(longest, sleep, timer)
 	}
 	isSuspect := func(g userGoroutine) bool {

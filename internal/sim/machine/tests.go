@@ -99,8 +99,8 @@ func addTests(r *job.Report) {
 	for _, d := range slices.Concat(faked, used, denials) {
 		t.Limits = append(t.Limits, facts.Limit{Test: d.test, Request: facts.Request(d.what, d.asker), IsAfterFailure: d.isAfterFailure})
 	}
-	if Job.ListsDice {
-		r.Dice = slices.Concat(setUpDice, trialDice.Rolled())
+	if Job.ListsStreams {
+		r.Streams = slices.Concat(setUpStreams, trialStreams.Rolled())
 	}
 	visitFiles(summaryDir, "", func(_ string, file *memfs.Inode) { t.Summary = file.Tail(job.MaxOutput) })
 	for _, name := range artifactsDir.Names() { // the recording's directory, unless it has removed that

@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/goflags"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/text/lazy"
 )
 
@@ -235,7 +235,7 @@ func (s Suite) link(ctx context.Context, b *gobuild.Builder, packages []*SuitePa
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || !exit.Exited() || trouble.Remedy(string(out)) != "") {
+		if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || !exit.Exited() || infra.Remedy(string(out)) != "") {
 			return b.BuildError(gobuild.Lines(out), err)
 		}
 		var failed []string

@@ -14,9 +14,9 @@ const slowTrial = 100 * time.Millisecond
 
 // A pending trial has begun before the search has taken those before it.
 type pending struct {
-	recipe recipe
-	after  cursor
-	cancel context.CancelFunc
+	trialConfig trialConfig
+	after       cursor
+	cancel      context.CancelFunc
 	// isUnwatched says that it has begun before any trial had passed, so it is not stopped early if it hangs.
 	isUnwatched bool
 	began       time.Time
@@ -47,7 +47,7 @@ func (s *search) trySeeds(ctx context.Context, wanted func(running int) int) err
 		select {
 		case <-ticker.C:
 			isSlow = true
-			if next.isUnwatched && s.patience() > 0 && time.Since(next.began) > slowProof+10*s.cpu/time.Duration(s.seeds) {
+			if next.isUnwatched && s.waitTimeout() > 0 && time.Since(next.began) > slowProof+10*s.cpu/time.Duration(s.seeds) {
 				drop(ahead)
 				ahead = nil
 			}
@@ -91,9 +91,9 @@ func (s *search) begin(ctx context.Context, ahead []*pending) *pending {
 		from = ahead[len(ahead)-1].after
 	}
 	p := &pending{ended: make(chan struct{})}
-	p.recipe, p.after = s.recipeAt(from)
-	spec := s.specOf(p.recipe)
-	spec.HangsAt = s.patience()
+	p.trialConfig, p.after = s.trialConfigAt(from)
+	spec := s.specOf(p.trialConfig)
+	spec.HangsAt = s.waitTimeout()
 	p.isUnwatched, p.began = spec.HangsAt == 0, time.Now()
 	if from.n == 0 && s.keepsFirstTrial() {
 		spec.Keep, spec.Discard = true, false
@@ -102,7 +102,7 @@ func (s *search) begin(ctx context.Context, ahead []*pending) *pending {
 	go func() {
 		defer close(p.ended)
 		defer p.cancel()
-		p.attempt, p.err = s.trySpec(ctx, p.recipe, spec)
+		p.attempt, p.err = s.trySpec(ctx, p.trialConfig, spec)
 	}()
 	return p
 }
@@ -117,8 +117,8 @@ func (s *search) stillWants(ahead []*pending) bool {
 	if len(ahead) == 0 {
 		return true
 	}
-	c, after := s.recipeAt(s.cursor)
-	return after == ahead[0].after && reflect.DeepEqual(c, ahead[0].recipe)
+	c, after := s.trialConfigAt(s.cursor)
+	return after == ahead[0].after && reflect.DeepEqual(c, ahead[0].trialConfig)
 }
 
 // drop ends some trials.

@@ -72,7 +72,7 @@ func TestSerialTestsKeepTheCoresBusy(t *testing.T) {
 			built := &sim.Package{SuitePackage: new(simbuild.SuitePackage)}
 			x := NewRunner(Options{Values: setting.Values{Parallel: cores}, Progress: func(string) {}}, built, simulation.Session{})
 			defer x.Close()
-			x.run.simulatorOf = func(_ *Package, c recipe) simulator {
+			x.run.simulatorOf = func(_ *Package, c trialConfig) simulator {
 				return namedSimulator{name: c.top, verdict: transcript.Pass, fakeSimulator: func(spec trial.Spec) (bool, time.Duration) {
 					if n := running.Add(1); n > int64(cores) {
 						t.Errorf("%d trials run at once, but %d are allowed", n, cores)
@@ -102,7 +102,7 @@ func TestHeavyTestDoesNotHoldUpItsPackage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const heavy = time.Minute
 		r, p := newRun(Options{Values: setting.Values{Parallel: 4}}), new(Package)
-		r.simulatorOf = func(_ *Package, c recipe) simulator {
+		r.simulatorOf = func(_ *Package, c trialConfig) simulator {
 			length := time.Millisecond
 			if c.Selects("TestHeavy") && !slices.Contains(c.omit, "TestHeavy") {
 				length = heavy

@@ -11,7 +11,7 @@ import (
 // This file gives each site of a test, and each of its timers, a trial whose only yield is a stall there. Such a trial is a shrunk one
 // from the start, so it needs nothing else to be explained or replayed.
 
-// survey finds the aims of a search that has had its usual seeds, if it draws rare variations. The error is the machine's trouble, or
+// survey finds the aims of a search that has had its usual seeds, if it draws rare variations. The error is an infrastructure error, or
 // context.Canceled.
 func (s *search) survey(ctx context.Context) error {
 	mayStall := (vary.Odds{vary.Stall: 1}).Without(s.Without) != nil
@@ -22,7 +22,7 @@ func (s *search) survey(ctx context.Context) error {
 	c := s.base.withSeed(s.nextSeed(&next))
 	c.shrunk, c.isAimed = new(vary.Shrunk), true
 	spec := s.specOf(c)
-	spec.ListsAims, spec.HangsAt = true, s.patience()
+	spec.ListsAims, spec.HangsAt = true, s.waitTimeout()
 	t, err := s.trySpec(ctx, c, spec)
 	s.aims = t.Simulation.Aims
 	if err == nil {
@@ -43,9 +43,9 @@ func (s *search) survey(ctx context.Context) error {
 	return s.explainNew(ctx)
 }
 
-// aim turns the recipe of the nth seed into that of an aimed stall, if it is time for one, and moves a cursor on. Until each site has had
+// aim turns the configuration of the nth seed into that of an aimed stall, if it is time for one, and moves a cursor on. Until each site has had
 // one, those get most of the trials that could have rare variations, and then half.
-func (s *search) aim(c recipe, n int, at *cursor) recipe {
+func (s *search) aim(c trialConfig, n int, at *cursor) trialConfig {
 	isDue := n%4 == 1 || n%8 == 3 && at.aimed-at.aimedAtTimers < len(s.aims)
 	if s.aims == nil || !isDue || s.isUndecided() {
 		return c

@@ -10,11 +10,11 @@ import (
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// An attempt is a trial that has run, with its recipe. One on real Go has only a Transcript and Failures.
+// An attempt is a trial that has run, with its configuration. One on real Go has only a Transcript and Failures.
 type attempt struct {
-	recipe
+	trialConfig
 	trial.Result
-	isAdHoc bool                        // its spec does not follow from the recipe, since shrinking has changed it
+	isAdHoc bool                        // its spec does not follow from the configuration, since shrinking has changed it
 	hangsAt time.Duration               // from which on it has hung in the same place; 0 if that is not known
 	logs    map[string]*transcript.Test // see logOf
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/distkit/dist/internal/delay"
 	"github.com/distkit/dist/internal/gobuild"
 	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/proctree"
-	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
@@ -34,7 +34,7 @@ type realOrder struct {
 	timeout   time.Duration // 0 for none
 }
 
-// A realRunner runs a binary once. The error is the machine's trouble, or context.Canceled.
+// A realRunner runs a binary once. The error is an infrastructure error, or context.Canceled.
 type realRunner func(context.Context, realOrder) (*transcript.Package, error)
 
 // realBuilds are the test binaries of a package that real Go has built. Each is built when it is first needed. Use them from one
@@ -71,7 +71,7 @@ func (r *run) newRealBuilds(ctx context.Context, p *Package) *realBuilds {
 
 // isOfCode reports whether a build has failed for its source, and not for the machine or because it was canceled.
 func isOfCode(err error) bool {
-	return err != nil && err != context.Canceled && !trouble.IsMarked(err) && trouble.Remedy(err.Error()) == ""
+	return err != nil && err != context.Canceled && !infra.IsMarked(err) && infra.Remedy(err.Error()) == ""
 }
 
 func (b *realBuilds) remove() {
@@ -84,7 +84,7 @@ func (b *realBuilds) remove() {
 func (b *realBuilds) tempDir() (string, error) {
 	dir, err := os.MkdirTemp(b.of.TempDir, "real-")
 	if err != nil {
-		return "", trouble.Mark(fmt.Errorf("build the tests of %s: %w", b.pkg.Path, err))
+		return "", infra.Mark(fmt.Errorf("build the tests of %s: %w", b.pkg.Path, err))
 	}
 	b.dirs = append(b.dirs, dir)
 	return dir, nil
@@ -172,7 +172,7 @@ func (r *run) writeOverlay(dir string, edits delay.Edits) (flag string, err erro
 	}
 	name := filepath.Join(dir, "overlay.json")
 	if err = cmp.Or(err, overlay.Write(name)); err != nil {
-		return "", trouble.Mark(fmt.Errorf("write an overlay: %w", err))
+		return "", infra.Mark(fmt.Errorf("write an overlay: %w", err))
 	}
 	return "-overlay=" + name, nil
 }

@@ -26,7 +26,7 @@ const (
 	realSlack = time.Minute
 )
 
-// compareWithReal adds their answer to the report of such a failure. The error is the machine's trouble, or context.Canceled.
+// compareWithReal adds their answer to the report of such a failure. The error is an infrastructure error, or context.Canceled.
 func (s *search) compareWithReal(ctx context.Context) error {
 	i := slices.IndexFunc(s.failures, func(f *Failure) bool {
 		return f.isShown() && f.Evidence.IsSteady() && f.Evidence.Source == policy.Trial

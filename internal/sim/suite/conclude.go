@@ -17,7 +17,7 @@ import (
 // stuckIn is a goroutine that a trial has left stuck.
 type stuckIn struct {
 	facts.Stuck
-	recipe recipe
+	trialConfig trialConfig
 }
 
 // keep remembers what the output needs of a trial.
@@ -26,14 +26,14 @@ func (s *search) keep(t *attempt) {
 		s.shown = t
 	}
 	if len(s.details) < usualSeeds && t.Failures == nil && t.Unsupported == nil {
-		s.details = append(s.details, output.Trial(s.seedWord(t.recipe), t.Simulation))
+		s.details = append(s.details, output.Trial(s.seedWord(t.trialConfig), t.Simulation))
 	}
 	if s.test.Faked == nil && s.alone == nil {
 		s.test.Faked = t.Simulation.Faked
 	}
 	for _, found := range t.Simulation.Stuck {
 		if !slices.ContainsFunc(s.stuck, func(old stuckIn) bool { return found.Resembles(old.Stuck) }) {
-			s.stuck = append(s.stuck, stuckIn{found, t.recipe})
+			s.stuck = append(s.stuck, stuckIn{found, t.trialConfig})
 		}
 	}
 	for _, f := range s.failures {
@@ -95,7 +95,7 @@ func (s *search) describeTest() {
 	t.HitsNothing = s.missesAll() && s.seeds > idleSeeds
 	for _, found := range s.stuck {
 		key := fmt.Sprint(found.Kind, found.Function, found.Place)
-		t.Stuck = append(t.Stuck, Stuck{Text: output.Stuck(found.Stuck), Replay: s.command(s.pkg, found.recipe).String(), Key: key})
+		t.Stuck = append(t.Stuck, Stuck{Text: output.Stuck(found.Stuck), Replay: s.command(s.pkg, found.trialConfig).String(), Key: key})
 	}
 	if own.onlySkips() || t.SelectsNothing {
 		t.Verdict = transcript.Skip
@@ -126,6 +126,6 @@ func (s *search) describePart(own *tally, hasStopped bool) {
 		part.Evidence.Denial, part.Reason = subject(denial), strings.TrimSpace(part.Reason+"\n"+denial.Request)
 	}
 	if !s.rules.IsReplay && !s.test.IsSearch {
-		part.Shows = s.command(s.pkg, shown.recipe).String()
+		part.Shows = s.command(s.pkg, shown.trialConfig).String()
 	}
 }

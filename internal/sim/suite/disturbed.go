@@ -11,7 +11,7 @@ import (
 
 // This file keeps the tests on real Go from failing a trial by what they do to the machine's files. A trial does not see the files that
 // they create: see job.Before. If it fails after it has used any that they may have changed, its search is parked until they have
-// ended. Each error is the machine's trouble, or context.Canceled.
+// ended. Each error is an infrastructure error, or context.Canceled.
 
 // parks parks the search at a trial, if the real tests may be to blame for that.
 func (s *search) parks(t *attempt) bool {
@@ -47,13 +47,13 @@ func (s *search) awaitsReal(ctx context.Context, until time.Time) bool {
 // unpark runs the parked trial again, now that the files stay as they are, and takes it. But they may not be as they were. If an
 // earlier trial would now fail too, that is no evidence of a flake, and the search begins again.
 func (s *search) unpark(ctx context.Context) error {
-	t, err := s.try(ctx, s.parked.recipe)
+	t, err := s.try(ctx, s.parked.trialConfig)
 	if err != nil {
 		return err
 	}
 	control := t
 	if s.shown != nil && s.hasNewFailure(t) {
-		if control, err = s.try(ctx, s.shown.recipe); err != nil {
+		if control, err = s.try(ctx, s.shown.trialConfig); err != nil {
 			return err
 		}
 	}
@@ -84,7 +84,7 @@ func (s *search) neededFiles(ctx context.Context, t *attempt) ([]string, error) 
 	}
 	choices := slices.Collect(slices.Chunk(hidden[:min(len(hidden), maxHidden)], 1))
 	for _, files := range append(choices, []string{"/"}) {
-		c := t.recipe
+		c := t.trialConfig
 		c.before.Except = slices.Concat(c.before.Except, files)
 		with, err := s.try(ctx, c)
 		if err != nil {

@@ -20,8 +20,8 @@ func (p *Package) platform() string {
 	return version + "/" + p.built.GOARCH
 }
 
-// replay returns the command that repeats a failure of a recipe.
-func (r *run) replay(p *Package, c recipe) string {
+// replay returns the command that repeats a failure of a configuration.
+func (r *run) replay(p *Package, c trialConfig) string {
 	return setting.From.Add(r.command(p, c), p.platform()).String()
 }
 

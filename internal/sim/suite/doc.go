@@ -7,7 +7,7 @@
 // A Runner has only the searches and the policy. The nouns are these:
 //
 //   - A part is a test or a subtest. Each has its own outcome. The name "" stands for TestMain.
-//   - A trial is one process that runs some tests: simulated with one seed, or else by go test. A recipe has the flags of a simulated
+//   - A trial is one process that runs some tests: simulated with one seed, or else by go test. A configuration has the flags of a simulated
 //     one, and so is its replay command.
 //   - A failure is one way in which a part has failed, however many trials have had it.
 //   - The evidence adds up the trials of the same tests. A search gathers it by trying seeds. The runs on real Go have theirs too.

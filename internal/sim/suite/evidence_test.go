@@ -18,7 +18,7 @@ import (
 // left out. "varied", "stalled" and "denied" are about the whole trial.
 func trialOf(words string) *attempt {
 	top := &transcript.Test{Name: "TestA", Verdict: transcript.Pass}
-	t := &attempt{recipe: recipe{seed: 1}, Result: trial.Result{Transcript: &transcript.Test{Acts: []transcript.Act{{Subtest: top}}}}}
+	t := &attempt{trialConfig: trialConfig{seed: 1}, Result: trial.Result{Transcript: &transcript.Test{Acts: []transcript.Act{{Subtest: top}}}}}
 	for word := range strings.FieldsSeq(words) {
 		name, lines, fails := strings.Cut("TestA/"+word, ":")
 		switch {

@@ -21,7 +21,7 @@ import (
 )
 
 // This file finds out what a failure needs, and words that. It never changes an outcome, so an error only leaves a report less
-// precise. Each error is the machine's trouble, or context.Canceled.
+// precise. Each error is an infrastructure error, or context.Canceled.
 
 // maxExplained is how many failures of a search are explained. Each costs some seconds, and a table can have thousands.
 const maxExplained = 20
@@ -91,7 +91,7 @@ func (s *search) meet(t *attempt, isSound func(part string) bool) {
 	if s.rules.IsReplay || t.Unsupported != nil {
 		return
 	}
-	others := &attempt{recipe: t.recipe, Result: t.Result, isAdHoc: t.isAdHoc}
+	others := &attempt{trialConfig: t.trialConfig, Result: t.Result, isAdHoc: t.isAdHoc}
 	others.Failures = slices.DeleteFunc(slices.Clone(t.Failures), func(occurred trial.Failure) bool {
 		isMet := func(f Failure) bool { return f.Is(occurred) }
 		return !isSound(occurred.Test) || slices.ContainsFunc(s.failuresAlone(occurred.Test), isMet) ||
@@ -116,15 +116,15 @@ func (s *search) announce(f *Failure) {
 	if !f.How.IsHang() {
 		problem = excerpt.FirstLine(problem)
 	}
-	s.Progress(fmt.Sprintf("%s of %s fails with %s: %s", f.Test, s.pkg.Path, s.seedWord(f.trial.recipe), problem))
+	s.Progress(fmt.Sprintf("%s of %s fails with %s: %s", f.Test, s.pkg.Path, s.seedWord(f.trial.trialConfig), problem))
 }
 
 // describe words a failure as its trial has had it, without its causes.
 func (s *search) describe(f *Failure) {
 	f.Report = result.Text{
-		Headline: fmt.Sprintf("the test fails with %s, after %s", s.seedWord(f.trial.recipe), plural.Of(f.seeds, "seed")),
+		Headline: fmt.Sprintf("the test fails with %s, after %s", s.seedWord(f.trial.trialConfig), plural.Of(f.seeds, "seed")),
 		Problem:  f.Text,
-		Next:     []result.Item{{Label: result.Replay, Text: s.replay(s.pkg, f.trial.recipe)}},
+		Next:     []result.Item{{Label: result.Replay, Text: s.replay(s.pkg, f.trial.trialConfig)}},
 	}
 }
 
@@ -163,7 +163,7 @@ func (s *search) explain(ctx context.Context, f *Failure) error {
 
 // dateCause returns a line if a failure has occurred on one of the other dates, and its seed does not fail on the usual one.
 func (s *search) dateCause(ctx context.Context, f *Failure) []string {
-	c := f.trial.recipe
+	c := f.trial.trialConfig
 	if c.date.IsZero() {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (s *search) dateCause(ctx context.Context, f *Failure) []string {
 // shrink adds to the report of a failure the variations that it needs. It returns how its trial can be shrunk, and its cause. Both may
 // be nil.
 func (s *search) shrink(ctx context.Context, f *Failure) (*vary.Shrunk, *cause.Cause) {
-	t, report, isSound, spec := f.trial, &f.Report, s.soundIn(f), s.specOf(f.trial.recipe)
+	t, report, isSound, spec := f.trial, &f.Report, s.soundIn(f), s.specOf(f.trial.trialConfig)
 	if t.isAdHoc {
 		spec = *t.Repeat
 	}
@@ -185,22 +185,22 @@ func (s *search) shrink(ctx context.Context, f *Failure) (*vary.Shrunk, *cause.C
 	least, why := sim.Shrinker{
 		Failure: f.Failure,
 		Rerun: func(ctx context.Context, spec trial.Spec) (trial.Result, error) {
-			run, err := s.execute(ctx, t.recipe, spec)
+			run, err := s.execute(ctx, t.trialConfig, spec)
 			if err == nil {
-				s.meet(&attempt{recipe: t.recipe, Result: run, isAdHoc: true}, isSound)
+				s.meet(&attempt{trialConfig: t.trialConfig, Result: run, isAdHoc: true}, isSound)
 			}
 			return run, err
 		},
 		Explain: func(ctx context.Context, spec trial.Spec) *cause.Cause {
 			defer s.takeSlot()()
-			return s.simulatorOf(s.pkg, t.recipe).Explain(ctx, spec, f.findIn, s.Verbose)
+			return s.simulatorOf(s.pkg, t.trialConfig).Explain(ctx, spec, f.findIn, s.Verbose)
 		},
 	}.Shrink(ctx, spec, t.Result)
 	needsVariation := len(least.Proven) > 0 // the other seeds may have been skipped, and so have not passed
 	switch {
 	case f.Evidence.IsSteady() && f.Evidence.Source == policy.Trial && !s.rules.IsReplay && !needsVariation:
 		report.Causes = append(report.Causes, "it fails with every seed")
-	case least.Plan.Vary != nil, why == nil || why.Dice == nil && why.Moment == "":
+	case least.Plan.Vary != nil, why == nil || why.Streams == nil && why.Moment == "":
 		report.Causes = append(report.Causes, output.Needs(least.Plan.Vary, least.Proven)...)
 	}
 	report.Causes = append(report.Causes, output.Yields(least.Plan.Vary, least.Yielded)...)
@@ -236,15 +236,15 @@ func (f *Failure) findIn(r trial.Result) (_ trial.Failure, ok bool) {
 // show runs the trial of a failure as its replay would, shrunk if that fails too. That run gives the failure its log, its replay
 // command and its artifacts, and tells whether it repeats. shrunk may be nil.
 func (s *search) show(ctx context.Context, f *Failure, shrunk *vary.Shrunk) error {
-	recipes := []recipe{f.trial.recipe}
+	trialConfigs := []trialConfig{f.trial.trialConfig}
 	if shrunk != nil {
-		recipes = slices.Insert(recipes, 0, f.trial.recipe)
-		recipes[0].shrunk = shrunk
-	} else if s.pkg.plannedIn(f.trial.recipe) == nil && !f.Evidence.FailsAnyway() { // its other seeds have shown that it repeats
+		trialConfigs = slices.Insert(trialConfigs, 0, f.trial.trialConfig)
+		trialConfigs[0].shrunk = shrunk
+	} else if s.pkg.plannedIn(f.trial.trialConfig) == nil && !f.Evidence.FailsAnyway() { // its other seeds have shown that it repeats
 		return nil
 	}
 	diverged := "a second run did not have the failure"
-	for _, c := range recipes {
+	for _, c := range trialConfigs {
 		spec := c.spec()
 		spec.Discard, spec.HangsAt = false, f.quickHang()
 		t, err := s.trySpec(ctx, c, spec)
@@ -263,7 +263,7 @@ func (s *search) show(ctx context.Context, f *Failure, shrunk *vary.Shrunk) erro
 		os.RemoveAll(t.Artifacts)
 	}
 	f.Report.Problem = f.Text
-	f.Report.Next = []result.Item{{Label: result.Replay, Text: s.replay(s.pkg, f.trial.recipe)}, output.ReportItem(s.Distkit, result.Report, f.trial.Artifacts)}
+	f.Report.Next = []result.Item{{Label: result.Replay, Text: s.replay(s.pkg, f.trial.trialConfig)}, output.ReportItem(s.Distkit, result.Report, f.trial.Artifacts)}
 	if diverged != "" {
 		f.Report.Notes = append(f.Report.Notes, "the simulation may not repeat exactly: "+diverged)
 	}
@@ -291,7 +291,7 @@ func (s *search) debug(ctx context.Context) error {
 	}
 	again := t.Result
 	again.Repeat = new(t.spec())
-	if err := s.simulator(s.pkg, t.recipe).Debug(ctx, again, s.Progress); err != nil {
+	if err := s.simulator(s.pkg, t.trialConfig).Debug(ctx, again, s.Progress); err != nil {
 		return fmt.Errorf("debug the trial: %w", err)
 	}
 	return nil

@@ -16,13 +16,13 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/sys/goflags"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/proctree"
 	"github.com/distkit/dist/internal/sys/rerun"
-	"github.com/distkit/dist/internal/sys/trouble"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file runs go test, with the user's flags and environment. Each error is the machine's trouble, or context.Canceled.
+// This file runs go test, with the user's flags and environment. Each error is an infrastructure error, or context.Canceled.
 
 // A goTestCommand has what one run of go test adds to those.
 type goTestCommand struct {
@@ -86,7 +86,7 @@ func (r *run) goEnvCopy() string { return filepath.Join(r.TempDir, "go.env") }
 func (r *run) writeGoEnv() error {
 	settings, _ := os.ReadFile(r.GoEnvFile) // the go command ignores an error too
 	if err := os.WriteFile(r.goEnvCopy(), fmt.Appendf(settings, "\nGOTMPDIR=%s\n", r.TempDir), 0o600); err != nil {
-		return trouble.Mark(fmt.Errorf("prepare go test: %w", err))
+		return infra.Mark(fmt.Errorf("prepare go test: %w", err))
 	}
 	return nil
 }
@@ -151,8 +151,8 @@ func (g *goTestRun) await(path string) (ran *transcript.Package, err error) {
 		}
 		ran = <-g.resultOf(path)
 	}
-	if ran.IsNotBuilt && trouble.Remedy(ran.Output) != "" {
-		return nil, trouble.Mark(fmt.Errorf("go test %s\n%s", path, ran.Output))
+	if ran.IsNotBuilt && infra.Remedy(ran.Output) != "" {
+		return nil, infra.Mark(fmt.Errorf("go test %s\n%s", path, ran.Output))
 	}
 	return ran, nil
 }
@@ -249,7 +249,7 @@ func (r *run) startVetting(ctx context.Context, packages []*Package) (*goTestRun
 	if goflags.Value(r.allFlags(), "toolexec") == "" && runtime.GOOS != "windows" {
 		script := filepath.Join(r.TempDir, "skip-linker.sh")
 		if err := os.WriteFile(script, []byte(skipLinker), 0o600); err != nil {
-			return nil, trouble.Mark(fmt.Errorf("vet the packages: %w", err))
+			return nil, infra.Mark(fmt.Errorf("vet the packages: %w", err))
 		}
 		c.flags = append(c.flags, "-toolexec="+goflags.Join([]string{"/bin/sh", script}))
 	}

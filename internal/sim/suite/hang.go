@@ -17,8 +17,8 @@ import (
 // slowProof is the real time after which the user is told of a hang that is not yet certain.
 const slowProof = 500 * time.Millisecond
 
-// patience returns the virtual time at which a trial is stopped; 0 for never.
-func (s *search) patience() time.Duration {
+// waitTimeout returns the virtual time at which a trial is stopped; 0 for never.
+func (s *search) waitTimeout() time.Duration {
 	if s.longestPass == 0 || s.rules.IsReplay || s.Debug {
 		return 0
 	}
@@ -33,19 +33,19 @@ func (t *attempt) earlyHang() *trial.Failure {
 	return t.hang()
 }
 
-// proveHang runs such a trial again, to its end and in a new process. The error is the machine's trouble, or context.Canceled.
+// proveHang runs such a trial again, to its end and in a new process. The error is an infrastructure error, or context.Canceled.
 func (s *search) proveHang(ctx context.Context, t *attempt) (*attempt, error) {
 	early, spec := *t.earlyHang(), *t.Repeat
 	spec.HangsAt, spec.MayRestore = 0, false
 	name := fmt.Sprintf("%s of %s", early.Test, s.pkg.Path)
-	text := fmt.Sprintf("%s probably hangs with %s: %s", name, s.seedWord(t.recipe), strings.TrimPrefix(early.Text, "the test hangs: "))
+	text := fmt.Sprintf("%s probably hangs with %s: %s", name, s.seedWord(t.trialConfig), strings.TrimPrefix(early.Text, "the test hangs: "))
 	isMet := slices.ContainsFunc(s.failures, func(f *Failure) bool { return f.How.IsHang() && f.Test == early.Test })
 	slow := time.AfterFunc(slowProof, func() {
 		if !isMet {
 			s.Progress(text)
 		}
 	})
-	whole, err := s.trySpec(ctx, t.recipe, spec)
+	whole, err := s.trySpec(ctx, t.trialConfig, spec)
 	isTold := !slow.Stop() && !isMet
 	switch proved := whole.hang(); {
 	case proved == nil && isTold && err == nil:

@@ -73,13 +73,13 @@ func (r *run) needsSimulation(p *Package, t *Test, part *Part) bool {
 }
 
 // replayKnown runs the trial of each known failure that the seeds have not met, since a longer search may have found it. The error is
-// the machine's trouble, or context.Canceled.
+// an infrastructure error, or context.Canceled.
 func (r *run) replayKnown(ctx context.Context, p *Package) error {
 	for _, entry := range r.missing(p) {
 		if entry.Seed == 0 || p.listed == nil {
 			continue
 		}
-		c := recipe{Selection: sim.Selection{Run: entry.Run, Skip: entry.Skip}, omit: entry.Omit, seed: entry.Seed, shuffle: entry.Shuffle}
+		c := trialConfig{Selection: sim.Selection{Run: entry.Run, Skip: entry.Skip}, omit: entry.Omit, seed: entry.Seed, shuffle: entry.Shuffle}
 		c.with, c.without, c.before = entry.RareKinds(), entry.Without, p.before
 		if shrunk, err := vary.ParseShrunk(entry.Shrunk); err == nil {
 			c.shrunk, c.isAimed = &shrunk, true
@@ -140,7 +140,7 @@ func (p *Package) lacksVerdict(f *Failure) bool {
 
 // entryFor returns the entry that accepts a failure, and nothing worse.
 func (r *run) entryFor(p *Package, f *Failure) known.Entry {
-	id, c := f.Identity, f.trial.recipe
+	id, c := f.Identity, f.trial.trialConfig
 	entry := known.Entry{Package: p.Path, Test: f.Test, Signature: id.Signature, Code: id.Code, Detail: id.Detail, Flaky: f.Evidence.HasPassed}
 	if !entry.Flaky && f.How == trial.Check && (f.Message != "" || f.Log != nil) {
 		entry.Messages = known.Patterns(f.Messages)

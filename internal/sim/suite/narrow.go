@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file finds the fewest tests that a failure needs, and moves it to a trial of those. Each error is the machine's trouble, or
+// This file finds the fewest tests that a failure needs, and moves it to a trial of those. Each error is an infrastructure error, or
 // context.Canceled.
 
 // These are of CPU time.
@@ -30,7 +30,7 @@ func (s *search) narrow(ctx context.Context, f *Failure) (company []string, _ er
 	// A rare flake may well show first among other tests. But one that depends on its predecessors fails alone for that reason.
 	top := transcript.Top(f.Test)
 	if top != "" && !slices.ContainsFunc(s.failuresAlone(f.Test), func(own Failure) bool { return !own.Evidence.HasPassed }) {
-		if isFound, err := s.seek(ctx, f, s.only(f.trial.recipe, top), replaySeeds, narrowingCost); isFound || err != nil {
+		if isFound, err := s.seek(ctx, f, s.only(f.trial.trialConfig, top), replaySeeds, narrowingCost); isFound || err != nil {
 			return nil, err
 		}
 	}
@@ -46,8 +46,8 @@ func (s *search) narrow(ctx context.Context, f *Failure) (company []string, _ er
 	return []string{"it needs to run together with " + listOf(others)}, err
 }
 
-// seek tries the seed of a recipe and those after it, up to some number and cost, until one has a failure. It moves the failure there.
-func (s *search) seek(ctx context.Context, f *Failure, c recipe, tries int, cost time.Duration) (isFound bool, _ error) {
+// seek tries the seed of a configuration and those after it, up to some number and cost, until one has a failure. It moves the failure there.
+func (s *search) seek(ctx context.Context, f *Failure, c trialConfig, tries int, cost time.Duration) (isFound bool, _ error) {
 	next := seedsFrom(c.seed)
 	var tried []*attempt
 	defer func() { s.meetAll(tried) }()
@@ -84,7 +84,7 @@ func (s *search) meetAll(trials []*attempt) {
 
 // dropSiblings moves the failure of a subtest to a trial without its siblings, if it fails so, and does not simply lack what they set up.
 func (s *search) dropSiblings(ctx context.Context, f *Failure) error {
-	narrow := s.only(f.trial.recipe, f.Test)
+	narrow := s.only(f.trial.trialConfig, f.Test)
 	if f.Test == f.trial.top || narrow.Run == f.trial.Run || strings.Count(s.Selection.Run, "/") > strings.Count(f.Test, "/") {
 		return nil
 	}
@@ -119,7 +119,7 @@ func (s *search) fewestOthers(ctx context.Context, f *Failure) (others []string,
 			others = append(others, a.Subtest.Name)
 		}
 	}
-	shared, budget := f.trial.recipe, max(companyCost, 20*f.trial.CPU)
+	shared, budget := f.trial.trialConfig, max(companyCost, 20*f.trial.CPU)
 	reducing, stop := context.WithCancel(ctx)
 	defer stop()
 	before := s.spent.Load()

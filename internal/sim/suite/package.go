@@ -14,12 +14,12 @@ import (
 	"github.com/distkit/dist/internal/sim"
 	"github.com/distkit/dist/internal/sim/job"
 	"github.com/distkit/dist/internal/sim/suite/known"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file has what comes before and after the searches of a package. Each error is the machine's trouble, or context.Canceled.
+// This file has what comes before and after the searches of a package. Each error is an infrastructure error, or context.Canceled.
 
 // list finds a package's tests, and prepares the searches of those that may be simulated.
 func (r *run) list(ctx context.Context, p *Package) error {
@@ -27,7 +27,7 @@ func (r *run) list(ctx context.Context, p *Package) error {
 		return nil
 	}
 	simulable, limit := r.simulable(ctx, p)
-	if trouble.IsMarked(limit) {
+	if infra.IsMarked(limit) {
 		return limit
 	}
 	configErr := p.loadConfig()
@@ -81,14 +81,14 @@ func (p *Package) addTest(name string) *Test {
 	return t
 }
 
-// simulable returns the tests of a package's simulated binary, sorted. Unless the error is the machine's trouble, it is a limit.
+// simulable returns the tests of a package's simulated binary, sorted. Unless the error is an infrastructure error, it is a limit.
 func (r *run) simulable(ctx context.Context, p *Package) (names []string, err error) {
 	if p.built.Executable == "" || p.built.Err != nil {
 		return nil, p.built.Err
 	}
 	if r.Cover {
 		if p.coverDir, err = os.MkdirTemp(r.TempDir, "cover-"); err != nil {
-			return nil, trouble.Mark(fmt.Errorf("make a directory for the coverage: %w", err))
+			return nil, infra.Mark(fmt.Errorf("make a directory for the coverage: %w", err))
 		}
 	}
 	ctx, cancel := r.withTimeout(ctx)

@@ -72,7 +72,7 @@ func (r *run) wantsProof(p *Package, f *Failure) bool {
 
 func (r *run) proveOne(ctx context.Context, builds *realBuilds, t *Test, f *Failure) {
 	defer r.takeRealSlot()()
-	c := f.trial.recipe
+	c := f.trial.trialConfig
 	x := &realTest{run: r, pkg: builds.pkg, builds: builds, top: t.Name, bound: min(r.delayBound(builds.pkg), vary.MostDelay)}
 	x.order = r.orderFor(x.pkg, nil)
 	_, x.order.skip = r.selection(goTestCommand{skip: c.omit})

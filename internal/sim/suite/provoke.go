@@ -168,7 +168,7 @@ func (x *repeater) describe(f *Failure, shrunk delay.Shrunk) {
 	report.Next = []result.Item{{Label: result.Replay, Text: command.String()}}
 }
 
-// replayDelays runs the test that -delay names with its delays, until it fails. The error is the machine's trouble, or context.Canceled.
+// replayDelays runs the test that -delay names with its delays, until it fails. The error is an infrastructure error, or context.Canceled.
 func (r *run) replayDelays(ctx context.Context, p *Package) error {
 	t := p.testOf(r.DelayedTest)
 	if r.Delays == nil || t.Name == "" || !r.goesOn(ctx) {

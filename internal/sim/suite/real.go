@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file gathers the evidence of real Go. Each error is the machine's trouble, or context.Canceled.
+// This file gathers the evidence of real Go. Each error is an infrastructure error, or context.Canceled.
 
 // awaitReal takes what the first go test says of a package, and runs its tests if that has not.
 func (r *run) awaitReal(ctx context.Context, p *Package) (err error) {

@@ -38,7 +38,7 @@ type realTest struct {
 	limit    time.Duration // for a run, if the failure in question is known to take less
 	deadline time.Time     // zero for none
 	isSpaced bool
-	err      error // the machine's trouble, or context.Canceled
+	err      error // an infrastructure error, or context.Canceled
 
 	planner *delay.Planner // nil before the first plan
 	survey  delay.Survey   // the last

@@ -18,7 +18,7 @@ import (
 )
 
 // This file gives -count, and a part of -for, to the tests that are not simulated. They run on real Go again and again, and under -for
-// with delays. Each error is the machine's trouble, or context.Canceled.
+// with delays. Each error is an infrastructure error, or context.Canceled.
 
 // maxRealShare is the largest part of -for that they get while searches could use it. Up to that, each test has an equal share.
 const maxRealShare = 0.75

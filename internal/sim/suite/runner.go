@@ -44,7 +44,7 @@ func (x *Runner) Parallel() int { return x.run.Parallel }
 
 // Enqueue returns the function that simulates a test with nodes, in a repetition of -count that is numbered from 0. It has to be
 // called, and waits until the tests before it have begun. If its context ends, the result has what has been found until then. The error
-// is the machine's trouble, or that of sim.Simulator.Build.
+// is an infrastructure error, or that of sim.Simulator.Build.
 func (x *Runner) Enqueue(planned requirement.Test, c *config.Config, repetition int) func(context.Context) (*Test, error) {
 	enter := x.searches.join()
 	return func(ctx context.Context) (*Test, error) {

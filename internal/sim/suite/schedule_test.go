@@ -15,7 +15,7 @@ func TestHeavyTestLeavesTimeForTheOthers(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			lengths := map[string]time.Duration{"TestHeavy": heavy, "TestLight": time.Second / 10}
 			r := newRun(Options{Values: setting.Values{For: time.Minute, Parallel: 1}})
-			r.simulatorOf = func(_ *Package, c recipe) simulator {
+			r.simulatorOf = func(_ *Package, c trialConfig) simulator {
 				return fakeSimulator(func(trial.Spec) (bool, time.Duration) {
 					time.Sleep(lengths[c.top])
 					return false, lengths[c.top]
@@ -47,7 +47,7 @@ func TestSeedsAreNotSpentOnAnEmptyParent(t *testing.T) {
 	} {
 		p := &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
 		r := newRun(Options{Real: true})
-		r.simulatorOf = func(*Package, recipe) simulator { return nil }
+		r.simulatorOf = func(*Package, trialConfig) simulator { return nil }
 		s := r.newSearch(p, p.Tests[0])
 		for _, part := range c.simulated {
 			s.tally(part)

@@ -14,11 +14,11 @@ import (
 	"github.com/distkit/dist/internal/search/trial"
 	"github.com/distkit/dist/internal/search/vary"
 	"github.com/distkit/dist/internal/sim/policy"
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/text/transcript"
 )
 
-// This file tries seeds on one test, or on several together. Each error is the machine's trouble, or context.Canceled.
+// This file tries seeds on one test, or on several together. Each error is an infrastructure error, or context.Canceled.
 
 const (
 	// usualSeeds is how many seeds a test gets under go test.
@@ -44,8 +44,8 @@ type search struct {
 	*run
 	rules policy.Rules // those of the run, for this test
 	pkg   *Package
-	test  *Test  // Main, if the trials have several
-	base  recipe // without a seed
+	test  *Test       // Main, if the trials have several
+	base  trialConfig // without a seed
 	// alone has the failures that each of several tests has had in its own search, by test and by part. It is nil for a single test.
 	alone map[string]map[string][]Failure
 
@@ -84,7 +84,7 @@ type search struct {
 func (r *run) newSearch(p *Package, t *Test) *search {
 	s := &search{run: r, pkg: p, test: t, rules: r.rulesFor(t), drawsRare: r.For > 0, onCostly: func() {}}
 	s.cursor.source = r.seedSource(p.repetition)
-	s.base = recipe{Selection: r.Selection, omit: r.Omit, without: r.Without, before: p.before}
+	s.base = trialConfig{Selection: r.Selection, omit: r.Omit, without: r.Without, before: p.before}
 	if t.Name != "" {
 		s.base = r.only(s.base, t.Name)
 	}
@@ -241,35 +241,35 @@ func (s *search) confirm(ctx context.Context, t *attempt) (*attempt, error) {
 	}
 	spec := *t.Repeat
 	spec.MayRestore, spec.HangsAt = false, 0
-	return s.trySpec(ctx, t.recipe, spec)
+	return s.trySpec(ctx, t.trialConfig, spec)
 }
 
-// try runs the trial of a recipe in the cheapest way.
-func (s *search) try(ctx context.Context, c recipe) (*attempt, error) {
+// try runs the trial of a configuration in the cheapest way.
+func (s *search) try(ctx context.Context, c trialConfig) (*attempt, error) {
 	return s.trySpec(ctx, c, s.specOf(c))
 }
 
-// specOf returns the spec of a recipe, for a server if that pays.
-func (s *search) specOf(c recipe) trial.Spec {
+// specOf returns the spec of a configuration, for a server if that pays.
+func (s *search) specOf(c trialConfig) trial.Spec {
 	spec := c.spec()
 	spec.MayRestore = s.mayRestore(c.seed)
 	return spec
 }
 
-// trySpec runs the spec of a recipe. The result has only those rare variations that it has had an occasion for. It may be called from
+// trySpec runs the spec of a configuration. The result has only those rare variations that it has had an occasion for. It may be called from
 // any goroutine.
-func (s *search) trySpec(ctx context.Context, c recipe, spec trial.Spec) (*attempt, error) {
+func (s *search) trySpec(ctx context.Context, c trialConfig, spec trial.Spec) (*attempt, error) {
 	result, err := s.execute(ctx, c, spec)
 	if odds := spec.Plan.Vary; c.shrunk == nil { // otherwise they serve the replay without -shrunk
 		c.with = slices.DeleteFunc(slices.Clone(c.with), func(kind vary.Kind) bool { return odds[kind] == 0 || slices.Contains(result.Simulation.Unused, kind) })
 	}
-	return &attempt{recipe: c, Result: result}, err
+	return &attempt{trialConfig: c, Result: result}, err
 }
 
-// execute runs the tests of a recipe with some spec, once a core is free.
-func (s *search) execute(ctx context.Context, c recipe, spec trial.Spec) (trial.Result, error) {
+// execute runs the tests of a configuration with some spec, once a core is free.
+func (s *search) execute(ctx context.Context, c trialConfig, spec trial.Spec) (trial.Result, error) {
 	simulator := s.simulatorOf(s.pkg, c)
-	if err := simulator.Build(ctx); trouble.IsMarked(err) { // without a core or a timeout; the trial reports any other error
+	if err := simulator.Build(ctx); infra.IsMarked(err) { // without a core or a timeout; the trial reports any other error
 		return trial.Result{}, err
 	}
 	defer s.takeSlot()()
@@ -297,14 +297,14 @@ func (r *run) takeSlot() (release func()) {
 // follow takes the result of a seed. If some parts have kept the others from their end, it runs the seed again without those.
 func (s *search) follow(ctx context.Context, t *attempt) (err error) {
 	for {
-		obstacles := s.spoilers(t)
-		if obstacles == nil {
-			obstacles = s.observe(t)
+		blockers := s.spoilers(t)
+		if blockers == nil {
+			blockers = s.observe(t)
 		}
-		if err := s.explainNew(ctx); err != nil || obstacles == nil || s.isOver {
+		if err := s.explainNew(ctx); err != nil || blockers == nil || s.isOver {
 			return err
 		}
-		again := t.omitting(obstacles...)
+		again := t.omitting(blockers...)
 		if len(again.omit) == len(t.omit) || s.omissions+len(again.omit)-len(s.base.omit) > maxOmitted+len(s.alone)/2 {
 			t.Unsupported = &trial.Unsupported{Test: t.top, Text: "too many of its parts cannot run to their end"}
 			s.tally(t.top).stopped, s.isOver = t, true
@@ -323,7 +323,7 @@ func (s *search) follow(ctx context.Context, t *attempt) (err error) {
 }
 
 // observe adds a trial to the evidence, and returns the part that has ended it early, unless that is all that the trial runs.
-func (s *search) observe(t *attempt) (obstacles []string) {
+func (s *search) observe(t *attempt) (blockers []string) {
 	if s.rules.IsReplay && s.seeds > 1 && t.Failures != nil { // the further seeds of a replay only look for a pass
 		return nil
 	}

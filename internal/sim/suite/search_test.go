@@ -47,7 +47,7 @@ func searched(ctx context.Context, o Options, fake fakeSimulator) *search {
 func searchedBy(ctx context.Context, o Options, fake simulator) *search {
 	o.Parallel, o.Progress = max(o.Parallel, 1), func(string) {}
 	r, p := newRun(o), &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
-	r.simulatorOf = func(*Package, recipe) simulator { return fake }
+	r.simulatorOf = func(*Package, trialConfig) simulator { return fake }
 	s := r.newSearch(p, p.Tests[0])
 	p.searches = []*search{s}
 	s.advance(ctx, 5, time.Time{}) // the only error is that of ctx

@@ -53,7 +53,7 @@ func (p *Package) needsSecond(t *Test) bool {
 	return t.outcome() != policy.Fails && (hasLimit || t.HitsNothing || t.Faked != nil)
 }
 
-// runSecond runs the second go test of a package, if that has anything to do. The error is the machine's trouble, or context.Canceled.
+// runSecond runs the second go test of a package, if that has anything to do. The error is an infrastructure error, or context.Canceled.
 func (r *run) runSecond(ctx context.Context, p *Package) error {
 	r.decide(p)
 	c, hasKnown := goTestCommand{env: r.variables()}, false

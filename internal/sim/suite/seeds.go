@@ -16,23 +16,23 @@ import (
 // This file says which seeds a search gets, and how many. That depends only on the work of its trials, and not on their CPU time, so
 // it is the same on each machine: see facts.Effort.
 
-// An allowance bounds the seeds that a test gets beyond the usual five.
-type allowance struct {
+// A quota bounds the seeds that a test gets beyond the usual five.
+type quota struct {
 	seeds int           // in all
 	work  time.Duration // beyond that of two more trials
 }
 
 var (
 	// everyTest keeps a test within one and a half times of what five seeds cost in new processes.
-	everyTest = allowance{30, 50 * time.Millisecond}
+	everyTest = quota{30, 50 * time.Millisecond}
 	// namedTests is shared by those that -run selects in a package. It is about what the command costs anyway.
-	namedTests = allowance{1000, 2 * time.Second}
+	namedTests = quota{1000, 2 * time.Second}
 )
 
 const (
 	// trialWork is what each trial costs beyond its own work, and serverWork what a set-up costs that is shared.
 	trialWork, serverWork = 1500 * time.Microsecond, 10 * time.Millisecond
-	// hiddenWork is how many times its allowance a test may take in CPU time. Work does not count mere computing.
+	// hiddenWork is how many times its quota a test may take in CPU time. Work does not count mere computing.
 	hiddenWork = 5
 	// leastHidden keeps that limit away from a test that computes nothing, whose trials cost more on a busy machine.
 	leastHidden = 600 * time.Millisecond
@@ -55,12 +55,12 @@ type seedBlock struct {
 	drawn, used int
 }
 
-// allowance returns that of the search's test, and whether that is one of a few that the user has named.
-func (s *search) allowance() (_ allowance, isNamed bool) {
+// quota returns that of the search's test, and whether that is one of a few that the user has named.
+func (s *search) quota() (_ quota, isNamed bool) {
 	if s.Selection.Run == "" || len(s.pkg.searches) > maxNamed {
 		return everyTest, false
 	}
-	return allowance{namedTests.seeds, namedTests.work / time.Duration(len(s.pkg.searches))}, true
+	return quota{namedTests.seeds, namedTests.work / time.Duration(len(s.pkg.searches))}, true
 }
 
 // allot sets how many seeds a search gets that has had the usual ones, if the user has not said so.
@@ -71,7 +71,7 @@ func (s *search) allot() {
 	if !s.isConcurrent && len(s.pkg.searches) > manyTests {
 		return
 	}
-	a, isNamed := s.allowance()
+	a, isNamed := s.quota()
 	setUp, each := s.meanWork()
 	if length := blockLength(s.efforts, s.seeds, a.seeds); length == 1 {
 		each += setUp
@@ -175,7 +175,7 @@ func (s *search) mayRestore(seed uint64) bool {
 	if s.seeds == 0 {
 		return s.test.MustSimulate && s.Seed == 0
 	}
-	// A server that fails wastes a trial. One failure in many may only be the machine's trouble.
+	// A server that fails wastes a trial. One failure in many may only be an infrastructure error.
 	if count(facts.Unservable) > (count(facts.Served)+count(facts.ServedCostly))/16 {
 		return false
 	}
@@ -198,10 +198,10 @@ func (s *search) addEfforts(e facts.Efforts) {
 // seedSource returns the seeds of a search, in a repetition of go test -count that is numbered from 0. Unless the user has named one,
 // the very first is calm, so a test that cannot be simulated shows that at once.
 func (r *run) seedSource(repetition int) *seedList {
-	next, count := seedsFrom(cmp.Or(r.Seed, sim.WithDice(seeds.UsualSeed(repetition)))), 0
+	next, count := seedsFrom(cmp.Or(r.Seed, sim.WithStreams(seeds.UsualSeed(repetition)))), 0
 	return &seedList{draw: func() uint64 {
 		if count++; count == usualSeeds+1 && r.For > 0 && r.Seed == 0 {
-			next = seedsFrom(sim.WithDice(rand.Uint64()))
+			next = seedsFrom(sim.WithStreams(rand.Uint64()))
 		}
 		return next()
 	}}
@@ -209,14 +209,14 @@ func (r *run) seedSource(repetition int) *seedList {
 
 // seedsFrom returns a seed, and then those that follow from it.
 func seedsFrom(first uint64) func() uint64 {
-	random, isFirst := seeds.NewRandom(sim.WithoutDice(first)), true
+	random, isFirst := seeds.NewRandom(sim.WithoutStreams(first)), true
 	return func() uint64 {
 		spec, _ := random.Next()
 		if isFirst {
 			isFirst = false
 			return first
 		}
-		return sim.WithDice(spec.Plan.Seed)
+		return sim.WithStreams(spec.Plan.Seed)
 	}
 }
 
@@ -225,8 +225,8 @@ func (r *run) shuffleOf(seed uint64) string {
 	return strconv.Itoa(1 + rand.New(rand.NewPCG(seed, r.shuffleSalt)).IntN(1e9))
 }
 
-// recipeAt returns the recipe at a cursor, and the cursor after that.
-func (s *search) recipeAt(at cursor) (recipe, cursor) {
+// trialConfigAt returns the configuration at a cursor, and the cursor after that.
+func (s *search) trialConfigAt(at cursor) (trialConfig, cursor) {
 	n := at.n
 	c := s.base.withSeed(s.nextSeed(&at))
 	c.with = s.rareKinds(n, c.seed)

@@ -37,7 +37,7 @@ func (w *weighedSimulator) RunTests(ctx context.Context, t trial.Spec) (trial.Re
 func (w *weighedSimulator) search(t *testing.T, o Options, width int) *search {
 	o.Parallel, o.Progress = width, func(string) {}
 	r, p := newRun(o), &Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA"}}}}
-	r.simulatorOf = func(*Package, recipe) simulator { return w }
+	r.simulatorOf = func(*Package, trialConfig) simulator { return w }
 	s := r.newSearch(p, p.Tests[0])
 	p.searches = []*search{s}
 	if err := s.advance(t.Context(), s.firstSeeds(), time.Time{}); err != nil {

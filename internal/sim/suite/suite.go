@@ -121,8 +121,8 @@ type run struct {
 
 	seedDrawsRare bool // the user's Seed had the mark for that
 
-	// simulatorOf returns the simulator for the tests of a recipe. Unit tests replace it.
-	simulatorOf func(*Package, recipe) simulator
+	// simulatorOf returns the simulator for the tests of a configuration. Unit tests replace it.
+	simulatorOf func(*Package, trialConfig) simulator
 	// onReal runs a test that go test would simulate on real processes instead.
 	onReal func(_ context.Context, _ *Package, test string) (*transcript.Package, error)
 
@@ -151,7 +151,7 @@ func newRun(o Options) *run {
 	r.rules = policy.Rules{RunsReal: o.Real && !o.Debug, HasDate: o.HasDate, WantsAnyOrder: o.Shuffle == "on"}
 	r.rules.IsReplay = o.Seed != 0 && o.For == 0 && !r.rules.RunsReal
 	r.known, r.servers = known.ByPackage(o.Known), server.NewPool(serversPerSlot*o.Parallel)
-	r.simulatorOf = func(p *Package, c recipe) simulator { return r.simulator(p, c) }
+	r.simulatorOf = func(p *Package, c trialConfig) simulator { return r.simulator(p, c) }
 	r.onReal = r.underGoTest
 	if !o.Strict && !slices.Contains(o.Without, vary.SplitWrite) {
 		r.Without = append(slices.Clip(o.Without), vary.SplitWrite)
@@ -163,7 +163,7 @@ func newRun(o Options) *run {
 }
 
 // Run tests some packages, and passes each package to report when all its tests have ended, in the order of go test. If ctx ends, the
-// tests that are left have no verdict. The error is a refusal or the machine's trouble, with a remedy.
+// tests that are left have no verdict. The error is a refusal or an infrastructure error, with a remedy.
 func Run(ctx context.Context, o Options, report func(*Package)) error {
 	r := newRun(o)
 	ctx, r.abort = context.WithCancelCause(ctx)
@@ -207,7 +207,7 @@ func (s stop) Unwrap() error { return s.error }
 // A refusal is the error of a run that has tried no seed, and so has nothing to report.
 type refusal struct{ error }
 
-// check ends the run if a step has met the machine's trouble. A step that was only canceled leaves its tests without a verdict.
+// check ends the run if a step has met an infrastructure error. A step that was only canceled leaves its tests without a verdict.
 func (r *run) check(err error) {
 	if err != nil && !errors.Is(err, context.Canceled) {
 		r.abort(stop{err})

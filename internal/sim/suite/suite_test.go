@@ -92,10 +92,10 @@ func TestGroupShowsTheFailureThatHasACause(t *testing.T) {
 
 func TestCommandsSelectTheirParts(t *testing.T) {
 	r, p := newRun(Options{Date: config.Default().Simulation.Date, Selection: sim.Selection{Skip: "Slow"}, Command: rerun.Command{Simulate: "simulate"}}), &Package{}
-	shared := recipe{Selection: r.Selection, seed: 7, without: r.Without}.omitting("TestA//orders", "TestC")
+	shared := trialConfig{Selection: r.Selection, seed: 7, without: r.Without}.omitting("TestA//orders", "TestC")
 	strict := r.only(shared, "TestB/x+y")
 	strict.without = nil
-	for want, c := range map[string]recipe{
+	for want, c := range map[string]trialConfig{
 		`-seed=7 -date=2030-01-01 -skip=Slow -omit=TestA//orders -run '^(TestA|TestB)$' .`: r.only(shared, "TestA", "TestB"),
 		`-seed=7 -date=2030-01-01 -omit=TestA//orders -run '^TestA$' .`:                    r.only(shared, "TestA"),
 		`-seed=7 -date=2030-01-01 -strict -run '^TestB$/^x\+y$' .`:                         strict,

@@ -82,7 +82,7 @@ func (s *search) concludeTogether() {
 	s.pkg.TogetherTrials = s.seeds
 	if t := s.tally("").stopped; t != nil {
 		part := s.pkg.partOf("")
-		part.Evidence.Limit, part.Reason, part.Shows = "the tests cannot run together: "+t.Unsupported.Line(), t.Unsupported.Details(), s.command(s.pkg, t.recipe).String()
+		part.Evidence.Limit, part.Reason, part.Shows = "the tests cannot run together: "+t.Unsupported.Line(), t.Unsupported.Details(), s.command(s.pkg, t.trialConfig).String()
 	}
 	for _, f := range s.failures {
 		part := s.pkg.partOf(f.Test)

@@ -180,7 +180,7 @@ func (r *run) debugDetails(p *Package, t *Test) (lines []string) {
 		if !f.isShown() || f.IsReal || f.trial == nil {
 			continue
 		}
-		command := r.command(p, f.trial.recipe).Untimed()
+		command := r.command(p, f.trial.trialConfig).Untimed()
 		if command.Simulate == "" {
 			command = command.With("DIST_DEBUG", "all")
 		} else {

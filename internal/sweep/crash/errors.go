@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/disk/fileop"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/sweep/crash/crashstate"
 	"github.com/distkit/dist/internal/sweep/crash/verifier"
 	"github.com/distkit/dist/internal/text/excerpt"
@@ -23,8 +23,8 @@ type Errors struct {
 	Ways []fileop.Way
 	// NoRestart says that the store is never restarted on what a failed sync has left in the page cache.
 	NoRestart bool
-	// Owed returns the items for the ways that the test has named, given which ways apply to some operation.
-	Owed func(applies func(fileop.Way) bool) owed.List
+	// EvidenceItems returns the items for the ways that the test has named, given which ways apply to some operation.
+	EvidenceItems func(applies func(fileop.Way) bool) evidence.List
 }
 
 // DiskErrors does what explore.DiskErrors describes, until ctx ends. It fails t for the failures of verify, and returns any other
@@ -32,8 +32,8 @@ type Errors struct {
 func DiskErrors(ctx context.Context, t testing.TB, store Store, errs Errors) error {
 	t.Helper()
 	return run(ctx, t, store, func(s *sweep, ctx context.Context) error {
-		s.owedWays = errs.Owed
-		s.oweWays(s.filled)
+		s.evidenceOfWays = errs.EvidenceItems
+		s.requireWays(s.filled)
 		return s.diskErrors(ctx, errs)
 	})
 }
@@ -106,9 +106,9 @@ func (s *sweep) diskErrors(ctx context.Context, errs Errors) error {
 	return err
 }
 
-// oweWays notes which of the ways that the test has named apply to an operation of fill, or of a recovery.
-func (s *sweep) oweWays(t *take) {
-	s.owed = append(s.owed, s.owedWays(func(way fileop.Way) bool { return t.Targets([]fileop.Way{way}) != nil })...)
+// requireWays notes which of the ways that the test has named apply to an operation of fill, or of a recovery.
+func (s *sweep) requireWays(t *take) {
+	s.evidenceItems = append(s.evidenceItems, s.evidenceOfWays(func(way fileop.Way) bool { return t.Targets([]fileop.Way{way}) != nil })...)
 }
 
 func (s *sweep) noteReactions(runs, kinds int, counts [reactions]int) {
@@ -117,9 +117,9 @@ func (s *sweep) noteReactions(runs, kinds int, counts [reactions]int) {
 	if counts[wentOn] == 0 {
 		s.notes = append(s.notes, "note: unless the store refuses all writes after an error, make fill go on, as an application would")
 	}
-	s.owed = append(s.owed,
-		owed.DiskError.Item("miss", !tooManyMissed(counts[missed], runs), owed.Chance, fmt.Sprintf("%d of %d errors were for operations that fill did not repeat", counts[missed], runs)),
-		owed.DiskError.Item("stop", counts[gaveUp] <= counts[wentOn], owed.Always, fmt.Sprintf("fill returned %s, and acknowledged no write after them", plural.Of(counts[gaveUp], "error"))))
+	s.evidenceItems = append(s.evidenceItems,
+		evidence.DiskError.Item("miss", !tooManyMissed(counts[missed], runs), evidence.Chance, fmt.Sprintf("%d of %d errors were for operations that fill did not repeat", counts[missed], runs)),
+		evidence.DiskError.Item("stop", counts[gaveUp] <= counts[wentOn], evidence.Always, fmt.Sprintf("fill returned %s, and acknowledged no write after them", plural.Of(counts[gaveUp], "error"))))
 }
 
 // inspect verifies probes for the sake of their recoveries. It does not report their failures, which need no further error or crash.
@@ -173,7 +173,7 @@ func (s *sweep) failRecoveries(ctx context.Context, ways []fileop.Way) error {
 	}
 	var targets []target
 	for _, t := range takes {
-		s.oweWays(t)
+		s.requireWays(t)
 		c := &control{take: t}
 		for _, at := range t.Targets(ways) {
 			targets = append(targets, target{at, t, c})
@@ -216,7 +216,7 @@ func (s *sweep) fillAgain(ctx context.Context) (works bool, _ error) {
 	timeout := max(firstTimeout, slowdown*s.fillTook)
 	fill := func() { a.take, a.Result, a.err = s.fillWith(ctx, fileop.Failure{}, timeout) }
 	if fill(); a.mayBeLoad() && s.starves(timeout, fill) && a.mayBeLoad() && ctx.Err() == nil {
-		s.oweLoad("fill could not be recorded again, so no error was injected")
+		s.requireLoad("fill could not be recorded again, so no error was injected")
 		return false, nil
 	}
 	ackedNothing := a.err == nil && a.take.Acks == 0

@@ -8,7 +8,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/scope"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/sweep/crash/crashstate"
 	"github.com/distkit/dist/internal/sweep/crash/verifier"
 )
@@ -18,23 +18,23 @@ import (
 // settle accounts for the sweep's items, and reports whether it has passed.
 func (s *sweep) settle() (passed bool) {
 	s.t.Helper()
-	items, failed := s.owed.With(s.owedAcks()...), s.groups.states > 0
+	items, failed := s.evidenceItems.With(s.evidenceOfAcks()...), s.groups.states > 0
 	if failed {
 		items = items.OfFailedRun()
 	}
-	return account.Settle(s.t, items...) == owed.Pass && !failed
+	return account.Settle(s.t, items...) == evidence.Pass && !failed
 }
 
-// owedAcks returns an item if fill may have delayed its Acks.
-func (s *sweep) owedAcks() owed.List {
+// evidenceOfAcks returns an item if fill may have delayed its Acks.
+func (s *sweep) evidenceOfAcks() evidence.List {
 	if s.filled.Acks < 2 || s.filled.OperationsAfterAck() > 0 {
 		return nil
 	}
-	cause := owed.Always
+	cause := evidence.Always
 	if s.concurrent { // one group commit has served all writers, which need not happen again
-		cause = owed.Chance
+		cause = evidence.Chance
 	}
-	return owed.List{owed.Ack.Unmet("", cause, "fill acknowledges its writes only after its last file operation, so no earlier crash has anything to lose")}
+	return evidence.List{evidence.Ack.Unmet("", cause, "fill acknowledges its writes only after its last file operation, so no earlier crash has anything to lose")}
 }
 
 // maxLosses is about how many numbers of keys, and how many earlier states, testVerify tries before it calls verify blind.
@@ -72,21 +72,21 @@ func (s *sweep) testVerify(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	s.owed = append(s.owed, owed.Verify.Unmet("", owed.Always, s.name()+" passes although all that fill has written is gone"))
+	s.evidenceItems = append(s.evidenceItems, evidence.Verify.Unmet("", evidence.Always, s.name()+" passes although all that fill has written is gone"))
 	return nil
 }
 
-// oweSubsector notes that verify fails on a probe whose first crash has torn a write within a sector.
+// requireSubsector notes that verify fails on a probe whose first crash has torn a write within a sector.
 //
 // Other values may put a sector boundary there. But a store that checks whole sectors, as the log of etcd does, is right to reject
 // the state. It passes real tears, so a file without any is the fault of the test.
-func (s *sweep) oweSubsector(p *probe, gist string) {
+func (s *sweep) requireSubsector(p *probe, gist string) {
 	first := p.first()
 	why := fmt.Sprintf("%s fails if an append is torn where no sector ends with these values (%s)", s.name(), gist)
 	if first.take.HasRealTear(first.state) {
-		s.owed = append(s.owed, owed.Subsector.Unmet("", owed.Chance, why))
+		s.evidenceItems = append(s.evidenceItems, evidence.Subsector.Unmet("", evidence.Chance, why))
 	} else {
-		s.owed = append(s.owed, owed.Subsector.Unmet("", owed.Always, why+", and no write to that file spans two sectors"))
+		s.evidenceItems = append(s.evidenceItems, evidence.Subsector.Unmet("", evidence.Always, why+", and no write to that file spans two sectors"))
 	}
 }
 
@@ -100,7 +100,7 @@ func (s *sweep) starves(timeout time.Duration, f func()) bool {
 	})
 }
 
-// oweLoad notes that an overloaded machine has kept the sweep from something.
-func (s *sweep) oweLoad(why string) {
-	s.owed = append(s.owed, owed.Load.Unmet("", owed.Chance, why+", on an overloaded machine"))
+// requireLoad notes that an overloaded machine has kept the sweep from something.
+func (s *sweep) requireLoad(why string) {
+	s.evidenceItems = append(s.evidenceItems, evidence.Load.Unmet("", evidence.Chance, why+", on an overloaded machine"))
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/sweep/crash/crashstate"
 )
 
@@ -57,7 +57,7 @@ func (s *sweep) injectAll(ctx context.Context, targets []crashstate.Target) (all
 	return all, s.confirmHangs(ctx, all, c)
 }
 
-// confirmHangs repeats the runs that have hung, one at a time and with more patience, until one hangs again.
+// confirmHangs repeats the runs that have hung, one at a time and with a longer timeout, until one hangs again.
 func (s *sweep) confirmHangs(ctx context.Context, all []*injection, c *control) (err error) {
 	timeout := hangFactor * afterError(s.fillTook)
 	for _, in := range all {
@@ -73,9 +73,9 @@ func (s *sweep) confirmHangs(ctx context.Context, all []*injection, c *control) 
 		}
 		why := fmt.Sprintf("after an error (%s), fill was given up when it had taken %v", in.Way, timeout.Round(time.Second))
 		if starved {
-			s.oweLoad(why)
+			s.requireLoad(why)
 		} else {
-			s.owed = append(s.owed, owed.DiskError.Unmet("hang", owed.Always, why))
+			s.evidenceItems = append(s.evidenceItems, evidence.DiskError.Unmet("hang", evidence.Always, why))
 		}
 		break
 	}

@@ -23,7 +23,7 @@ import (
 
 // verifyTree runs verify. inspect is that of verifier.Job.
 func (s *sweep) verifyTree(ctx context.Context, tree crashstate.Tree, acked []string, inspect func(dir string)) (verifier.Result, error) {
-	r, err := s.runInTurn(ctx, tree, verifier.Job{Calls: []verifier.Call{s.verifying(acked)}, Timeout: s.patience(), Inspect: inspect})
+	r, err := s.runInTurn(ctx, tree, verifier.Job{Calls: []verifier.Call{s.verifying(acked)}, Timeout: s.waitTimeout(), Inspect: inspect})
 	if remedy := fullDisk(r.Symptom); remedy != "" { // not the store's fault
 		return r, fmt.Errorf("%s: %s%s", s.name(), r.Symptom, remedy)
 	}
@@ -34,7 +34,7 @@ func (s *sweep) verifying(acked []string) verifier.Call {
 	return verifier.Call{Function: s.verify, Argument: acked}
 }
 
-func (s *sweep) patience() (timeout time.Duration) {
+func (s *sweep) waitTimeout() (timeout time.Duration) {
 	s.locked(func() { timeout = s.timeout })
 	return timeout
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/disk/fileop"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/crash/verifier"
 	"github.com/distkit/dist/internal/text/excerpt"
 )
@@ -34,16 +34,16 @@ func (s *sweep) recoveries(ctx context.Context, probes []*probe, n int) ([]*take
 	return takes, err
 }
 
-// oweRecovery notes that verify has failed in the recovery from a probe that it has passed. when says what was different.
-func (s *sweep) oweRecovery(p *probe, when string, r verifier.Result) {
+// requireRecovery notes that verify has failed in the recovery from a probe that it has passed. when says what was different.
+func (s *sweep) requireRecovery(p *probe, when string, r verifier.Result) {
 	gist := excerpt.FirstLine(r.Symptom)
 	switch {
 	case fullDisk(r.Symptom) != "":
-		s.owed = append(s.owed, owed.Recovery.Unmet("", owed.Machine, "a recovery was not crashed"+fullDisk(r.Symptom)))
+		s.evidenceItems = append(s.evidenceItems, evidence.Recovery.Unmet("", evidence.Machine, "a recovery was not crashed"+fullDisk(r.Symptom)))
 	case s.excuseFor(p) == excuse.SubsectorTear: // no disk may be able to leave that state
-		s.oweSubsector(p, when+": "+gist)
+		s.requireSubsector(p, when+": "+gist)
 	default:
-		s.owed = append(s.owed, owed.Recovery.Unmet("", owed.Always, fmt.Sprintf("a recovery was not crashed: %s fails %s (%s)", s.name(), when, gist)))
+		s.evidenceItems = append(s.evidenceItems, evidence.Recovery.Unmet("", evidence.Always, fmt.Sprintf("a recovery was not crashed: %s fails %s (%s)", s.name(), when, gist)))
 	}
 }
 
@@ -78,7 +78,7 @@ func (s *sweep) recordRecoveries(ctx context.Context, probes []*probe, n int) ([
 	first, _ := diverse(probes[:kinds], func(p *probe) string { return p.changes })
 	probes = richestFirst(atMost(s, min(n, kinds), append(first, probes[kinds:]...), "recordings of a recovery"))
 
-	all, timeout := make([]attempt, len(probes)), max(recordTimeout, s.patience())
+	all, timeout := make([]attempt, len(probes)), max(recordTimeout, s.waitTimeout())
 	record := func(ctx context.Context, i int) error {
 		a := &all[i]
 		a.take, a.Result, a.err = s.recoverWith(ctx, probes[i], fileop.Failure{}, timeout)
@@ -102,11 +102,11 @@ func (s *sweep) recordRecoveries(ctx context.Context, probes []*probe, n int) ([
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		case starved && a.mayBeLoad():
-			s.oweLoad("a recovery could not be recorded")
+			s.requireLoad("a recovery could not be recorded")
 		case a.Symptom != "":
-			s.oweRecovery(probes[i], "on a state that it has passed before", a.Result)
+			s.requireRecovery(probes[i], "on a state that it has passed before", a.Result)
 		case a.err != nil:
-			s.owed = append(s.owed, owed.Recovery.Unmet("", a.cause(), fmt.Sprintf("a recovery was not crashed: %s cannot be recorded (%v)", s.name(), a.err)))
+			s.evidenceItems = append(s.evidenceItems, evidence.Recovery.Unmet("", a.cause(), fmt.Sprintf("a recovery was not crashed: %s cannot be recorded (%v)", s.name(), a.err)))
 		case a.take.Active:
 			takes = append(takes, a.take)
 		}
@@ -126,11 +126,11 @@ type attempt struct {
 func (a *attempt) mayBeLoad() bool { return a.Hung || a.Symptom == "" && a.err != nil }
 
 // cause says who is to blame for the attempt's error.
-func (a *attempt) cause() owed.Cause {
+func (a *attempt) cause() evidence.Cause {
 	if errors.As(a.err, new(badRecord)) {
-		return owed.Always
+		return evidence.Always
 	}
-	return owed.Machine // the process or its disk has not started
+	return evidence.Machine // the process or its disk has not started
 }
 
 // verifyAgain runs verify on what it has left, and returns the takes on which it passes. If it consumes data, a crash in the
@@ -148,7 +148,7 @@ func (s *sweep) verifyAgain(ctx context.Context, takes []*take) (passed []*take,
 		if results[i].Symptom == "" {
 			passed = append(passed, t)
 		} else {
-			s.oweRecovery(t.after, fmt.Sprint("when it runs twice on a state of model ", t.after.state.Model), results[i])
+			s.requireRecovery(t.after, fmt.Sprint("when it runs twice on a state of model ", t.after.state.Model), results[i])
 		}
 	}
 	return passed, nil

@@ -182,7 +182,7 @@ func (s *sweep) reportExcused() {
 		}
 	}
 	for i, g := range s.onlyExcused(excuse.SubsectorTear) {
-		s.oweSubsector(g.example.probe, s.gist(g.example))
+		s.requireSubsector(g.example.probe, s.gist(g.example))
 		if i < maxGroups {
 			capture.Notef(s.t, "%s\n%s", s.headline(g), strings.TrimSpace(s.describe(g)))
 		}

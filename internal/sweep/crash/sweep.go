@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/internal/cluster/engine/antithesis"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/crash/crashstate"
 	"github.com/distkit/dist/internal/sweep/crash/verifier"
 	"github.com/distkit/dist/internal/text/plural"
@@ -25,13 +25,13 @@ import (
 
 // A sweep is one call of Crashes or DiskErrors.
 type sweep struct {
-	t            testing.TB
-	call         int    // which call in the test, from 1
-	fill, verify string // their names in the table of functions
-	seed         uint64
-	all          bool // nothing is left out
-	began        time.Time
-	owedWays     func(applies func(fileop.Way) bool) owed.List // see DiskErrors
+	t              testing.TB
+	call           int    // which call in the test, from 1
+	fill, verify   string // their names in the table of functions
+	seed           uint64
+	all            bool // nothing is left out
+	began          time.Time
+	evidenceOfWays func(applies func(fileop.Way) bool) evidence.List // see DiskErrors
 
 	node       verifier.Node
 	filled     *take // on the node, without an error
@@ -66,9 +66,9 @@ type results struct {
 	excused map[*excuse.Excuse]*groups
 	isKey   map[string]bool // built at the first failure
 
-	notes   []string // lines of the summary
-	leftOut []string
-	owed    owed.List
+	notes         []string // lines of the summary
+	leftOut       []string
+	evidenceItems evidence.List
 }
 
 func (s *sweep) locked(f func()) {

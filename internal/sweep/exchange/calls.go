@@ -86,9 +86,9 @@ func (r *run) prepare(ctx context.Context, member int) error {
 	if s.Before == nil {
 		return nil
 	}
-	for end := time.Now().Add(s.Lease + maxRounds*s.limits.patience); ; r.id = newID() {
+	for end := time.Now().Add(s.Lease + maxRounds*s.limits.waitTimeout); ; r.id = newID() {
 		id := r.id
-		c := r.start(ctx, "the function given to Before", max(time.Until(end), s.limits.patience), func(ctx context.Context) error { return s.Before(ctx, member, id) })
+		c := r.start(ctx, "the function given to Before", max(time.Until(end), s.limits.waitTimeout), func(ctx context.Context) error { return s.Before(ctx, member, id) })
 		<-c.done
 		if c.misuse != nil || c.err == nil {
 			sleep.For(ctx, s.limits.linger) // its background work is no part of the run
@@ -157,7 +157,7 @@ func (r *run) retry(ctx context.Context, timeout time.Duration) {
 // retryUntil retries while a fault lasts. It may leave a call running.
 func (r *run) retryUntil(ctx context.Context, end time.Time) {
 	for sleep.UntilClosed(ctx, r.last().done, time.Until(end)) && !r.isOver(ctx) && time.Now().Before(end) {
-		r.retry(ctx, time.Until(end)+r.s.Lease+r.s.limits.patience)
+		r.retry(ctx, time.Until(end)+r.s.Lease+r.s.limits.waitTimeout)
 	}
 }
 
@@ -176,6 +176,6 @@ func (r *run) retryBeyond(ctx context.Context, extra time.Duration) {
 		if r.isOver(ctx) || r.last().began.After(expiry) && time.Now().After(end) {
 			return
 		}
-		r.retry(ctx, max(time.Until(end), r.s.limits.patience))
+		r.retry(ctx, max(time.Until(end), r.s.limits.waitTimeout))
 	}
 }

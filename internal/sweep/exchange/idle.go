@@ -36,7 +36,7 @@ func isBelow(idle func() (float64, bool), cpus float64) bool {
 
 // spareFor returns maxSpare, or 0 if a test passes without an idle CPU, because the user has accepted that.
 func spareFor(t testing.TB) time.Duration {
-	if account.Accepts(t.Name(), owedOverlap("")) {
+	if account.Accepts(t.Name(), evidenceOfOverlap("")) {
 		return 0
 	}
 	return maxSpare

@@ -7,16 +7,16 @@ import (
 // limits bound the waits of a run. A withheld request may hold a lock, and a service may retry forever.
 // docs/reference/exchanges.md documents them.
 type limits struct {
-	hold     time.Duration // how long a held or late request is withheld
-	outage   time.Duration
-	patience time.Duration // the timeout of a call or a check, once leases have expired
-	linger   time.Duration // between the last call and the check
+	hold        time.Duration // how long a held or late request is withheld
+	outage      time.Duration
+	waitTimeout time.Duration // the timeout of a call or a check, once leases have expired
+	linger      time.Duration // between the last call and the check
 }
 
 const (
-	firstPatience = time.Minute // the timeout before the request's duration is known
-	minLinger     = 20 * time.Millisecond
-	maxLinger     = 5 * time.Second
+	firstTimeout = time.Minute // the timeout before the request's duration is known
+	minLinger    = 20 * time.Millisecond
+	maxLinger    = 5 * time.Second
 	// grace is how long the test's functions may take to notice the end of their context.
 	grace = time.Second
 	// enough is how long a sweep runs before it stops early, if it has found a failure.
@@ -24,7 +24,7 @@ const (
 
 	minHold       = 200 * time.Millisecond
 	minOutage     = 1500 * time.Millisecond // outlasts the retries of common clients
-	minPatience   = 3 * time.Second
+	minTimeout    = 3 * time.Second
 	progressEvery = 5 * time.Second
 )
 
@@ -48,5 +48,5 @@ const (
 // limitsFor returns the limits for a scenario whose usual duration is given.
 func limitsFor(usual, lease, linger time.Duration) limits {
 	hold := lease + max(minHold, 3*usual)
-	return limits{hold: hold, outage: max(minOutage, hold), patience: max(minPatience, 10*usual), linger: linger}
+	return limits{hold: hold, outage: max(minOutage, hold), waitTimeout: max(minTimeout, 10*usual), linger: linger}
 }

@@ -82,8 +82,8 @@ func (v *interleaver) notesOnOrders() (n notebook) {
 	if v.pairs > 0 {
 		n.add("in %s, two writes were released together, up to %d times each", plural.Of(v.pairs, "order"), max(v.mostTries, pairTries))
 	}
-	if volley := v.stalled; volley != nil {
-		n.add("%v block each other, as in a deadlock, so they were released together only %d times", volley, volley.tries)
+	if pairRuns := v.stalled; pairRuns != nil {
+		n.add("%v block each other, as in a deadlock, so they were released together only %d times", pairRuns, pairRuns.tries)
 	}
 	for _, e := range v.errors.unexpected[:min(len(v.errors.unexpected), maxGroups)] {
 		n.add("a call has failed in %s as in no serial order: %s", plural.Of(e.orders, "order"), e.text)

@@ -176,9 +176,9 @@ func (r *run) interlude() error {
 func (r *run) twice(ctx context.Context) error {
 	s := r.s
 	return r.perform(ctx, s.first(), nil, func() error {
-		<-r.call(ctx, s.first(), s.limits.patience).done
+		<-r.call(ctx, s.first(), s.limits.waitTimeout).done
 		err := r.interlude()
-		r.call(ctx, s.second(), s.limits.patience)
+		r.call(ctx, s.second(), s.limits.waitTimeout)
 		return err
 	})
 }

@@ -35,12 +35,12 @@ type interleaver struct {
 	waitsInMemory *order.Slice // has ended in a confirmed wait that no server explains; nil if there is none
 	deadline      time.Time    // after which no run begins; zero if there is none
 
-	pairs       int     // the orders that have released two writes together
-	mostTries   int     // of one of them
-	pairsBeyond int     // those that maxPairs has cut off
-	cutShort    *volley // one that has passed with too few tries; nil if there is none
-	crowded     *volley // one that has passed on a busy machine; nil if there is none
-	stalled     *volley // one that has passed, and was too slow for all tries; nil if there is none
+	pairs       int       // the orders that have released two writes together
+	mostTries   int       // of one of them
+	pairsBeyond int       // those that maxPairs has cut off
+	cutShort    *pairRuns // one that has passed with too few tries; nil if there is none
+	crowded     *pairRuns // one that has passed on a busy machine; nil if there is none
+	stalled     *pairRuns // one that has passed, and was too slow for all tries; nil if there is none
 
 	spare   time.Duration // what is left of maxSpare
 	wasBusy bool          // the machine had no idle CPU when an order or a pair could not be forced
@@ -75,14 +75,14 @@ func Interleave(ctx context.Context, t testing.TB, scenario Scenario) error {
 		if err := cmp.Or(err, v.lackOfOrders()); err != nil {
 			return err
 		}
-		s.settle(chosen, v.owedOrders(), plural.Of(v.ran, "order")+" of the two requests, "+v.setting(), "break the exchanges of each request with explore.Exchanges")
+		s.settle(chosen, v.evidenceOfOrders(), plural.Of(v.ran, "order")+" of the two requests, "+v.setting(), "break the exchanges of each request with explore.Exchanges")
 		return nil
 	})
 }
 
 // recordSerial warms the nodes up, and makes the profile.
 func (v *interleaver) recordSerial(ctx context.Context) error {
-	v.opens.plain = func(r *run) error { return v.force(ctx, r, order.Config{Patience: v.profile.Patience()}) }
+	v.opens.plain = func(r *run) error { return v.force(ctx, r, order.Config{WaitTimeout: v.profile.WaitTimeout()}) }
 	ledBy := func(leader int) rehearsal {
 		return func(r *run) error {
 			v.profile = &order.Profile{Linger: max(v.limits.linger, minLinger)}
@@ -107,7 +107,7 @@ func (v *interleaver) recordSerial(ctx context.Context) error {
 
 // serial performs a serial order, which has to pass.
 func (v *interleaver) serial(ctx context.Context, r *run, leader int) error {
-	switch err := v.force(ctx, r, order.Config{Order: order.Order{Leader: leader}, Patience: v.profile.Patience()}); {
+	switch err := v.force(ctx, r, order.Config{Order: order.Order{Leader: leader}, WaitTimeout: v.profile.WaitTimeout()}); {
 	case err != nil:
 		return err
 	case r.failure == nil && r.starved: // the check accepts a timeout, but that says nothing about the requests
@@ -146,10 +146,10 @@ func checkSuccess(runs []*run) error {
 	return nil
 }
 
-// force performs a run in an order, as far as the requests allow. c has the order, its aim and its patience.
+// force performs a run in an order, as far as the requests allow. c has the order, its aim and its timeout.
 func (v *interleaver) force(ctx context.Context, r *run, c order.Config) error {
 	// Each preemption may lead to a wait of each request.
-	timeout := v.Lease + v.limits.patience + 2*order.MaxPreemptions*c.Patience
+	timeout := v.Lease + v.limits.waitTimeout + 2*order.MaxPreemptions*c.WaitTimeout
 	c.Profile, c.Nodes, c.Exempt = v.profile, [2]int{v.first(), v.second()}, v.leavesOut
 	c.Start = func(i int) <-chan struct{} {
 		return r.send(ctx, requestNames[i], v.Requests[i], c.Nodes[i], timeout).done
@@ -326,7 +326,7 @@ func (v *interleaver) try(ctx context.Context, c order.Candidate) (decided *run,
 
 // insist runs an order until it has been followed, or the run fails. It returns that run, or nil if there is none.
 //
-// A slow query looks like one that waits for a lock. So a new wait counts only once it has occurred with more patience, and has
+// A slow query looks like one that waits for a lock. So a new wait counts only once it has occurred with a longer timeout, and has
 // then ended with the help of the other request.
 func (v *interleaver) insist(ctx context.Context, c order.Candidate) (*run, error) {
 	misses, guesses := regularTries, 0
@@ -334,9 +334,9 @@ func (v *interleaver) insist(ctx context.Context, c order.Candidate) (*run, erro
 		misses = irregularTries
 	}
 	var followed []*run
-	for patience := v.profile.Patience(); misses > 0 && guesses < maxGuesses; {
+	for waitTimeout := v.profile.WaitTimeout(); misses > 0 && guesses < maxGuesses; {
 		r := v.newRun()
-		if err := v.force(ctx, r, order.Config{Order: c.Order, Patience: patience}); err != nil {
+		if err := v.force(ctx, r, order.Config{Order: c.Order, WaitTimeout: waitTimeout}); err != nil {
 			return nil, err
 		}
 		switch {
@@ -357,13 +357,13 @@ func (v *interleaver) insist(ctx context.Context, c order.Candidate) (*run, erro
 				v.locks.Confirm(w)
 			}
 		}
-		// Prefer an early run, whose patience is that of its successors. It may decide who is the victim of a deadlock.
+		// Prefer an early run, whose timeout is that of its successors. It may decide who is the victim of a deadlock.
 		if i := slices.IndexFunc(followed, func(r *run) bool { return len(v.newWaits(r)) == 0 }); i >= 0 {
 			return followed[i], nil
 		}
 		if waits := v.newWaits(r); len(waits) > 0 {
 			guesses++
-			patience = v.longerThan(patience, waits)
+			waitTimeout = v.longerThan(waitTimeout, waits)
 		} else {
 			misses--
 		}
@@ -382,13 +382,13 @@ func (v *interleaver) newWaits(r *run) []order.Wait {
 	return slices.DeleteFunc(r.trace.Waits(), v.locks.Explain)
 }
 
-// longerThan returns the patience with which to confirm some waits.
-func (v *interleaver) longerThan(patience time.Duration, waits []order.Wait) time.Duration {
-	longer := max(2*patience, minHold)
+// longerThan returns the timeout with which to confirm some waits.
+func (v *interleaver) longerThan(waitTimeout time.Duration, waits []order.Wait) time.Duration {
+	longer := max(2*waitTimeout, minHold)
 	for _, w := range waits {
 		longer = max(longer, w.Unaided*3/2)
 	}
-	return max(patience, min(longer, v.limits.patience))
+	return max(waitTimeout, min(longer, v.limits.waitTimeout))
 }
 
 // count adds an order to the results, given its runs.

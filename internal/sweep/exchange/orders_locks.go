@@ -27,13 +27,13 @@ func (v *interleaver) tryAndVerify(ctx context.Context, earlier []*order.Trace, 
 	return v.tryLevel(ctx, earlier, chosen)
 }
 
-// verifyLocks reports whether the last wait for each lock in some traces also occurs with more patience. It adds a run that fails
+// verifyLocks reports whether the last wait for each lock in some traces also occurs with a longer timeout. It adds a run that fails
 // to the results.
 func (v *interleaver) verifyLocks(ctx context.Context, traces []*order.Trace) (lasts bool, _ error) {
-	patience := v.longerThan(v.profile.Patience(), nil)
+	waitTimeout := v.longerThan(v.profile.WaitTimeout(), nil)
 	for _, assumed := range v.locks.Assumptions(traces) {
 		r := v.newRun()
-		if err := v.force(ctx, r, order.Config{Order: assumed.Order, Patience: patience}); err != nil {
+		if err := v.force(ctx, r, order.Config{Order: assumed.Order, WaitTimeout: waitTimeout}); err != nil {
 			return false, err
 		}
 		switch {

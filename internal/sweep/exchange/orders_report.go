@@ -37,8 +37,8 @@ func (v *interleaver) reportOrders(ctx context.Context, chosen selection) {
 	inOne := v.compareWithOne(ctx, simplest[:min(len(simplest), maxGroups)], chosen)
 	for i, r := range simplest {
 		text := result.Text{Headline: "the two requests fail in this order"}
-		if r.volley != nil {
-			text.Headline = fmt.Sprintf("the two requests fail in %d of %s if two writes reach the server together", len(r.volley.failed), plural.Either(r.volley.tries, "try", "tries"))
+		if r.pairRuns != nil {
+			text.Headline = fmt.Sprintf("the two requests fail in %d of %s if two writes reach the server together", len(r.pairRuns.failed), plural.Either(r.pairRuns.tries, "try", "tries"))
 		}
 		if i < maxGroups {
 			text.Causes, text.Notes = append([]string{v.columns(r.trace)}, r.outcomes()...), v.hints(r)
@@ -127,7 +127,7 @@ func (v *interleaver) hints(r *run) []string {
 		return []string{"a call has timed out: if the service needs longer to end a wait, pass explore.Lease"}
 	case r == v.doubtful:
 		return []string{"a request was probably only slow where it seems to wait, so the replay may pass"}
-	case held > 2*v.profile.Patience():
+	case held > 2*v.profile.WaitTimeout():
 		return []string{fmt.Sprintf("a request was held for %v, so a lock or a timeout may have run out", held.Round(time.Millisecond))}
 	}
 	return nil

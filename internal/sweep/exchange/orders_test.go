@@ -282,7 +282,7 @@ func TestParallelQueriesOvertake(t *testing.T) {
 // poll has both nodes send some commands again and again, until the sweep is over.
 func (s *service) poll(pause time.Duration, commands ...string) {
 	s.runs = []*story{{}}
-	for node := range s.lives {
+	for node := range s.incarnations {
 		go func() {
 			for row, err := 0, error(nil); err == nil; row++ {
 				time.Sleep(pause)

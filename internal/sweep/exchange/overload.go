@@ -20,7 +20,7 @@ const maxOverloads = 3
 
 // isStarved reports whether the machine was overloaded while the last timeout ran out.
 func (s *sweep) isStarved() bool {
-	return scope.Of(s.t).Load(s.Lease+s.limits.patience) == load.Starved
+	return scope.Of(s.t).Load(s.Lease+s.limits.waitTimeout) == load.Starved
 }
 
 // despiteLoad calls step, and repeats that while the machine's load spoils it and the sweep has yet to find a failure.

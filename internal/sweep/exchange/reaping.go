@@ -30,6 +30,6 @@ func (s *sweep) installReaper() (remove func()) {
 func (s *sweep) pauseReaper(ctx context.Context) (resume func()) {
 	s.reaper.Stop()
 	// This is several times as long as the whole request takes, and leaves most of their time to the retries.
-	grace := s.limits.patience / 3
+	grace := s.limits.waitTimeout / 3
 	return func() { s.reaper.Start(ctx, grace) }
 }

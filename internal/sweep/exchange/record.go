@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 )
 
@@ -19,7 +19,7 @@ type rehearsal func(*run) error
 // rehearse performs some runs to warm the nodes up, and then those to record, which it returns. It also returns how long a run
 // and its check may be expected to take.
 func (s *sweep) rehearse(ctx context.Context, warmUps, toRecord []rehearsal) (recorded []*run, usual time.Duration, err error) {
-	s.limits = limits{patience: firstPatience}
+	s.limits = limits{waitTimeout: firstTimeout}
 	var checks []time.Duration
 	perform := func(f rehearsal) (r *run, err error) {
 		err = s.despiteLoad(func() error {
@@ -115,7 +115,7 @@ func (s *sweep) withCause(err error) error {
 		err = fmt.Errorf("%w\nnote:   %s", err, unseen.Cause)
 	}
 	if open := s.tap.Uncommitted(); open != nil {
-		err = fmt.Errorf("%w\nnote:   a write to %v is in a transaction that is still open, so no other connection sees it: %s", err, open[0], owed.Commit.Remedy)
+		err = fmt.Errorf("%w\nnote:   a write to %v is in a transaction that is still open, so no other connection sees it: %s", err, open[0], evidence.Commit.Remedy)
 	}
 	return err
 }

@@ -55,7 +55,7 @@ func (r *run) follow(ctx context.Context) (*run, error) {
 
 // isPrompt reports whether a run has passed well within its time.
 func (r *run) isPrompt() bool {
-	return r.failure == nil && r.took()+r.checkTook < r.s.Lease+r.s.limits.patience/2
+	return r.failure == nil && r.took()+r.checkTook < r.s.Lease+r.s.limits.waitTimeout/2
 }
 
 // blameFor fails r for the failure of a later run. An overloaded machine explains that only if a restart does not help.
@@ -155,7 +155,7 @@ func (d *deadWorker) Error() string {
 	return fmt.Sprintf("%s has stopped working: without the other nodes, requests fail until it is restarted: %v", d.node, d.err)
 }
 
-// alone kills the other members, and performs runs until one passes, for the lease and some multiple of the patience. It returns
+// alone kills the other members, and performs runs until one passes, for the lease and some multiple of the timeout. It returns
 // the failure of the last run, when the whole group is at work again. Paused members would keep the jobs that are pushed to them.
 func (r *run) alone(ctx context.Context, member int, rounds time.Duration) (failure, err error) {
 	s := r.s
@@ -164,7 +164,7 @@ func (r *run) alone(ctx context.Context, member int, rounds time.Duration) (fail
 		err = cmp.Or(err, r.kill(ctx, other))
 	}
 	starved := false
-	for end := time.Now().Add(s.Lease + rounds*s.limits.patience); err == nil && time.Now().Before(end); sleep.For(ctx, maxBackoff) {
+	for end := time.Now().Add(s.Lease + rounds*s.limits.waitTimeout); err == nil && time.Now().Before(end); sleep.For(ctx, maxBackoff) {
 		solo := s.newRun()
 		solo.after = r
 		err = solo.once(ctx, member)
@@ -179,7 +179,7 @@ func (r *run) alone(ctx context.Context, member int, rounds time.Duration) (fail
 		return nil, err
 	}
 	next, err := r.follow(ctx)
-	for end := time.Now().Add(firstPatience); err == nil && next.failure != nil && time.Now().Before(end); sleep.For(ctx, maxBackoff) {
+	for end := time.Now().Add(firstTimeout); err == nil && next.failure != nil && time.Now().Before(end); sleep.For(ctx, maxBackoff) {
 		s.unproven = "the service takes longer than its Lease to recover when they are killed"
 		next, err = r.follow(ctx)
 	}

@@ -29,7 +29,7 @@ func (c *crew) request(ctx context.Context, _ *dist.Node, id string) error {
 	c.jobs++
 	for node := c.prefers(c.jobs); ctx.Err() == nil; node = 1 - node {
 		o := &order{service: c.service, id: id, node: node}
-		if c.do(func() { o.ctx = c.lives[node].ctx }); o.ctx.Err() != nil || time.Now().Before(c.resting[o.ctx]) || !c.able(node) {
+		if c.do(func() { o.ctx = c.incarnations[node].ctx }); o.ctx.Err() != nil || time.Now().Before(c.resting[o.ctx]) || !c.able(node) {
 			time.Sleep(10 * time.Millisecond)
 		} else if idempotent(o) == nil {
 			return nil
@@ -62,7 +62,7 @@ func TestWorkers(t *testing.T) {
 			w := &crew{service: s, prefers: test.prefers, backoff: test.backoff, resting: make(map[context.Context]time.Time)}
 			w.able = func(node int) bool { return !test.standby || node == 1 || len(w.resting) == 0 }
 			s.Requests[0] = s.group.Bind(w.request)
-			lives := s.lives
+			lives := s.incarnations
 			r := s.sweep()
 			r.wantFailures(test.want...)
 			if killed := lives[0].ctx.Err() != nil || lives[1].ctx.Err() != nil; killed != test.kills {

@@ -45,7 +45,7 @@ func (v *interleaver) compareWithOne(ctx context.Context, failed []*run, chosen 
 		case chosen.order != nil, ctx.Err() != nil:
 		case slices.ContainsFunc(v.failures, (*run).failsThroughT): // another such failure would be printed, and go unnoticed
 		case r.hasTimedOut(): // the service may still be stuck
-		case r.volley == nil && one.repeats(ctx, r):
+		case r.pairRuns == nil && one.repeats(ctx, r):
 			notes[r] = alsoInOne
 		default:
 			open = append(open, r)
@@ -70,7 +70,7 @@ func (v *interleaver) compareWithOne(ctx context.Context, failed []*run, chosen 
 		switch {
 		case slices.ContainsFunc(one.failures, r.hasSymptomOf):
 			notes[r] = alsoInOne
-		case isComplete && (r.volley == nil || one.pairs == 0): // a pair may pass by luck
+		case isComplete && (r.pairRuns == nil || one.pairs == 0): // a pair may pass by luck
 			notes[r] = fmt.Sprintf("this race was found only with replicas: with both requests on %s, %s", v.nameOf(v.first()), one.whyItPasses())
 		}
 	}
@@ -80,7 +80,7 @@ func (v *interleaver) compareWithOne(ctx context.Context, failed []*run, chosen 
 // repeats reports whether the order of a run fails in the same way in this sweep.
 func (v *interleaver) repeats(ctx context.Context, failed *run) bool {
 	r := v.newRun()
-	err := v.force(ctx, r, order.Config{Order: failed.trace.Order, Patience: v.profile.Patience()})
+	err := v.force(ctx, r, order.Config{Order: failed.trace.Order, WaitTimeout: v.profile.WaitTimeout()})
 	return err == nil && r.failure != nil && !r.starved && r.hasSymptomOf(failed)
 }
 

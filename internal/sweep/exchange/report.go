@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/tenant"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
@@ -51,7 +51,7 @@ type results struct {
 // An unsettled is an acknowledgment whose loss had no consequence in time.
 type unsettled struct {
 	turn  *tap.Turn
-	cause owed.Cause
+	cause evidence.Cause
 }
 
 // How much is shown.
@@ -138,10 +138,10 @@ func (s *sweep) fail(r *run, what string, text result.Text, replay string) {
 }
 
 // settle gives its verdict to a sweep that has ended without an error, unless that has reported a failure.
-func (s *sweep) settle(chosen selection, items owed.List, work, more string) {
+func (s *sweep) settle(chosen selection, items evidence.List, work, more string) {
 	s.t.Helper()
-	items = append(items, owed.Verify.Item("check", !s.CheckIsStub, owed.Always, "it only returns nil"))
-	if s.failures != nil || account.Settle(s.t, items...) != owed.Pass {
+	items = append(items, evidence.Verify.Item("check", !s.CheckIsStub, evidence.Always, "it only returns nil"))
+	if s.failures != nil || account.Settle(s.t, items...) != evidence.Pass {
 		return
 	}
 	if chosen.isReplay() || chosen.order != nil {

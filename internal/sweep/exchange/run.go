@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
 	"github.com/distkit/dist/internal/failure/misuse"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/exchange/order"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/sys/sleep"
@@ -32,7 +32,7 @@ type run struct {
 	restarted bool // a node was restarted during the run
 	recording *tap.Recording
 	trace     *order.Trace // of two requests; nil for one, and if Before has failed
-	volley    *volley      // of which it is a failed try; nil for any other run
+	pairRuns  *pairRuns    // of which it is a failed try; nil for any other run
 	checkTook time.Duration
 
 	panics  chan error // holds the first panic of a function on a node
@@ -85,7 +85,7 @@ func (r *run) unprovoked(what string) error {
 // once performs a run without a fault or a retry.
 func (r *run) once(ctx context.Context, member int) error {
 	return r.perform(ctx, member, nil, func() error {
-		c := r.call(ctx, member, r.s.limits.patience)
+		c := r.call(ctx, member, r.s.limits.waitTimeout)
 		<-c.done
 		r.notePanics() // a panic says more than the EOF that it causes
 		if c.err != nil {
@@ -99,7 +99,7 @@ func (r *run) once(ctx context.Context, member int) error {
 // persistent performs a run without a fault. It retries, to allow for the aftereffects of an earlier fault.
 func (r *run) persistent(ctx context.Context) error {
 	return r.perform(ctx, r.s.first(), nil, func() error {
-		r.call(ctx, r.s.first(), r.s.Lease+r.s.limits.patience)
+		r.call(ctx, r.s.first(), r.s.Lease+r.s.limits.waitTimeout)
 		r.finish(ctx)
 		return nil
 	})
@@ -114,7 +114,7 @@ func (r *run) broken(ctx context.Context, selector tap.Selector) error {
 		if closed {
 			sleep.For(ctx, minLinger) // for the pools to notice
 		}
-		first := r.call(ctx, s.first(), r.faultLimit()+s.Lease+s.limits.patience)
+		first := r.call(ctx, s.first(), r.faultLimit()+s.Lease+s.limits.waitTimeout)
 		select {
 		case <-trap.Sprung():
 		case <-first.done:
@@ -169,11 +169,11 @@ func (r *run) awaitAftermath(ctx context.Context, trap *tap.Trap) {
 // end of the connection, and those need no lease.
 func (r *run) awaitRedelivery(ctx context.Context, trap *tap.Trap) {
 	s := r.s
-	for end := time.Now().Add(s.limits.patience); !trap.Repeated(); {
+	for end := time.Now().Add(s.limits.waitTimeout); !trap.Repeated(); {
 		if sleep.For(ctx, minLinger) != nil || time.Now().After(end) {
-			s.unsettled = &unsettled{r.turn, owed.Always}
+			s.unsettled = &unsettled{r.turn, evidence.Always}
 			if s.isStarved() {
-				s.unsettled.cause = owed.Chance
+				s.unsettled.cause = evidence.Chance
 			}
 			return
 		}
@@ -195,15 +195,15 @@ func (r *run) faultLimit() time.Duration {
 func (r *run) inject(ctx context.Context, trap *tap.Trap, first *call) error {
 	s := r.s
 	defer s.pauseReaper(ctx)()
-	trap.Isolate(ctx, s.limits.patience)
+	trap.Isolate(ctx, s.limits.waitTimeout)
 	if r.way.LosesReply() {
-		trap.AwaitReply(ctx, s.limits.patience)
+		trap.AwaitReply(ctx, s.limits.waitTimeout)
 	}
 	switch r.way {
 	case tap.LostRequest, tap.LostReply, tap.EOF, tap.PartialReply:
 		trap.End(r.way != tap.EOF)
 	case tap.PartialRequest:
-		trap.AwaitHalf(ctx, s.limits.patience)
+		trap.AwaitHalf(ctx, s.limits.waitTimeout)
 		trap.End(true)
 		sleep.For(ctx, minLinger) // for the server to act on the half before the retry
 	case tap.Kill:
@@ -230,7 +230,7 @@ func (r *run) inject(ctx context.Context, trap *tap.Trap, first *call) error {
 		if r.way == tap.Late {
 			trap.Abandon(ctx)
 		} else {
-			r.call(ctx, s.second(), r.faultLimit()+s.Lease+s.limits.patience)
+			r.call(ctx, s.second(), r.faultLimit()+s.Lease+s.limits.waitTimeout)
 		}
 		end := time.Now().Add(r.faultLimit())
 		r.retryUntil(ctx, end)
@@ -238,7 +238,7 @@ func (r *run) inject(ctx context.Context, trap *tap.Trap, first *call) error {
 			sleep.For(ctx, time.Until(end))
 		}
 		r.note(s.nameOf(r.caught.Link.To), "the "+string(r.way)+" request arrives")
-		trap.Deliver(ctx, s.limits.patience)
+		trap.Deliver(ctx, s.limits.waitTimeout)
 	}
 	return nil
 }
@@ -254,7 +254,7 @@ func (r *run) finish(ctx context.Context) {
 		return
 	}
 	for range maxRounds {
-		r.retryBeyond(ctx, s.limits.patience)
+		r.retryBeyond(ctx, s.limits.waitTimeout)
 		r.starved = !r.isOver(ctx) && !r.mayBeFinal() && s.isStarved()
 		if !r.starved {
 			break
@@ -325,7 +325,7 @@ func (r *run) check(ctx context.Context) error {
 		outcomes = append(outcomes, c.err)
 	}
 	for {
-		c := r.start(ctx, "check", s.Lease+s.limits.patience, func(ctx context.Context) error { return s.Check(ctx, r.id, outcomes) })
+		c := r.start(ctx, "check", s.Lease+s.limits.waitTimeout, func(ctx context.Context) error { return s.Check(ctx, r.id, outcomes) })
 		<-c.done
 		r.checkTook = time.Since(began)
 		r.notePanics()
@@ -339,7 +339,7 @@ func (r *run) check(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case starved && r.checkTook < maxRounds*(s.Lease+s.limits.patience), unanswered && disconnected && r.checkTook < s.limits.patience:
+		case starved && r.checkTook < maxRounds*(s.Lease+s.limits.waitTimeout), unanswered && disconnected && r.checkTook < s.limits.waitTimeout:
 			sleep.For(ctx, maxBackoff)
 		default:
 			r.starved = starved && unanswered && r.failure == nil

@@ -47,15 +47,15 @@ type service struct {
 	t     *testing.T
 	group *nodes.Group
 
-	mu       sync.Mutex
-	tap      *fault.Tap
-	lives    [2]life // of each node
-	counters map[string]int
-	runs     []*story
+	mu           sync.Mutex
+	tap          *fault.Tap
+	incarnations [2]incarnation // of each node
+	counters     map[string]int
+	runs         []*story
 }
 
-// A life is one process of a node.
-type life struct {
+// An incarnation is one process of a node.
+type incarnation struct {
 	ctx  context.Context
 	kill context.CancelFunc
 }
@@ -77,8 +77,8 @@ func simulate(t *testing.T, c *dist.Cluster, name string, handle func(*order) er
 		synctest.Test(t, func(t *testing.T) {
 			s := &service{handle: handle, t: t, counters: make(map[string]int)}
 			s.untapped = func() ([]netip.AddrPort, error) { return nil, nil }
-			for i := range s.lives {
-				s.lives[i].ctx, s.lives[i].kill = context.WithCancel(t.Context())
+			for i := range s.incarnations {
+				s.incarnations[i].ctx, s.incarnations[i].kill = context.WithCancel(t.Context())
 			}
 			private.Set(c, s.injector())
 			s.group = nodes.New(t, c)
@@ -129,7 +129,7 @@ func (x executor) Execute(_ context.Context, c fault.Change) (fault.Result, erro
 	x.note("%s %s", c.Op.Kind, c.Op.Nodes[0])
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	l := &x.lives[c.Node()]
+	l := &x.incarnations[c.Node()]
 	if c.Op.Kind == fault.Kill {
 		l.kill()
 	} else if l.ctx, l.kill = context.WithCancel(x.t.Context()); x.restartErr != nil {
@@ -181,7 +181,7 @@ func (s *service) request(ctx context.Context, n *dist.Node, id string) error {
 		if s.runs == nil || s.runs[len(s.runs)-1].id != id {
 			s.runs = append(s.runs, &story{id: id})
 		}
-		o.ctx, o.run = s.lives[o.node].ctx, len(s.runs)
+		o.ctx, o.run = s.incarnations[o.node].ctx, len(s.runs)
 		s.runs[o.run-1].calls = append(s.runs[o.run-1].calls, o.node)
 	})
 	var failure error

@@ -44,7 +44,7 @@ func (r *run) restart(ctx context.Context, member int) {
 	r.restarted = true
 	err := s.Restart(ctx, member)
 	if err == nil && s.Started != nil {
-		c := r.start(ctx, "the function given to Started", firstPatience, func(ctx context.Context) error { return s.Started(ctx, member) })
+		c := r.start(ctx, "the function given to Started", firstTimeout, func(ctx context.Context) error { return s.Started(ctx, member) })
 		<-c.done
 		err = cmp.Or(c.misuse, c.err)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/recording"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sweep/exchange/reaper"
 	"github.com/distkit/dist/internal/sweep/exchange/tap"
 	"github.com/distkit/dist/internal/sys/sleep"
@@ -115,7 +115,7 @@ func Run(ctx context.Context, t testing.TB, scenario Scenario) error {
 		if err := cmp.Or(err, s.lackOfEvidence()); err != nil {
 			return err
 		}
-		items, work := s.owed(chosen), s.work()
+		items, work := s.evidenceItems(chosen), s.work()
 		if s.failures == nil && s.takeovers != nil {
 			if err := s.repeatWithOne(ctx, chosen); err != nil {
 				return err
@@ -153,12 +153,12 @@ func conduct(ctx context.Context, t testing.TB, scenario Scenario, runs func(*sw
 	defer detach()
 	defer s.prepareDiagrams()()
 	defer s.showProgress()()
-	defer scope.Of(t).Measure(minPatience).Stop()
+	defer scope.Of(t).Measure(minTimeout).Stop()
 	if err = runs(s, chosen); !errors.Is(err, errOverloaded) {
 		return s.concealed(err)
 	}
 	if s.failures == nil {
-		account.Settle(t, owed.Load.Unmet("", owed.Chance, s.Conceal(err.Error())))
+		account.Settle(t, evidence.Load.Unmet("", evidence.Chance, s.Conceal(err.Error())))
 	}
 	return nil
 }
@@ -233,7 +233,7 @@ func (s *sweep) breakAll(ctx context.Context, targets []target, chosen selection
 			continue
 		}
 		r, err := s.breakDespiteLoad(ctx, attempt{target: t}, chosen.isReplay())
-		if err == nil && r != nil && s.owesRetry(r) {
+		if err == nil && r != nil && s.needsRetry(r) {
 			_, err = s.breakDespiteLoad(ctx, attempt{target: t, sameNode: true}, chosen.isReplay())
 		}
 		if err != nil {
@@ -255,9 +255,9 @@ type retry struct {
 	acted, refused bool // what the server has done with the request
 }
 
-// owesRetry reports whether to repeat a run with the retry on the same node, which may remember the id. Once is enough for each
+// needsRetry reports whether to repeat a run with the retry on the same node, which may remember the id. Once is enough for each
 // class of runs.
-func (s *sweep) owesRetry(r *run) bool {
+func (s *sweep) needsRetry(r *run) bool {
 	class := retry{r.turn, r.way.LosesReply(), r.way.IsRefusal()}
 	if s.retried[class] || r.failure != nil || r.restarted || r.calls[0].err == nil || r.way == tap.Held || len(s.Members()) == 1 {
 		return false
@@ -300,7 +300,7 @@ func (s *sweep) breakOne(ctx context.Context, a attempt, insist bool) (*run, err
 	if insist || t.turn.Regular {
 		tries = regularTries
 	}
-	if t.owesHit() && s.uncaught() == nil {
+	if t.needsHit() && s.uncaught() == nil {
 		tries += extraRounds * regularTries
 	}
 	later := []*tap.Recording{s.latest}
@@ -310,7 +310,7 @@ func (s *sweep) breakOne(ctx context.Context, a attempt, insist bool) (*run, err
 	}
 	for try := range tries {
 		if try == regularTries-irregularTries && vanished() { // a worker may be backing off after an earlier fault
-			sleep.For(ctx, s.Lease+s.limits.patience)
+			sleep.For(ctx, s.Lease+s.limits.waitTimeout)
 		}
 		r := s.newRun()
 		r.attempt = a

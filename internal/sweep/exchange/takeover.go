@@ -40,7 +40,7 @@ func (s *sweep) repeatWithOne(ctx context.Context, chosen selection) error {
 	if err := s.record(ctx); err != nil {
 		return err
 	}
-	s.limits.patience *= soloRounds
+	s.limits.waitTimeout *= soloRounds
 	targets, err := s.targets(chosen)
 	if err != nil {
 		return err

@@ -12,10 +12,10 @@ import (
 
 // This file looks for races inside a server, by releasing two writes together.
 
-// A volley is the runs of one pair of writes.
-type volley struct {
+// pairRuns has the runs of one pair of writes.
+type pairRuns struct {
 	order.Pair
-	patience time.Duration
+	waitTimeout time.Duration
 
 	runs   []*run // in which both writes were released together, or which have failed
 	tries  int    // their number
@@ -26,7 +26,7 @@ type volley struct {
 }
 
 // String quotes the two writes.
-func (v *volley) String() string {
+func (v *pairRuns) String() string {
 	return fmt.Sprintf("%q and %q", v.Writes[0].Label(), v.Writes[1].Label())
 }
 
@@ -41,50 +41,50 @@ func (v *interleaver) tryPairs(ctx context.Context, pairs []order.Pair, chosen s
 			break
 		}
 		v.progress.Store(new(fmt.Sprintf("%d of %d pairs of writes, %d failed", i, len(pairs), len(v.failures))))
-		volley := &volley{Pair: pair, patience: v.profile.Patience()}
-		err := v.tryPair(ctx, volley)
-		v.countVolley(volley)
+		pairRuns := &pairRuns{Pair: pair, waitTimeout: v.profile.WaitTimeout()}
+		err := v.tryPair(ctx, pairRuns)
+		v.countPairRuns(pairRuns)
 		switch {
 		case err != nil:
 			return err
-		case volley.failed != nil, volley.calm >= pairTries:
-		case volley.isStalled() && volley.calm > 0: // the writes have met in the server
-			v.stalled = volley
-		case volley.tries < pairTries && !volley.isStalled():
-			v.cutShort = volley
+		case pairRuns.failed != nil, pairRuns.calm >= pairTries:
+		case pairRuns.isStalled() && pairRuns.calm > 0: // the writes have met in the server
+			v.stalled = pairRuns
+		case pairRuns.tries < pairTries && !pairRuns.isStalled():
+			v.cutShort = pairRuns
 		default:
-			v.crowded = volley
+			v.crowded = pairRuns
 		}
 	}
 	return nil
 }
 
-// tryPair fires a volley in bursts, and measures the machine's load during each. As long as the sweep has time to spare, it makes
+// tryPair runs a pair in bursts, and measures the machine's load during each. As long as the sweep has time to spare, it makes
 // up for a burst that does not count, once the machine is idle. After that, it makes only the usual tries, which may still fail.
-func (v *interleaver) tryPair(ctx context.Context, volley *volley) error {
+func (v *interleaver) tryPair(ctx context.Context, pairRuns *pairRuns) error {
 	for insists := true; ; {
-		from, began, idle := volley.tries, time.Now(), measureIdle()
-		if err := v.fire(ctx, volley, func() bool { return volley.tries == from+burstTries || volley.isStalled() }); err != nil {
+		from, began, idle := pairRuns.tries, time.Now(), measureIdle()
+		if err := v.fire(ctx, pairRuns, func() bool { return pairRuns.tries == from+burstTries || pairRuns.isStalled() }); err != nil {
 			return err
 		}
 		isBusy := isBelow(idle, minIdleCPUs)
-		isCrowded := isBusy && (!volley.Writes[0].Access().Atomic || volley.isStalled())
+		isCrowded := isBusy && (!pairRuns.Writes[0].Access().Atomic || pairRuns.isStalled())
 		if !isCrowded {
-			volley.calm += volley.tries - from
+			pairRuns.calm += pairRuns.tries - from
 		}
-		owesTries := volley.failed == nil && volley.calm < pairTries
-		if owesTries && insists && (isCrowded || volley.isLost()) {
+		needsTries := pairRuns.failed == nil && pairRuns.calm < pairTries
+		if needsTries && insists && (isCrowded || pairRuns.isLost()) {
 			if insists = !v.hasGap() && v.awaitIdle(ctx, time.Since(began)); insists {
-				volley.misses, volley.stalls = 0, 0
+				pairRuns.misses, pairRuns.stalls = 0, 0
 			}
 		}
 		switch {
-		case volley.isLost():
+		case pairRuns.isLost():
 			v.wasBusy = v.wasBusy || isBusy
 			return nil
-		case volley.isStalled(), v.isStopped(), volley.tries >= maxPairTries, volley.failed != nil && volley.tries >= pairTries:
+		case pairRuns.isStalled(), v.isStopped(), pairRuns.tries >= maxPairTries, pairRuns.failed != nil && pairRuns.tries >= pairTries:
 			return nil
-		case volley.tries >= v.maxTries() && !(owesTries && insists):
+		case pairRuns.tries >= v.maxTries() && !(needsTries && insists):
 			return nil
 		}
 	}
@@ -100,56 +100,56 @@ func (v *interleaver) maxTries() int {
 
 // replayPair tries one pair for much longer than a sweep does, since that may have been lucky.
 func (v *interleaver) replayPair(ctx context.Context, o order.Order) (found bool, _ error) {
-	volley := &volley{Pair: order.Pair{Order: o, Took: [2]time.Duration{v.profile.Pace, v.profile.Pace}}, patience: v.profile.Patience()}
-	err := v.fire(ctx, volley, func() bool {
-		return volley.tries == maxPairTries || volley.failed != nil || volley.stalls == pairTries
+	pairRuns := &pairRuns{Pair: order.Pair{Order: o, Took: [2]time.Duration{v.profile.Pace, v.profile.Pace}}, waitTimeout: v.profile.WaitTimeout()}
+	err := v.fire(ctx, pairRuns, func() bool {
+		return pairRuns.tries == maxPairTries || pairRuns.failed != nil || pairRuns.stalls == pairTries
 	})
-	v.countVolley(volley)
-	return volley.tries > 0, err
+	v.countPairRuns(pairRuns)
+	return pairRuns.tries > 0, err
 }
 
-// fire performs runs until a volley has had enough, or too many of them have missed its order.
-func (v *interleaver) fire(ctx context.Context, volley *volley, hasEnough func() bool) error {
-	for !hasEnough() && !v.isStopped() && !volley.isLost() {
+// fire performs runs until a pair has had enough, or too many of them have missed its order.
+func (v *interleaver) fire(ctx context.Context, pairRuns *pairRuns, hasEnough func() bool) error {
+	for !hasEnough() && !v.isStopped() && !pairRuns.isLost() {
 		r := v.newRun()
-		if err := v.force(ctx, r, order.Config{Order: volley.order(), Aim: volley.aim(), Patience: volley.patience}); err != nil {
+		if err := v.force(ctx, r, order.Config{Order: pairRuns.order(), Aim: pairRuns.aim(), WaitTimeout: pairRuns.waitTimeout}); err != nil {
 			return err
 		}
 		switch {
 		case r.trace == nil && r.starved:
-			volley.misses++
+			pairRuns.misses++
 			continue
 		case r.trace == nil:
 			return r.unprovoked("after " + plural.Of(v.ran, "order"))
 		case r.starved, r.failure == nil && !r.trace.Followed():
-			volley.misses++
+			pairRuns.misses++
 			if waits := r.trace.Waits(); waits != nil { // no lock precedes a pair, so a query was slow
-				volley.patience = v.longerThan(volley.patience, waits)
+				pairRuns.waitTimeout = v.longerThan(pairRuns.waitTimeout, waits)
 			}
 			continue
 		case r.failure != nil:
-			r.volley = volley
-			volley.failed = append(volley.failed, r)
+			r.pairRuns = pairRuns
+			pairRuns.failed = append(pairRuns.failed, r)
 		case r.took() > max(minStall, 10*v.serialTook):
-			volley.stalls++
+			pairRuns.stalls++
 		}
-		volley.tries++
-		volley.runs = append(volley.runs, r)
+		pairRuns.tries++
+		pairRuns.runs = append(pairRuns.runs, r)
 	}
 	return nil
 }
 
-// countVolley adds a volley to the results.
-func (v *interleaver) countVolley(volley *volley) {
-	if volley.tries > 0 {
+// countPairRuns adds the runs of a pair to the results.
+func (v *interleaver) countPairRuns(pairRuns *pairRuns) {
+	if pairRuns.tries > 0 {
 		v.pairs++
-		v.mostTries = max(v.mostTries, volley.tries)
-		v.count(volley.runs...)
+		v.mostTries = max(v.mostTries, pairRuns.tries)
+		v.count(pairRuns.runs...)
 	}
 }
 
 // order returns the order of the next try. Each leader gets tries with either request early.
-func (v *volley) order() order.Order {
+func (v *pairRuns) order() order.Order {
 	if v.Mirror != nil && v.tries/2%2 == 1 {
 		return *v.Mirror
 	}
@@ -158,7 +158,7 @@ func (v *volley) order() order.Order {
 
 // aim returns the timing of the next try. Mostly the writes are as close as can be. Some tries release one in the middle of the
 // other, since the moment that matters may come late in a long statement.
-func (v *volley) aim() order.Aim {
+func (v *pairRuns) aim() order.Aim {
 	aim := order.Aim{Early: v.tries % 2}
 	if took := v.Took[aim.Early]; v.tries%3 == 2 && took > time.Millisecond { // a shorter sleep would outlast the statement
 		aim.Lag = rand.N(took)
@@ -167,7 +167,7 @@ func (v *volley) aim() order.Aim {
 }
 
 // isStalled reports whether the tries are too slow to go on, and not just because of a hiccup of the machine.
-func (v *volley) isStalled() bool { return v.stalls >= 2 && 4*v.stalls >= v.tries }
+func (v *pairRuns) isStalled() bool { return v.stalls >= 2 && 4*v.stalls >= v.tries }
 
 // isLost reports whether too many runs have missed the order to go on.
-func (v *volley) isLost() bool { return v.misses >= regularTries+2*v.tries }
+func (v *pairRuns) isLost() bool { return v.misses >= regularTries+2*v.tries }

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"syscall"
 
-	"github.com/distkit/dist/internal/sys/trouble"
+	"github.com/distkit/dist/internal/sys/infra"
 )
 
 // Start is cmd.Start. Its error is what Explain makes of it.
@@ -33,7 +33,7 @@ func Start(cmd *exec.Cmd) error {
 	}
 	err := cmd.Start()
 	if !errors.Is(err, syscall.EBADF) {
-		return trouble.OfNamespace(err)
+		return infra.OfNamespace(err)
 	}
 	var files []*os.File
 	for _, std := range []any{cmd.Stdin, cmd.Stdout, cmd.Stderr} {

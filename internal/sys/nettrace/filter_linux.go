@@ -9,20 +9,20 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/launcher"
-	"github.com/distkit/dist/internal/sys/trouble"
 )
 
-// Available returns an error if processes cannot be traced on this machine. If the machine's trouble leaves that open, it
+// Available returns an error if processes cannot be traced on this machine. If an infrastructure error leaves that open, it
 // returns nil, so that a launch tries, and reports its failure.
 func Available() error {
-	if _, err := probe(); !trouble.Is(err) {
+	if _, err := probe(); !infra.Is(err) {
 		return err
 	}
 	return nil
 }
 
-var probe = trouble.Once(func() (_ struct{}, err error) {
+var probe = infra.Once(func() (_ struct{}, err error) {
 	launcher.OnDisposableThread(func() {
 		var fd int
 		if fd, err = install(true); err != nil {

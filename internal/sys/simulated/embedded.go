@@ -40,8 +40,8 @@ var (
 	GoOn = func(pid int, f func()) (ended <-chan struct{}) { return nil }
 	// NoteSender precedes a request of dist.Send, to check that the caller is no other node than its sender.
 	NoteSender = func(fromPID, toPID int) {}
-	// NoteVictim precedes a kill or a pause of a node, to check that it runs a server.
-	NoteVictim = func(pid int, hasClosure bool) {}
+	// NoteTarget precedes a kill or a pause of a node, to check that it runs a server.
+	NoteTarget = func(pid int, hasClosure bool) {}
 	// TakeBypasses describes what has got past the faults of the nodes since the last call.
 	TakeBypasses = func() []string { return nil }
 )

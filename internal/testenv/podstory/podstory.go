@@ -27,8 +27,8 @@ type Cluster struct {
 	Delete func(pod string) // does not wait
 }
 
-// patience is enough to compile and link on a busy machine.
-const patience = 5 * time.Minute
+// waitTimeout is enough to compile and link on a busy machine.
+const waitTimeout = 5 * time.Minute
 
 // Run searches a module that it writes to dir, with the executable distkit and the dist in repository.
 func Run(t *testing.T, distkit, repository, dir string, c Cluster) {
@@ -138,7 +138,7 @@ func (r *run) output() []byte {
 // await returns when the output matches a pattern.
 func (r *run) await(t *testing.T, pattern string) {
 	t.Helper()
-	want, timeout := regexp.MustCompile(pattern), time.After(patience)
+	want, timeout := regexp.MustCompile(pattern), time.After(waitTimeout)
 	for over := false; !want.Match(r.output()); {
 		if over {
 			t.Fatalf("the output lacks %q", pattern)
@@ -158,7 +158,7 @@ func (r *run) end(t *testing.T, status int, patterns ...string) {
 	t.Helper()
 	select {
 	case <-r.exited:
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Fatal("the command does not exit")
 	}
 	if got := r.cmd.ProcessState.ExitCode(); got != status {

@@ -14,9 +14,9 @@ import (
 	"github.com/distkit/dist/internal/sys/forkexec"
 	"github.com/distkit/dist/internal/sys/fusermount"
 	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/passfd"
-	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // A way says how a process can mount a file system on this machine.
@@ -26,7 +26,7 @@ type way struct {
 }
 
 // wayHere is determined once: what a machine allows does not change. The error says why there is no way to mount.
-var wayHere = trouble.Once(findWay)
+var wayHere = infra.Once(findWay)
 
 func findWay() (way, error) {
 	var first *Unsupported
@@ -34,7 +34,7 @@ func findWay() (way, error) {
 		switch err := tryMount(launch{Mount: os.TempDir()}, namespaces); {
 		case err == nil:
 			return way{namespaces: namespaces}, nil
-		case trouble.Is(err.Err):
+		case infra.Is(err.Err):
 			return way{}, undecided(err)
 		case first == nil:
 			first = err
@@ -46,16 +46,16 @@ func findWay() (way, error) {
 	switch second := tryMount(launch{}, launcher.Namespaces{}); {
 	case second == nil:
 		return way{fallback: first}, nil
-	case trouble.Is(second.Err):
+	case infra.Is(second.Err):
 		return way{}, undecided(second)
 	default:
 		return way{}, neither(first, second)
 	}
 }
 
-// undecided returns the error of a try that the machine's trouble has spoiled. It is not an *Unsupported.
+// undecided returns the error of a try that an infrastructure error has spoiled. It is not an *Unsupported.
 func undecided(u *Unsupported) error {
-	return trouble.Mark(fmt.Errorf("find out whether nodes can have disks of their own: %s: %w", u.Op, u.Err))
+	return infra.Mark(fmt.Errorf("find out whether nodes can have disks of their own: %s: %w", u.Op, u.Err))
 }
 
 // neither explains why a namespace and fusermount3 have both failed. Either remedy is enough.
@@ -71,7 +71,7 @@ func neither(namespace, helper *Unsupported) *Unsupported {
 	return u
 }
 
-// Try returns an *Unsupported if nodes cannot have their own disks. Any other error is the machine's trouble.
+// Try returns an *Unsupported if nodes cannot have their own disks. Any other error is an infrastructure error.
 func Try() error {
 	if serve == nil {
 		return unlinked()

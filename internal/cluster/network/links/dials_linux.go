@@ -11,8 +11,8 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/network"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/sockets"
-	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // This file gives a dial what a network would: it waits at a cut, takes a round trip, and is refused by a node that is down.
@@ -50,7 +50,7 @@ type heldDial struct {
 	counted fault.Counted
 }
 
-var tryHolding = trouble.Once(func() (struct{}, error) { return struct{}{}, sockets.TryHolding() })
+var tryHolding = infra.Once(func() (struct{}, error) { return struct{}{}, sockets.TryHolding() })
 
 // HoldsDials reports whether cuts and delays apply to dials. Otherwise the proxy accepts them at once.
 func (n *Network) HoldsDials() bool {
@@ -58,7 +58,7 @@ func (n *Network) HoldsDials() bool {
 		return false
 	}
 	_, err := tryHolding()
-	return err == nil || trouble.Is(err) // in which case holding fails too, and says why
+	return err == nil || infra.Is(err) // in which case holding fails too, and says why
 }
 
 // SetDown says whether a node is without a process. Dials to it are then refused.

@@ -33,7 +33,7 @@ type listener struct {
 
 // accept turns a listener's connections into links until the listener is closed.
 func (n *Network) accept(l *listener) {
-	owed := -1 // connections to accept before a flush is answered; -1 if none waits
+	evidenceItems := -1 // connections to accept before a flush is answered; -1 if none waits
 	for {
 		c, err := l.AcceptTCP()
 		switch {
@@ -43,10 +43,10 @@ func (n *Network) accept(l *listener) {
 				unhold(link)
 			}
 			n.admit(link, l)
-			owed = max(owed-1, -1)
+			evidenceItems = max(evidenceItems-1, -1)
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			l.SetDeadline(time.Time{})
-			owed = backlog(l.TCPListener)
+			evidenceItems = backlog(l.TCPListener)
 		case errors.Is(err, net.ErrClosed):
 			return
 		case errors.Is(err, syscall.EINVAL): // it refuses dials
@@ -60,8 +60,8 @@ func (n *Network) accept(l *listener) {
 			}
 			time.Sleep(scarcePause) // out of descriptors, for the moment
 		}
-		if owed == 0 {
-			owed = -1
+		if evidenceItems == 0 {
+			evidenceItems = -1
 			select {
 			case l.flushed <- struct{}{}:
 			default:
@@ -78,8 +78,8 @@ func (n *Network) admit(l *link, at *listener) {
 	n.going.Go(func() { n.connect(l, at.behind) })
 }
 
-// flushPatience bounds the wait for a backlog, which cannot be emptied without descriptors.
-const flushPatience = 5 * time.Second
+// flushTimeout bounds the wait for a backlog, which cannot be emptied without descriptors.
+const flushTimeout = 5 * time.Second
 
 // flush returns when n.links has every connection to the pairs' nodes whose dial has returned. The kernel completes a dial before
 // the proxy accepts it. n.setting is held.
@@ -101,7 +101,7 @@ func (n *Network) flush(pairs []network.Pair) {
 			asked = append(asked, l)
 		}
 	}
-	timeout := time.After(flushPatience)
+	timeout := time.After(flushTimeout)
 	for _, l := range asked {
 		select {
 		case <-l.flushed:

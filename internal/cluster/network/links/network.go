@@ -15,8 +15,8 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/network"
 	"github.com/distkit/dist/internal/fault"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/sockets"
-	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // Backend is the name by which [network] faults chooses this one.
@@ -77,7 +77,7 @@ func New(pids func() []int) (*Network, error) {
 			f.close()
 		}
 	}
-	if trouble.Is(err) {
+	if infra.Is(err) {
 		return nil, err
 	}
 	if err != nil {

@@ -23,9 +23,9 @@ import (
 	"github.com/distkit/dist/internal/cluster/network/links"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/host"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/passfd"
-	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 // A Network is the networks of the nodes of one cluster. It implements
@@ -96,7 +96,7 @@ func Between(nodes int, ports []string, addr func(node int, port string) string,
 	}
 	if err := n.start(); err != nil {
 		n.Close()
-		if trouble.Is(err) {
+		if infra.Is(err) {
 			return nil, err
 		}
 		return nil, unsupported(err.Error())
@@ -168,7 +168,7 @@ func (n *Network) start() error {
 			}
 			n.stop()
 		}
-		if trouble.Is(err) { // the next way's refusal would hide it
+		if infra.Is(err) { // the next way's refusal would hide it
 			break
 		}
 	}

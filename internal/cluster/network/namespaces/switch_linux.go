@@ -14,10 +14,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distkit/dist/internal/sys/forkexec"
+	"github.com/distkit/dist/internal/sys/infra"
 	"github.com/distkit/dist/internal/sys/launcher"
 	"github.com/distkit/dist/internal/sys/lineage"
 	"github.com/distkit/dist/internal/sys/passfd"
-	"github.com/distkit/dist/internal/sys/trouble"
 )
 
 var switchRole = launcher.Role{Env: "DIST_SWITCH", Purpose: "as the switch of a cluster's networks"}
@@ -280,7 +280,7 @@ var deviceSettings = map[uint16]uint32{devconfRouteLocalnet: 1, devconfRPFilter:
 // place makes a node's network. connect has it connected.
 func (s *networkSwitch) place(addr netip.Addr, networks map[netip.Prefix]bool, connect func(ns int) error) (*place, error) {
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-		return nil, trouble.OfNamespace(os.NewSyscallError("unshare", err))
+		return nil, infra.OfNamespace(os.NewSyscallError("unshare", err))
 	}
 	p := &place{
 		addr: addr, got: make(map[uint32]bool),

@@ -95,13 +95,13 @@ type Emission struct {
 
 // An Identity tells a process which node it is during a lease.
 type Identity struct {
-	Cluster string
-	Name    string
-	Index   int // in its group
-	Dir     string
-	Test    string            // that holds the lease
-	Life    int               // how many processes the node has had before in this lease
-	Listen  map[string]string // the address to bind, by port name
+	Cluster     string
+	Name        string
+	Index       int // in its group
+	Dir         string
+	Test        string            // that holds the lease
+	Incarnation int               // how many processes the node has had before in this lease
+	Listen      map[string]string // the address to bind, by port name
 
 	GroupIdentity                 // its own group
 	Groups        []GroupIdentity // all groups; nil if the test names none

@@ -161,8 +161,8 @@ func profileFile(file, outputDir string, id nodeproto.Identity) string {
 		file = filepath.Join(outputDir, file)
 	}
 	node := id.Name
-	if id.Life > 0 {
-		node += "-" + strconv.Itoa(id.Life+1)
+	if id.Incarnation > 0 {
+		node += "-" + strconv.Itoa(id.Incarnation+1)
 	}
 	ext := filepath.Ext(file)
 	return strings.TrimSuffix(file, ext) + "." + pathless(id.Test) + "." + node + ext

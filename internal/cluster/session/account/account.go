@@ -1,4 +1,4 @@
-// Package account passes, fails or skips a test for its evidence. It acts on what package owed decides.
+// Package account passes, fails or skips a test for its evidence. It acts on what package evidence decides.
 package account
 
 import (
@@ -13,8 +13,8 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/config"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sys/inputs"
 )
 
@@ -25,49 +25,49 @@ func init() { scope.NotCovered = leaselog.ReportAlone } // until a session begin
 //
 // In a trial it only adds the items to the trial's result, since another trial may meet them, and so it may be called at any time
 // and repeatedly. The outcome is then always a pass.
-func Settle(t testing.TB, items ...owed.Item) owed.Outcome {
+func Settle(t testing.TB, items ...evidence.Item) evidence.Outcome {
 	t.Helper()
 	if s := scope.Of(t); s.Isolated {
-		s.Tally.Owe(items...)
-		return owed.Pass
+		s.Tally.AddEvidence(items...)
+		return evidence.Pass
 	}
-	v := Decide(owed.Evidence{Test: t.Name(), Failed: t.Failed(), Items: items})
+	v := Decide(evidence.Evidence{Test: t.Name(), Failed: t.Failed(), Items: items})
 	Act(t, t.Name(), v)
 	return v.Outcome
 }
 
-// Overloaded accounts for a wait or a check that an ordinary test has given up on an overloaded machine. Nothing is known about the
+// Overloaded accounts for a wait or a check that a scripted test has given up on an overloaded machine. Nothing is known about the
 // system then, so the test cannot pass: accepting the gap only keeps a strict test from failing.
 func Overloaded(t testing.TB, why string) {
 	t.Helper()
-	e := owed.Evidence{Test: t.Name(), Items: owed.List{owed.Load.Unmet("", owed.Chance, why)}}
+	e := evidence.Evidence{Test: t.Name(), Items: evidence.List{evidence.Load.Unmet("", evidence.Chance, why)}}
 	v := Decide(e)
-	if v.Outcome == owed.Pass {
-		v = owed.Policy{}.Decide(e)
+	if v.Outcome == evidence.Pass {
+		v = evidence.Policy{}.Decide(e)
 	}
 	Act(t, t.Name(), v)
 }
 
 // Decide applies the configured policy.
-func Decide(e owed.Evidence) owed.Verdict {
+func Decide(e evidence.Evidence) evidence.Verdict {
 	if len(e.Items.Unmet()) == 0 { // no policy matters
-		return owed.Policy{}.Decide(e)
+		return evidence.Policy{}.Decide(e)
 	}
 	c, err := config.Load(scope.ConfigDir)
 	if err != nil {
-		return owed.Verdict{Outcome: owed.Fail, Lines: []string{"not checked: cannot tell which gaps are allowed: " + err.Error()}}
+		return evidence.Verdict{Outcome: evidence.Fail, Lines: []string{"not checked: cannot tell which gaps are allowed: " + err.Error()}}
 	}
-	return owed.PolicyOf(c).Decide(e)
+	return evidence.PolicyOf(c).Decide(e)
 }
 
 // Accepts reports whether a test passes although an item is unmet. Then it is not worth waiting for.
-func Accepts(test string, item owed.Item) bool {
-	return Decide(owed.Evidence{Test: test, Items: owed.List{item}}).Outcome == owed.Pass
+func Accepts(test string, item evidence.Item) bool {
+	return Decide(evidence.Evidence{Test: test, Items: evidence.List{item}}).Outcome == evidence.Pass
 }
 
 // Act logs the verdict on a test, and fails t or has it skipped at its end. If t has already failed, it only logs the verdict. test
 // is the name of t, or of the test that t is a part of.
-func Act(t testing.TB, test string, v owed.Verdict) {
+func Act(t testing.TB, test string, v evidence.Verdict) {
 	t.Helper()
 	for _, line := range v.Notes {
 		capture.Notef(t, "%s", line)
@@ -76,14 +76,14 @@ func Act(t testing.TB, test string, v owed.Verdict) {
 		return
 	}
 	scope.NotCovered(test, v.Lines)
-	if v.Outcome == owed.Fail && !t.Failed() {
+	if v.Outcome == evidence.Fail && !t.Failed() {
 		capture.Errorf(t, "%v", finding.New(finding.Unknown, "not checked").Text(strings.Join(v.Lines, "\n")))
 		return
 	}
 	for _, line := range v.Lines {
 		Show(t, line)
 	}
-	if v.Outcome == owed.Skip {
+	if v.Outcome == evidence.Skip {
 		inputs.Uncache() // the next run may have the evidence
 		SkipAtEnd(t)
 	}
@@ -110,11 +110,11 @@ func Relay(gaps map[string][]string, failed bool) {
 }
 
 // SettleAfterTests is [Settle] for items that show only when all tests have run. It reports whether they fail the run.
-func SettleAfterTests(test string, items ...owed.Item) (fails bool) {
-	v := Decide(owed.Evidence{Test: test, Items: items})
+func SettleAfterTests(test string, items ...evidence.Item) (fails bool) {
+	v := Decide(evidence.Evidence{Test: test, Items: items})
 	if v.Lines != nil {
 		scope.NotCovered(test, v.Lines)
 		fmt.Fprintln(os.Stderr, strings.Join(v.Lines, "\n"))
 	}
-	return v.Outcome == owed.Fail
+	return v.Outcome == evidence.Fail
 }

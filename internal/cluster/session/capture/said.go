@@ -17,7 +17,7 @@ import (
 	"github.com/distkit/dist/internal/text/testify"
 )
 
-// Messages returns what an ordinary test has logged so far, without dist's routine lines. dir contains the test's source. For a
+// Messages returns what a scripted test has logged so far, without dist's routine lines. dir contains the test's source. For a
 // trial it returns nil: see [Trial].
 func Messages(t testing.TB, test, dir string) (all []events.Event) {
 	if scope.Of(t).Isolated {

@@ -134,7 +134,7 @@ func (w *Watch) fail(f Facts) {
 			names = append(names, b.Name)
 		}
 		meaning := finding.Finding{Kind: finding.Assertion, Identity: finding.Identify("a deadlock at barriers", finding.Gist(strings.Join(names, ", ")), nil)}
-		lines := slices.Concat([]string{"dist: " + headline}, w.test.Obstacles(), w.positions(f))
+		lines := slices.Concat([]string{"dist: " + headline}, w.test.Blockers(), w.positions(f))
 		w.test.Fail(meaning.Text(strings.Join(lines, "\n    ")))
 	}
 	w.test.Calls().FailBarriers()
@@ -179,6 +179,6 @@ func (w *Watch) warn(waits lease.Waits) {
 	hasCalls := slices.ContainsFunc(waits.Nodes, func(n lease.NodeWaits) bool { return n.Calls > 0 })
 	if !w.warned && !hasCalls && time.Since(w.since) >= longWait {
 		w.warned = true
-		w.test.Warn(fmt.Sprintf("still waiting after %v:\n%s", longWait, strings.Join(w.test.Obstacles(), "\n")))
+		w.test.Warn(fmt.Sprintf("still waiting after %v:\n%s", longWait, strings.Join(w.test.Blockers(), "\n")))
 	}
 }

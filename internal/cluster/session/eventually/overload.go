@@ -12,7 +12,7 @@ import (
 	"github.com/distkit/dist/internal/sys/load"
 )
 
-// This file reports the failure of a wait or a check. If only an overloaded machine has caused it, an ordinary test is skipped
+// This file reports the failure of a wait or a check. If only an overloaded machine has caused it, a scripted test is skipped
 // instead of failed. A trial always gets the failure, which its search then excuses.
 
 // Fatal is capture.Fatalf for an error that may be marked as a timeout. It never returns.

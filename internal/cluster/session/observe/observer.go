@@ -53,9 +53,9 @@ type Observer struct {
 	stopped  chan struct{} // closed when the goroutine has exited
 
 	// These belong to the goroutine.
-	poller *poll.Poller[reply]
-	lives  []int // in which each node was last asked
-	pace   pace
+	poller       *poll.Poller[reply]
+	incarnations []int // in which each node was last asked
+	pace         pace
 
 	mu          sync.Mutex
 	lanes       []lane
@@ -89,7 +89,7 @@ func Start(t testing.TB, c Config) *Observer {
 	o := &Observer{
 		Config: c, t: t, scope: scope.Of(t), recording: recording.LeaseOf(c.Tenant.Scope), at: caller(),
 		requests: make(chan request, 1), stopped: make(chan struct{}),
-		lives: make([]int, len(c.Places)), lanes: make([]lane, len(c.Places)),
+		incarnations: make([]int, len(c.Places)), lanes: make([]lane, len(c.Places)),
 	}
 	o.load = o.scope.Stopwatch()
 	o.pace = newPace(len(c.Places), o.scope.Isolated && simulated.On)
@@ -216,8 +216,8 @@ func (o *Observer) round(ctx context.Context, isLast bool) {
 	var isAfterFault bool
 	o.change(func() { isAfterFault, o.poller.Timeout = o.hasMetFault, o.askTimeout() })
 	for i, p := range before {
-		if p.Life != o.lives[i] {
-			o.lives[i] = p.Life
+		if p.Incarnation != o.incarnations[i] {
+			o.incarnations[i] = p.Incarnation
 			o.poller.Forget(i)
 		}
 	}
@@ -231,7 +231,7 @@ func (o *Observer) round(ctx context.Context, isLast bool) {
 	states := make(map[int]any)
 	for _, a := range answers {
 		switch p := after[a.Node]; {
-		case p.Err != nil || p.Life != o.lives[a.Node]: // a dying server may have said anything
+		case p.Err != nil || p.Incarnation != o.incarnations[a.Node]: // a dying server may have said anything
 		case a.Outcome.Panic != nil && p.MayLackServer:
 			o.note(a.Node, a.Asked, "", poll.ErrNoServer)
 		case a.Outcome.Panic != nil:

@@ -14,10 +14,10 @@ import (
 const (
 	// A round of a simulated search costs about as much as its own effects, and one more for each few nodes. It waits until the
 	// system has had so many times that.
-	workPerRound  = 24
-	nodesPerWork  = 3
-	longestPause  = time.Second // in a search whose nodes are idle
-	roundsPerLife = 2000        // a simulated hour would otherwise cost seconds
+	workPerRound         = 24
+	nodesPerWork         = 3
+	longestPause         = time.Second // in a search whose nodes are idle
+	roundsPerIncarnation = 2000        // a simulated hour would otherwise cost seconds
 )
 
 // A pace keeps the cost of polling small beside that of the test. In a simulation it must not depend on real time.
@@ -51,7 +51,7 @@ func (p *pace) begin() (done func() time.Duration) {
 			return min(max(share*time.Since(began), poll.Interval), slowest)
 		}
 		if !p.isThrifty {
-			return max(age/roundsPerLife, poll.Interval)
+			return max(age/roundsPerIncarnation, poll.Interval)
 		}
 		p.cost = min(p.effects-before, 2*p.nodes) + (p.nodes+nodesPerWork-1)/nodesPerWork // the rest is the system's, during a wait
 		if work < workPerRound {
@@ -59,7 +59,7 @@ func (p *pace) begin() (done func() time.Duration) {
 		} else {
 			p.pause = p.pause * workPerRound / time.Duration(work+1)
 		}
-		p.pause = min(max(p.pause, poll.Interval), max(longestPause, 10*age/roundsPerLife))
+		p.pause = min(max(p.pause, poll.Interval), max(longestPause, 10*age/roundsPerIncarnation))
 		return p.pause
 	}
 }
@@ -74,7 +74,7 @@ func (o *Observer) untilDue() time.Duration {
 			continue
 		}
 		// A silence has to be seen several times. Much later, a test that lasts for days would not afford that.
-		pause = min(pause, max(c.within/4, time.Since(o.pace.began)/roundsPerLife, poll.Interval))
+		pause = min(pause, max(c.within/4, time.Since(o.pace.began)/roundsPerIncarnation, poll.Interval))
 		for _, set := range o.sets {
 			if left := time.Until(c.due(set)); left > 0 {
 				pause = min(pause, left)

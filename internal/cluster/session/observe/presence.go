@@ -17,8 +17,8 @@ var (
 
 // A Presence says whether a node can be asked.
 type Presence struct {
-	Err  error // why not
-	Life int   // see lease.State
+	Err         error // why not
+	Incarnation int   // see lease.State
 	// MayLackServer is set for an embedded node while no node has a server. The test may be about to start them.
 	MayLackServer bool
 }
@@ -26,7 +26,7 @@ type Presence struct {
 // PresenceOf returns the Presence of one of a tenant's nodes.
 func PresenceOf(h *tenant.Tenant, n *manager.Node) Presence {
 	state := n.State()
-	p := Presence{Life: state.Life}
+	p := Presence{Incarnation: state.Incarnation}
 	switch {
 	case !state.Up:
 		p.Err = poll.ErrDown

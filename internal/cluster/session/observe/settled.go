@@ -12,9 +12,9 @@ import (
 
 // A settled is a set of undisturbed nodes that reach each other, and no other observed node.
 type settled struct {
-	members []int
-	lives   []int // of the members
-	since   time.Time
+	members      []int
+	incarnations []int // of the members
+	since        time.Time
 }
 
 // is reports whether two sets have had the same members over the same time.
@@ -31,10 +31,10 @@ type scene struct {
 
 // A standing describes a node of the whole cluster.
 type standing struct {
-	life       int
-	isPresent  bool // it may send and receive
-	isStarting bool
-	isMissed   bool // it is down or paused, and others may have been using it
+	incarnation int
+	isPresent   bool // it may send and receive
+	isStarting  bool
+	isMissed    bool // it is down or paused, and others may have been using it
 }
 
 // review brings the settled sets up to date.
@@ -54,7 +54,7 @@ func (o *Observer) scene() scene {
 		isStarting := p.Err == errStarting || changing[place] || p.Err == poll.ErrPaused && s.Resuming[place]
 		isJob := n.Program() != "" && !o.Faults.Nodes()[place].HasPorts // it is meant to exit
 		s.nodes = append(s.nodes, standing{
-			life: p.Life, isPresent: p.Err == nil || isStarting, isStarting: isStarting,
+			incarnation: p.Incarnation, isPresent: p.Err == nil || isStarting, isStarting: isStarting,
 			isMissed: p.Err == poll.ErrPaused || p.Err == poll.ErrDown && n.State().HasStarted() && !isJob,
 		})
 	}
@@ -66,10 +66,10 @@ func (s scene) update(before []settled, now time.Time) (sets []settled) {
 	for _, members := range s.settledSets() {
 		set := settled{members: members, since: now}
 		for _, i := range members {
-			set.lives = append(set.lives, s.nodes[s.places[i]].life)
+			set.incarnations = append(set.incarnations, s.nodes[s.places[i]].incarnation)
 		}
 		for _, old := range before {
-			if slices.Equal(old.members, set.members) && slices.Equal(old.lives, set.lives) {
+			if slices.Equal(old.members, set.members) && slices.Equal(old.incarnations, set.incarnations) {
 				set.since = old.since
 			}
 		}

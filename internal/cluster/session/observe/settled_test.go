@@ -61,7 +61,7 @@ func TestOnlyItsOwnDisturbanceRestartsTheTimeOfASet(t *testing.T) {
 	s, began := newScene(), time.Unix(0, 0)
 	s.separate(2, 0, 1)
 	sets := s.update(nil, began)
-	s.nodes[2].life++
+	s.nodes[2].incarnation++
 	later := began.Add(time.Minute)
 	if sets = s.update(sets, later); sets[0].since != began || sets[1].since != later {
 		t.Errorf("after a restart of the isolated node: %+v", sets)

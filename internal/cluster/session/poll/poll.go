@@ -69,8 +69,8 @@ type Poller[S any] struct {
 
 // A node is what a Poller remembers of one.
 type node struct {
-	open     int           // the round of its open question; 0 if there is none
-	patience time.Duration // how long a round waits for it
+	open        int           // the round of its open question; 0 if there is none
+	waitTimeout time.Duration // how long a round waits for it
 }
 
 // New returns a Poller for so many nodes, which are numbered from 0.
@@ -83,7 +83,7 @@ func New[S any](nodes int, ask func(ctx context.Context, node int) (S, error)) *
 }
 
 // Forget gives up a node's open question, and what is known of its speed. Call it when the node has been restarted.
-func (p *Poller[S]) Forget(i int) { p.nodes[i] = node{patience: Grace} }
+func (p *Poller[S]) Forget(i int) { p.nodes[i] = node{waitTimeout: Grace} }
 
 // Round asks the nodes concurrently, apart from those that have an open question, and those that skip selects. skip may be nil.
 // It returns the answers that arrive until all of these nodes have answered, are overdue, or ctx ends.
@@ -103,7 +103,7 @@ func (p *Poller[S]) Round(ctx context.Context, skip func(node int) bool) (answer
 	p.begin(ctx, asked)
 	timer := time.NewTimer(p.Timeout)
 	defer timer.Stop()
-	for limit := p.patience(); limit >= 0; limit = p.patience() {
+	for limit := p.waitTimeout(); limit >= 0; limit = p.waitTimeout() {
 		timer.Reset(realtime.Local(limit) - time.Since(began))
 		select {
 		case a := <-p.answers:
@@ -155,12 +155,12 @@ func (p *Poller[S]) put(ctx context.Context, node int, done func(Answer[S])) {
 	})
 }
 
-// patience returns how long the round waits for the nodes that have yet to answer it; -1 if there are none.
-func (p *Poller[S]) patience() time.Duration {
+// waitTimeout returns how long the round waits for the nodes that have yet to answer it; -1 if there are none.
+func (p *Poller[S]) waitTimeout() time.Duration {
 	limit := time.Duration(-1)
 	for _, n := range p.nodes {
 		if n.open == p.round {
-			limit = max(limit, n.patience)
+			limit = max(limit, n.waitTimeout)
 		}
 	}
 	return limit
@@ -172,9 +172,9 @@ func (p *Poller[S]) accept(answers []Answer[S], a Answer[S]) []Answer[S] {
 	if n.open != a.round {
 		return answers
 	}
-	*n = node{patience: min(Grace+2*a.Took, p.Timeout)}
+	*n = node{waitTimeout: min(Grace+2*a.Took, p.Timeout)}
 	if a.Err != nil && a.Took > Grace {
-		n.patience = Interval
+		n.waitTimeout = Interval
 	}
 	a.IsLate = a.round != p.round
 	return append(answers, a)

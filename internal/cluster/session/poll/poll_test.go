@@ -38,7 +38,7 @@ func TestSlowNodeIsAwaitedFromItsSecondRound(t *testing.T) {
 	})
 }
 
-func TestStuckNodeIsAskedOnceInEachLife(t *testing.T) {
+func TestStuckNodeIsAskedOnceInEachIncarnation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var questions atomic.Int32
 		p := New(2, func(_ context.Context, node int) (int, error) {

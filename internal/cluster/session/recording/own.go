@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 )
 
 var own scope.Key[*Recording]
@@ -21,7 +21,7 @@ func NewOwn(s *scope.Scope, pkg string, c *config.Config, store *artifacts.Store
 	r := New(pkg, c, store, report)
 	if r != nil {
 		r.own, r.report = true, nil // the report follows the events of the test binary
-		r.policy = owed.PolicyOf(c)
+		r.policy = evidence.PolicyOf(c)
 		own.Set(s, r)
 	}
 	return r
@@ -44,7 +44,7 @@ func EndOwn(s *scope.Scope, keep bool, files string) (dir string) {
 	if r.keep.Store(keep); keep {
 		// Only now is the verdict known: the release of the lease, or a cleanup after it, may have changed it.
 		r.recordSaid("", capture.Trial(s, r.events))
-		r.NotCovered(s.Name, r.policy.Decide(owed.Evidence{Test: s.Name, Items: s.Tally.Counts().Owed.OfFailedRun()}).Lines)
+		r.NotCovered(s.Name, r.policy.Decide(evidence.Evidence{Test: s.Name, Items: s.Tally.Counts().EvidenceItems.OfFailedRun()}).Lines)
 		if r.open(); files != "" {
 			r.store.CopyDir(filepath.Base(files), files) // an error must not change the verdict
 		}

@@ -21,7 +21,7 @@ import (
 	"github.com/distkit/dist/internal/config"
 	"github.com/distkit/dist/internal/failure/artifacts"
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/sys/testflag"
 	"github.com/distkit/dist/internal/text/secret"
 	"github.com/distkit/dist/runtime/diagnostics"
@@ -36,8 +36,8 @@ type Recording struct {
 	logs   *events.Logs
 	store  *artifacts.Store
 	report *leaselog.Writer
-	own    bool        // see NewOwn
-	policy owed.Policy // for the gaps of an own recording
+	own    bool            // see NewOwn
+	policy evidence.Policy // for the gaps of an own recording
 
 	dumped sync.Map    // the tenants whose stacks have been kept
 	leased atomic.Bool // a test has had a cluster

@@ -2,7 +2,7 @@
 // attach to it, such as its lease and its recording.
 //
 // A scope is looked up by the name of its testing.TB, so the lookup also works for a wrapped TB. Only this package
-// distinguishes a trial of explore.Run from an ordinary test: [Begin] lists the differences, and callers ask the
+// distinguishes a trial of explore.Run from a scripted test: [Begin] lists the differences, and callers ask the
 // scope for what they need.
 package scope
 
@@ -28,7 +28,7 @@ type Scope struct {
 	Pace  *Pace // throttles its clients; nil if they run freely
 	Tally Tally // what it has covered
 
-	trial    *Trial // nil for an ordinary test
+	trial    *Trial // nil for a scripted test
 	tree     tree   // nil until it is needed; guarded by the registry
 	clock    clock
 	waits    [ForAnswers + 1]atomic.Int32 // the number of waits in progress, by Wait
@@ -37,7 +37,7 @@ type Scope struct {
 	values   map[any]any // by *Key; guarded by the registry
 }
 
-// Terms are the rules that a scope runs under. An ordinary test has the zero Terms.
+// Terms are the rules that a scope runs under. A scripted test has the zero Terms.
 type Terms struct {
 	// Isolated says that the scope shares nothing with the enclosing test: it has its own seed, a new cluster, and a recording
 	// that is kept or removed as a whole.
@@ -153,7 +153,7 @@ func (s *Scope) Subtest() string {
 	return strings.TrimPrefix(strings.TrimPrefix(s.Name, s.Root().Name), "/")
 }
 
-// Log returns the messages so far. ok is false for an ordinary test, whose messages only package testing has.
+// Log returns the messages so far. ok is false for a scripted test, whose messages only package testing has.
 func (s *Scope) Log() (log []Message, ok bool) {
 	if s.trial == nil {
 		return nil, false

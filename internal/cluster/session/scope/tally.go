@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/excuse"
-	"github.com/distkit/dist/internal/failure/owed"
 )
 
 // A Tally counts what a scope has covered. The zero Tally is ready for use, and safe for concurrent use.
@@ -22,14 +22,14 @@ type Tally struct {
 
 // Counts say what a scope has covered.
 type Counts struct {
-	Operations int              // of clients, whatever their outcome
-	Answers    int              // operations that succeeded
-	Hits       map[string]int64 // by kind of fault that was injected; negative if they cannot be counted
-	Excuses    []excuse.Use     // in order
-	Sometimes  Flags            // whether each such assertion of the programs has held
-	Reached    Flags            // whether each node of a workload has answered a client
-	Owed       owed.List        // what a trial had to exercise
-	Limits     []string         // how its faults differ from real ones
+	Operations    int              // of clients, whatever their outcome
+	Answers       int              // operations that succeeded
+	Hits          map[string]int64 // by kind of fault that was injected; negative if they cannot be counted
+	Excuses       []excuse.Use     // in order
+	Sometimes     Flags            // whether each such assertion of the programs has held
+	Reached       Flags            // whether each node of a workload has answered a client
+	EvidenceItems evidence.List    // what a trial had to exercise
+	Limits        []string         // how its faults differ from real ones
 }
 
 // Counts returns the counts so far. Hits and Sometimes are known once the cluster has been released.
@@ -138,11 +138,11 @@ func (t *Tally) Limit(limits ...string) {
 	t.counts.Limits = slices.Compact(slices.Sorted(slices.Values(slices.Concat(t.counts.Limits, limits))))
 }
 
-// Owe adds items that the scope had to exercise, met or not.
-func (t *Tally) Owe(items ...owed.Item) {
+// AddEvidence adds items that the scope had to exercise, met or not.
+func (t *Tally) AddEvidence(items ...evidence.Item) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.counts.Owed = t.counts.Owed.With(items...)
+	t.counts.EvidenceItems = t.counts.EvidenceItems.With(items...)
 }
 
 // Excuse records the use of an excuse.

@@ -109,9 +109,9 @@ func (h *Tenant) PIDs() (pids []int, ok bool) {
 	return pids, ok
 }
 
-// Obstacles lists what may keep a test from going on, besides its code: the barriers at which somebody waits, and the active faults.
+// Blockers lists what may keep a test from going on, besides its code: the barriers at which somebody waits, and the active faults.
 // It asks no node.
-func (h *Tenant) Obstacles() []string {
+func (h *Tenant) Blockers() []string {
 	lines := h.Calls().Waits().Lines()
 	for _, text := range fault.Active(h.Faults()) {
 		lines = append(lines, "active fault: "+text)

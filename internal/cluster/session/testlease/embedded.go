@@ -7,8 +7,8 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/capture"
 	"github.com/distkit/dist/internal/cluster/session/scope"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/fault"
 	"github.com/distkit/dist/internal/sys/simulated"
 )
@@ -44,12 +44,12 @@ func (h *Held) healWhenOverdue(stop <-chan struct{}) {
 // which is probably only a consequence. No further trial could make up for a bypass, so it also ends a search.
 func (h *Held) settleBypasses(bypasses []string) bool {
 	h.t.Helper()
-	var items owed.List
+	var items evidence.List
 	for _, bypass := range bypasses {
-		items = append(items, owed.Bypass.Unmet("", owed.Always, bypass))
+		items = append(items, evidence.Bypass.Unmet("", evidence.Always, bypass))
 	}
-	v := account.Decide(owed.Evidence{Test: h.Test(), Items: items})
-	if v.Outcome != owed.Fail {
+	v := account.Decide(evidence.Evidence{Test: h.Test(), Items: items})
+	if v.Outcome != evidence.Fail {
 		account.Settle(h.t, items...)
 		return false
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/failure/events"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/finding"
-	"github.com/distkit/dist/internal/failure/owed"
 	"github.com/distkit/dist/internal/sys/inputs"
 	"github.com/distkit/dist/internal/sys/rerun"
 	"github.com/distkit/dist/internal/sys/simulated"
@@ -43,12 +43,12 @@ func (h *Held) release() {
 	defer cancel()
 
 	failed := t.Failed() || scope.Panics(t)
-	var evidence strings.Builder // what the failure has said
+	var messages strings.Builder // what the failure has said
 	if failed {
 		// The error of a call that has timed out does not say where the call was stuck, so log that.
 		said := capture.Messages(t, h.Test(), session.Current.Dir())
 		for _, e := range said {
-			fmt.Fprintln(&evidence, e.Text)
+			fmt.Fprintln(&messages, e.Text)
 		}
 		if running := session.Current.Failing(h.Tenant, said); len(running) > 0 {
 			t.Logf("dist: still running:\n%s", inert.Text(strings.Join(running, "\n")))
@@ -60,16 +60,16 @@ func (h *Held) release() {
 			t.Logf("dist: %s", inert.Text(remedy))
 		}
 	}
-	var items owed.List
+	var items evidence.List
 	bypasses := simulated.TakeBypasses()
 	if !failed && !t.Skipped() && !simulation.IsAbandoned(t.Name()) && bypasses == nil { // they explain why a fault has hit nothing
-		items = slices.Concat(session.OwedStart(h.Tenant), session.OwedHits(ctx, h.Tenant), session.OwedReadiness(ctx, h.Tenant))
+		items = slices.Concat(session.StartEvidence(h.Tenant), session.HitEvidence(ctx, h.Tenant), session.ReadinessEvidence(ctx, h.Tenant))
 	}
 	if bypasses != nil {
 		failed = h.settleBypasses(bypasses) || failed
 	}
 	for _, m := range session.Current.Release(ctx, h.Tenant, failed, t.Failed) {
-		fmt.Fprintln(&evidence, m.Body)
+		fmt.Fprintln(&messages, m.Body)
 		failed = failed || m.Fails
 		switch {
 		case m.Fails && scope.IsForeign(t):
@@ -82,7 +82,7 @@ func (h *Held) release() {
 		}
 	}
 	if failed {
-		if note := h.Request.Withheld(evidence.String()); note != "" {
+		if note := h.Request.Withheld(messages.String()); note != "" {
 			capture.Notef(t, "dist: %s", note)
 		}
 	}

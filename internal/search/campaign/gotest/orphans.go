@@ -17,7 +17,7 @@ import (
 
 	"github.com/distkit/dist/internal/cluster/session/account"
 	"github.com/distkit/dist/internal/cluster/session/scope"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/corpus"
 	"github.com/distkit/dist/internal/sys/testflag"
@@ -34,7 +34,7 @@ func reportOrphans() (fails bool) {
 			fmt.Fprintf(os.Stderr, "explore: no test replays the plans in %s, because the package has no %s: move them to the directory of the renamed test, or delete them\n", o.dir, o.test)
 			fails = fails || whole
 		} else if whole && testflag.Value("short") == "" && subtestsRun.lacks(o.dir) { // otherwise the plans are skipped with their test
-			gap := owed.Plan.Unmet("", owed.Always, "no subtest replays the plans in "+o.dir+", as after a rename")
+			gap := evidence.Plan.Unmet("", evidence.Always, "no subtest replays the plans in "+o.dir+", as after a rename")
 			fails = account.SettleAfterTests(o.test, gap) || fails
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/recording/leaselog"
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/search/campaign/output"
 	"github.com/distkit/dist/internal/sim/suite"
 	"github.com/distkit/dist/internal/text/inert"
@@ -89,7 +89,7 @@ func (s subject) concludeUnfinished(result *suite.Test) {
 // skip ends a test that each seed has skipped.
 func (s subject) skip(t *testing.T, result *suite.Test) {
 	if result.HitsNothing {
-		account.Settle(s.t, owed.Idle.Unmet("", owed.Always, "no fault hit anything with any of "+plural.Of(result.Seeds, "seed")))
+		account.Settle(s.t, evidence.Idle.Unmet("", evidence.Always, "no fault hit anything with any of "+plural.Of(result.Seeds, "seed")))
 	}
 	if result.SelectsNothing {
 		t.Run("", func(*testing.T) {}) // a test whose subtests are all left out does not count as run, so go test warns

@@ -14,7 +14,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/scope"
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/cluster/session/unused"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/failure/source"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/campaign/output"
@@ -165,7 +165,7 @@ func (r *run) conclude(ctx context.Context, t testing.TB, result campaign.Result
 	t.Helper()
 	r.report(t, result)
 	r.debug(ctx, t, result)
-	if result.Account.Outcome == owed.Skip {
+	if result.Account.Outcome == evidence.Skip {
 		account.SkipAtEnd(r.t) // whatever its other subtests do
 	}
 	account.Act(t, r.t.Name(), result.Account)

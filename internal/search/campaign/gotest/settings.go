@@ -15,7 +15,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/simulation"
 	"github.com/distkit/dist/internal/cluster/session/unused"
 	"github.com/distkit/dist/internal/config"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/shard"
 	"github.com/distkit/dist/internal/sim/setting"
@@ -36,7 +36,7 @@ type settings struct {
 	skipBy    string        // the setting that skips plans that the machine cannot execute; "" if such plans fail
 	keep      bool          // keep the artifacts of the single trial, even if it passes
 	shrink    time.Duration // see campaign.Test
-	policy    owed.Policy
+	policy    evidence.Policy
 	debug     bool // DIST_DEBUG is set
 	simulate  simulation.Mode
 }
@@ -62,7 +62,7 @@ func readSettings() (settings, error) {
 	s.debug, errs[3] = session.IsDebugged()
 	s.keep = s.For == 0 && c != nil && c.Artifacts.Keep == "always"
 	if c != nil {
-		s.artifacts, s.policy = c.Artifacts, owed.PolicyOf(c)
+		s.artifacts, s.policy = c.Artifacts, evidence.PolicyOf(c)
 		if policy, source := c.Unavailable(); policy == "skip" {
 			s.skipBy = source
 		}

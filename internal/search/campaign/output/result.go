@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/failure/events"
-	"github.com/distkit/dist/internal/failure/owed"
+	"github.com/distkit/dist/internal/failure/evidence"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/facts"
 	"github.com/distkit/dist/internal/search/judge"
@@ -28,7 +28,7 @@ func (p *Printer) Result(r campaign.Result) (short, details string) {
 		text, details = p.failure(r.Failure)
 	case r.Fails():
 		text = p.inconclusive(r)
-	case r.Account.Outcome == owed.Fail, r.Tally.With(judge.Passed) == 0 && r.Earlier == 0: // this is no pass, and the account says why
+	case r.Account.Outcome == evidence.Fail, r.Tally.With(judge.Passed) == 0 && r.Earlier == 0: // this is no pass, and the account says why
 		text.Headline = p.coverage(r)
 	default:
 		text, details = p.pass(r), p.coverage(r)
@@ -97,7 +97,7 @@ func (p *Printer) moreCommand(r campaign.Result) string {
 // A Budget is the time for a search, in a command that is suggested.
 type Budget time.Duration
 
-// Longer returns the budget to suggest after a search has passed in some time, which is 0 for a plain run.
+// Longer returns the budget to suggest after a search has passed in some time, which is 0 for a default run.
 func Longer(passed time.Duration) Budget { return Budget(max(5*passed, time.Minute)) }
 
 // String returns "5m" instead of "5m0s".

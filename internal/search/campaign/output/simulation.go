@@ -120,10 +120,10 @@ func measurements(f *campaign.Failure) (lines []string) {
 // describe says what real processes have made of a failure.
 func describe(c *campaign.Comparison) string {
 	if c.Tries() == 0 && c.Begun {
-		return "no verdict on real processes: " + c.Obstacle
+		return "no verdict on real processes: " + c.Blocker
 	}
 	if c.Tries() == 0 {
-		return "not tried on real processes: " + c.Obstacle
+		return "not tried on real processes: " + c.Blocker
 	}
 	text := fmt.Sprintf("on real processes it failed %d of %s", c.Failures, plural.Of(c.Tries(), "time"))
 	if c.Others > 0 {

@@ -145,7 +145,7 @@ func (s *Socket) recordBind() {
 	e := s.endpointOf(s.Local.IP)
 	s.noteTakeover(n.owners[e])
 	n.owners[e] = s.host
-	s.isLeased = n.lessee(s.Local.IP) != nil
+	s.isLeased = n.leaseHolder(s.Local.IP) != nil
 	if s.Type == syscall.SOCK_DGRAM && s.host.test != nil && !s.isClient {
 		n.carriesDatagrams = true
 	}
@@ -192,7 +192,7 @@ func (s *Socket) overlapsRoute(a netip.AddrPort) bool {
 // conflicts reports whether another socket, or a route, keeps s from using an address.
 func (s *Socket) conflicts(a Addr) bool {
 	n := s.host.net
-	isLeased := n.lessee(a.IP) != nil
+	isLeased := n.leaseHolder(a.IP) != nil
 	return s.overlapsRoute(a.IP) || slices.ContainsFunc(n.bound[s.bindingOf(a)], func(other *Socket) bool {
 		ours, theirs := a.IP.Addr(), other.Local.IP.Addr()
 		switch {

@@ -111,8 +111,10 @@ func (h *Host) Declare(front, behind netip.AddrPort) {
 	n.leased[behind.Addr()] = h
 }
 
-// lessee returns the host that Declare has given an address to, or nil.
-func (n *Net) lessee(a netip.AddrPort) *Host { return cmp.Or(n.leased[a.Addr()], n.leasedPorts[a]) }
+// leaseHolder returns the host that Declare has given an address to, or nil.
+func (n *Net) leaseHolder(a netip.AddrPort) *Host {
+	return cmp.Or(n.leased[a.Addr()], n.leasedPorts[a])
+}
 
 var (
 	any4      = netip.IPv4Unspecified()

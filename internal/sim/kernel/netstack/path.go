@@ -103,7 +103,7 @@ func (s *Socket) resolve(a netip.AddrPort) (*Host, netip.AddrPort) {
 	if isLocalhost(a.Addr()) && n.leasedPorts[a] == nil { // a shortcut for most replies
 		return s.loopbackHost(a), a
 	}
-	if h := n.lessee(a); h != nil {
+	if h := n.leaseHolder(a); h != nil {
 		if receiver := s.receiverAt(h, Addr{IP: a}); receiver != nil {
 			return receiver.host, a
 		}

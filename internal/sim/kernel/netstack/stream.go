@@ -347,9 +347,9 @@ func (s *Socket) transmit(seg segment) {
 	s.schedule()
 }
 
-// obstacle returns the cut link that holds the next segment, or nil. As with real nodes, a new connection needs both directions,
+// blocker returns the cut link that holds the next segment, or nil. As with real nodes, a new connection needs both directions,
 // unless it is a client's.
-func (s *Socket) obstacle() *Link {
+func (s *Socket) blocker() *Link {
 	switch kind := s.out[0].kind; {
 	case kind == synAck && s.peer.host.isClient:
 	case s.link.Cut:
@@ -362,13 +362,13 @@ func (s *Socket) obstacle() *Link {
 
 // canDeliver reports whether there is a segment that nothing holds.
 func (s *Socket) canDeliver() bool {
-	return len(s.out) > 0 && !s.out[0].isGated && s.obstacle() == nil && !s.link.lacksPower()
+	return len(s.out) > 0 && !s.out[0].isGated && s.blocker() == nil && !s.link.lacksPower()
 }
 
 func (s *Socket) schedule() {
 	if len(s.out) == 0 {
 		s.slowed = false
-	} else if cut := s.obstacle(); cut != nil {
+	} else if cut := s.blocker(); cut != nil {
 		if !s.out[0].isFarewell {
 			cut.hit(Held, s.conn)
 		}

@@ -22,8 +22,8 @@ type demand struct {
 }
 
 const (
-	// allowance is the demand up to which pauses have their full length.
-	allowance = 2 * time.Millisecond
+	// quota is the demand up to which pauses have their full length.
+	quota = 2 * time.Millisecond
 	// memory is about how long a pause counts. So in the long run, each kind of site pauses for at most a fifth of the time.
 	memory = 10 * time.Millisecond
 	// useful is the length below which pauses get rarer instead of shorter. It lets a few messages over loopback overtake.
@@ -38,7 +38,7 @@ func (b *Budget) grant(now, wanted time.Duration, isRare bool, random *rand.Rand
 	}
 	d.sum, d.at = time.Duration(float64(d.sum)*float64(memory)/float64(memory+now-d.at)), now
 	cost := wanted + b.Quantum
-	granted := cost * allowance / max(d.sum, allowance)
+	granted := cost * quota / max(d.sum, quota)
 	d.sum += cost
 	shortest := min(wanted, useful)
 	if granted >= shortest+b.Quantum {

@@ -33,7 +33,7 @@ func InModule(dir, name string) string {
 	return filepath.Join(cmp.Or(goflags.Root(dir), dir), name)
 }
 
-// Read returns the entries of a file. The error wraps fs.ErrNotExist if there is none, and otherwise says what to mend.
+// Read returns the entries of a file. The error wraps fs.ErrNotExist if there is none, and otherwise says what to repair.
 func Read(name string) ([]Entry, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {

@@ -7,15 +7,15 @@ import (
 	"slices"
 )
 
-// This file has the edits for embedded nodes: see sim_life.go. A comment gives the reason for the edits up to the next comment.
+// This file has the edits for embedded nodes: see sim_incarnation.go. A comment gives the reason for the edits up to the next comment.
 
 var embeddedEdits = map[string][]edit{
 	"runtime": {
 		// Goroutines and timers inherit their node.
 		before("\tgcAssistBytes int64", "simGuise simGuise"),
-		after("\tperiod int64\n\tf      func(arg any, seq uintptr, delay int64)", "; simLife uint16"),
-		after("t.timer.init(nil, nil)", "; t.simLife = getg().simGuise.life"),
-		after("\tf := t.f", "; getg().simGuise.life = t.simLife"),
+		after("\tperiod int64\n\tf      func(arg any, seq uintptr, delay int64)", "; simIncarnation uint16"),
+		after("t.timer.init(nil, nil)", "; t.simIncarnation = getg().simGuise.incarnation"),
+		after("\tf := t.f", "; getg().simGuise.incarnation = t.simIncarnation"),
 		// An object belongs to the node that has allocated it.
 		onEntry("postMallocgcDebug(x unsafe.Pointer, elemsize uintptr, typ *_type)", "if simTracksOwners { simNoteAllocation(x) }"),
 		after("\tzeroedBase uintptr", "; simOwners uintptr"),
@@ -31,7 +31,7 @@ var embeddedEdits = map[string][]edit{
 	},
 	"sync": {
 		// Whoever got a node's item would call its methods as that node.
-		after("\tNew func() any", "; simOfLives *[]*Pool"),
+		after("\tNew func() any", "; simOfIncarnations *[]*Pool"),
 		onEntry("(p *Pool) Put(x any)", "p = p.simOfCaller()"),
 		onEntry("(p *Pool) Get() any", "p = p.simOfCaller()"),
 		// What a package sets up lazily belongs to no node.
@@ -40,7 +40,7 @@ var embeddedEdits = map[string][]edit{
 	// The function would run as whoever cancels the context.
 	"context": {onEntry("AfterFunc(ctx Context, f func()) (stop func() bool)", "f = simBind(f)")},
 	// Hooks and checks before the exit concern the whole process.
-	"os": {onEntry("Exit(code int)", "simExitLife(code)")},
+	"os": {onEntry("Exit(code int)", "simExitIncarnation(code)")},
 	"internal/poll": {
 		// The others would wait for the lock of a file that they share with a frozen node.
 		replace("func (fd *FD) writeLock() error {", "func (fd *FD) writeLock() (err error) { defer fd.simEndLock(&err); fd.simBeginLock();"),
@@ -57,15 +57,15 @@ var embeddedEdits = map[string][]edit{
 		onEntry("(c *common) runCleanup(ph panicHandling) (panicVal any)", "simBeginCleanup(); defer simEndCleanup()"),
 	},
 	// Nodes that look up the same name would wait for each other.
-	"net": {after(`lookupKey := network + "\000" + host`, " + string(rune(simLifeOfCaller()))")},
+	"net": {after(`lookupKey := network + "\000" + host`, " + string(rune(simIncarnationOfCaller()))")},
 	"net/http": slices.Concat([]edit{
 		// Tests get these clients and servers from their nodes. All others have a socket, whose owner the kernel knows.
 		onEntry("(c *Client) do(req *Request) (retres *Response, reterr error)", enterAs("c", "&reterr")),
 		replace("func (s *Server) Close() error {", "func (s *Server) Close() (simErr error) { "+enterAs("s", "&simErr")+";"),
 		replace("func (s *Server) Shutdown(ctx context.Context) error {", "func (s *Server) Shutdown(ctx context.Context) (simErr error) { "+enterAs("s", "&simErr")+";"),
 		// Nodes that share a Transport must not share its connections.
-		after("type connectMethodKey struct {", " simLife uint16;"),
-		after("\treturn connectMethodKey{", " simLife: simLifeOfCaller(),"),
+		after("type connectMethodKey struct {", " simIncarnation uint16;"),
+		after("\treturn connectMethodKey{", " simIncarnation: simIncarnationOfCaller(),"),
 	}, until("go1.27", http2PoolEdits...)),
 	"net/http/httptest": {onEntry("(s *Server) Close()", enterAs("s", "nil"))},
 }

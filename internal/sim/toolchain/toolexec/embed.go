@@ -28,13 +28,13 @@ import _ "unsafe"
 func _dist_enter(pointer interface{}, callee uint8) uint64
 
 //go:linkname _dist_enterLiteral runtime.simEnterLiteral
-func _dist_enterLiteral(life uint16) uint64
+func _dist_enterLiteral(incarnation uint16) uint64
 
 //go:linkname _dist_leave runtime.simLeave
 //go:noescape
 func _dist_leave(saved uint64, err *error)
 
-//go:linkname _dist_lifeOfCaller runtime.simLifeOfCaller
+//go:linkname _dist_lifeOfCaller runtime.simIncarnationOfCaller
 func _dist_lifeOfCaller() uint16
 
 //go:linkname _dist_defersCleanup runtime.simDefersCleanup
@@ -190,9 +190,9 @@ func (e *embedder) editFunction(fn *ast.FuncDecl, isTest bool) {
 	e.enter(fn.Type, fn.Body, calls)
 }
 
-// editLiterals lets the literals that a function may hand out remember the life that has created them.
+// editLiterals lets the literals that a function may hand out remember the incarnation that has created them.
 func (e *embedder) editLiterals(body *ast.BlockStmt) {
-	declare := len(e.changes) // after the function's own entry, which may change the life
+	declare := len(e.changes) // after the function's own entry, which may change the incarnation
 	e.insert(body.Lbrace+1, "")
 	isCalled := make(map[ast.Expr]bool)
 	ast.Inspect(body, func(n ast.Node) bool {

@@ -8,8 +8,8 @@ import (
 
 func TestNestStopsAtFirstError(t *testing.T) {
 	state := filepath.Join(t.TempDir(), "state")
-	obstacle := filepath.Join(state+".aside", "other")
-	for _, dir := range []string{state, obstacle} {
+	blocker := filepath.Join(state+".aside", "other")
+	for _, dir := range []string{state, blocker} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -17,7 +17,7 @@ func TestNestStopsAtFirstError(t *testing.T) {
 	if _, err := nest(state, "node-1"); err == nil {
 		t.Fatal("the state was moved onto a directory that is not empty")
 	}
-	if _, err := os.Stat(obstacle); err != nil {
+	if _, err := os.Stat(blocker); err != nil {
 		t.Errorf("the directory that was in the way has moved: %v", err)
 	}
 }

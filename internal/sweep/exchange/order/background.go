@@ -47,7 +47,7 @@ func (b background) mayInclude(e *tap.Exchange) bool {
 }
 
 // findBackground analyzes the samples, and their courses by the leader and the request.
-func (p *Profile) findBackground(samples []Sample, courses [4][]course) {
+func (p *Profile) findBackground(samples []Sample, courses [4][]requestTrace) {
 	b := background{idle: make(map[trait]map[int]int), shared: make(map[trait]bool)}
 	var withStrays int            // samples
 	var idleTime [2]time.Duration // of each request's node
@@ -117,7 +117,7 @@ func (b background) add(e *tap.Exchange) {
 }
 
 // findShared marks the traits that are more frequent during the calls of a request than their rate on the idle node explains.
-func (b background) findShared(alike []course, idleTime time.Duration) {
+func (b background) findShared(alike []requestTrace, idleTime time.Duration) {
 	var callTime time.Duration
 	var node int
 	counts := make(map[trait]int)

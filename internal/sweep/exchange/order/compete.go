@@ -21,7 +21,7 @@ func mayChangeData(steps []*Step) bool {
 }
 
 // ChangesData reports whether either request may change some data for the id.
-func (p *Profile) ChangesData() bool { return p.habits[0].changes || p.habits[1].changes }
+func (p *Profile) ChangesData() bool { return p.behaviors[0].changes || p.behaviors[1].changes }
 
 // minKey is the length from which a word is unlikely to be a counter that both clients happen to share.
 const minKey = 8

@@ -30,21 +30,21 @@ type Profile struct {
 	// Linger is how long a request may go on after its call has returned.
 	Linger time.Duration
 
-	habits     [2]habit
+	behaviors  [2]behavior
 	background background
 	workers    map[int]bool    // the nodes outside the service that send Strays; those count as steps of the running request
 	vocabulary map[string]bool // the words of labels that do not change from run to run
 }
 
-// A habit is what one request does.
-type habit struct {
+// A behavior is what one request does.
+type behavior struct {
 	usual     map[uint32]int // how often it sends each command, in the serial order that has more of them
 	parallel  bool           // it uses several connections at once
 	mayHaveID bool
 	changes   bool // it may change some data for the id
 }
 
-func (h habit) has(s *Step) bool { return h.usual[s.point.Command] > 0 }
+func (h behavior) has(s *Step) bool { return h.usual[s.point.Command] > 0 }
 
 // A Sample is a serial run.
 type Sample struct {
@@ -57,12 +57,12 @@ func NewProfile(samples []Sample) (*Profile, error) {
 	if slices.ContainsFunc(samples, func(s Sample) bool { return s.Recording.Overflow }) {
 		return nil, tap.ErrOverflow
 	}
-	var courses [4][]course // by the leader and the request
+	var courses [4][]requestTrace // by the leader and the request
 	for _, sample := range samples {
 		t := sample.Trace
 		for _, s := range t.Slices {
 			i := 2*t.Order.Leader + s.Request
-			courses[i] = append(courses[i], course{s.Request, s.Began, t.returned[s.Request], slices.Clone(s.Steps)})
+			courses[i] = append(courses[i], requestTrace{s.Request, s.Began, t.returned[s.Request], slices.Clone(s.Steps)})
 		}
 	}
 	p := &Profile{vocabulary: make(map[string]bool), SharesKey: shareKey(samples)}
@@ -81,8 +81,8 @@ func NewProfile(samples []Sample) (*Profile, error) {
 			p.vocabulary[word] = true
 		}
 	}
-	for i := range p.habits {
-		p.habits[i].usual = make(map[uint32]int)
+	for i := range p.behaviors {
+		p.behaviors[i].usual = make(map[uint32]int)
 	}
 	for _, alike := range courses {
 		p.learn(alike)
@@ -92,14 +92,14 @@ func NewProfile(samples []Sample) (*Profile, error) {
 
 // Length returns how many exchanges a request usually has, on its paths in both serial orders together.
 func (p *Profile) Length(request int) (n int) {
-	for _, count := range p.habits[request].usual {
+	for _, count := range p.behaviors[request].usual {
 		n += count
 	}
 	return n
 }
 
 // MayHaveID reports whether an exchange of a request has the id, or cannot be read.
-func (p *Profile) MayHaveID(request int) bool { return p.habits[request].mayHaveID }
+func (p *Profile) MayHaveID(request int) bool { return p.behaviors[request].mayHaveID }
 
 // commandOf returns the Command of a Point for e.
 func (p *Profile) commandOf(e *tap.Exchange) uint32 {
@@ -113,23 +113,23 @@ func wordsOf(label string) []string {
 	return slices.DeleteFunc(words, func(w string) bool { return strings.ContainsFunc(w, unicode.IsDigit) })
 }
 
-// A course is one request in one sample.
-type course struct {
+// A requestTrace is one request in one sample.
+type requestTrace struct {
 	request         int
 	began, returned time.Time
 	steps           []*Step
 }
 
 // learn adds the courses of one request in one serial order.
-func (p *Profile) learn(alike []course) {
-	h := &p.habits[alike[0].request]
+func (p *Profile) learn(alike []requestTrace) {
+	h := &p.behaviors[alike[0].request]
 	usual := usualCounts(alike, func(s *Step) []uint32 { return []uint32{p.commandOf(s.Exchange)} })
 	var paces []time.Duration
 	for _, c := range alike {
 		c.steps = slices.DeleteFunc(c.steps, func(s *Step) bool { return usual[p.commandOf(s.Exchange)] == 0 && !s.HasID() })
 		for _, s := range c.steps {
 			command := p.commandOf(s.Exchange)
-			isNew := p.habits[0].usual[command] == 0 && p.habits[1].usual[command] == 0
+			isNew := p.behaviors[0].usual[command] == 0 && p.behaviors[1].usual[command] == 0
 			if usual[command] > 0 && isNew {
 				p.Exchanges = append(p.Exchanges, s.Exchange)
 			}
@@ -144,14 +144,14 @@ func (p *Profile) learn(alike []course) {
 		c.steps = slices.DeleteFunc(c.steps, func(s *Step) bool { return p.background.mayInclude(s.Exchange) })
 		h.parallel = h.parallel || c.isParallel()
 		if trail := c.trail(); trail > 0 {
-			p.Linger = max(p.Linger, trail*3/2+minPatience)
+			p.Linger = max(p.Linger, trail*3/2+minTimeout)
 		}
 	}
 	p.Pace = max(p.Pace, median(paces))
 }
 
 // usualCounts returns the median number of each key in some courses, unless that is 0.
-func usualCounts[K comparable](courses []course, keysOf func(*Step) []K) map[K]int {
+func usualCounts[K comparable](courses []requestTrace, keysOf func(*Step) []K) map[K]int {
 	counts := make(map[K][]int) // by course
 	for i, c := range courses {
 		for _, s := range c.steps {
@@ -176,7 +176,7 @@ func median[N int | time.Duration](values []N) N {
 	return values[len(values)/2]
 }
 
-func (c course) pace() (slowest time.Duration) {
+func (c requestTrace) pace() (slowest time.Duration) {
 	last := c.began
 	for _, s := range c.steps {
 		slowest = max(slowest, s.Passed.Sub(last))
@@ -186,14 +186,14 @@ func (c course) pace() (slowest time.Duration) {
 }
 
 // trail returns for how long the steps have gone on after the call had returned.
-func (c course) trail() (longest time.Duration) {
+func (c requestTrace) trail() (longest time.Duration) {
 	for _, s := range c.steps {
 		longest = max(longest, s.Passed.Sub(c.returned), s.answered.Sub(c.returned))
 	}
 	return longest
 }
 
-func (c course) isParallel() bool {
+func (c requestTrace) isParallel() bool {
 	for i := 1; i < len(c.steps); i++ {
 		earlier, s := c.steps[i-1], c.steps[i]
 		if s.Previous() != earlier.Exchange && earlier.answered.After(s.Passed) {
@@ -203,8 +203,8 @@ func (c course) isParallel() bool {
 	return false
 }
 
-// minPatience allows for the jitter of a machine that is not overloaded.
-const minPatience = 20 * time.Millisecond
+// minTimeout allows for the jitter of a machine that is not overloaded.
+const minTimeout = 20 * time.Millisecond
 
-// Patience returns the time after which a request that makes no progress is probably waiting for something.
-func (p *Profile) Patience() time.Duration { return minPatience + 2*p.Pace }
+// WaitTimeout returns the time after which a request that makes no progress is probably waiting for something.
+func (p *Profile) WaitTimeout() time.Duration { return minTimeout + 2*p.Pace }

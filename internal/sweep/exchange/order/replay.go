@@ -38,7 +38,7 @@ func (s *Slice) nextPlace(step *Step) tap.Place {
 // substitutes reports whether a step is in the place of a preemption that the running request does not usually reach.
 func (s *Scheduler) substitutes(step *Step, place tap.Place) bool {
 	for i, p := range s.Order.Preemptions {
-		isUsual := s.Profile.habits[step.request].usual[p.Command] >= p.Occurrence
+		isUsual := s.Profile.behaviors[step.request].usual[p.Command] >= p.Occurrence
 		if p.Slice == step.point.Slice && place.Form != 0 && place == s.Order.Places[i] && !isUsual {
 			return true
 		}

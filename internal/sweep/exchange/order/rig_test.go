@@ -71,7 +71,7 @@ func (r *rig) sample(o order.Order) order.Sample {
 	run := int(r.runs.Add(1))
 	id, state := fmt.Sprintf("k%011d", run), &state{locks: [2]chan bool{make(chan bool, 1), make(chan bool, 1)}}
 	scheduler := order.NewScheduler(order.Config{
-		Order: o, Profile: r.Profile, Nodes: [2]int{0, 1}, Patience: r.Patience(),
+		Order: o, Profile: r.Profile, Nodes: [2]int{0, 1}, WaitTimeout: r.WaitTimeout(),
 		Exempt: func(e *tap.Exchange) bool { return r.exempt != "" && strings.Contains(e.Text(), r.exempt) },
 		Start: func(node int) <-chan struct{} {
 			done := make(chan struct{})

@@ -16,8 +16,8 @@ type Config struct {
 	Aim     Aim // if the order is Together
 	Profile *Profile
 	Nodes   [2]int // that serve the requests, as in a fault.Target; they may be the same
-	// Patience is how long a request has to be without progress before it is taken to wait for the other.
-	Patience time.Duration
+	// WaitTimeout is how long a request has to be without progress before it is taken to wait for the other.
+	WaitTimeout time.Duration
 	// Start begins the call of a request, and returns a channel that is closed when the call returns. Run sets no timeout for it.
 	Start func(request int) <-chan struct{}
 	// Exempt reports whether an exchange must not be held.
@@ -160,7 +160,7 @@ func (s *Scheduler) admitHeld() {
 
 func (s *Scheduler) pass(step *Step) {
 	step.Passed = time.Now()
-	usual := max(s.Profile.habits[step.request].usual[step.point.Command], 1)
+	usual := max(s.Profile.behaviors[step.request].usual[step.point.Command], 1)
 	step.Repeats = max(step.point.Occurrence-usual, 0)
 	r := s.running()
 	r.last, step.after = step, r.position
@@ -183,8 +183,8 @@ func (s *Scheduler) sliceEnd() (due time.Time, ok bool) {
 	r, other := s.running(), s.other()
 	switch {
 	case s.slice.Preempted != nil:
-		if s.Profile.habits[s.slice.Request].parallel {
-			return r.progressed.Add(s.Patience), true
+		if s.Profile.behaviors[s.slice.Request].parallel {
+			return r.progressed.Add(s.WaitTimeout), true
 		}
 		return r.progressed.Add(s.timeToSettle()), true
 	case r.call == nil:
@@ -193,8 +193,8 @@ func (s *Scheduler) sliceEnd() (due time.Time, ok bool) {
 		return time.Time{}, false
 	}
 	// The end of a deadlock may free both requests, and must not be a race. But a victim that still has its locks has to get its
-	// turn before the wait of the other times out too, which is one patience after its own.
-	stalled, ready := r.progressed.Add(s.Patience), other.heldSince.Add(s.Patience/2)
+	// turn before the wait of the other times out too, which is one timeout after its own.
+	stalled, ready := r.progressed.Add(s.WaitTimeout), other.heldSince.Add(s.WaitTimeout/2)
 	if ready.After(stalled) {
 		return ready, true
 	}
@@ -207,7 +207,7 @@ func (s *Scheduler) timeToSettle() time.Duration {
 	followed := make(map[*tap.Exchange]bool)
 	for _, step := range slices.Backward(s.slice.Steps) {
 		if step.answered.IsZero() && !followed[step.Exchange] {
-			return s.Patience
+			return s.WaitTimeout
 		}
 		followed[step.Previous()] = true
 	}
@@ -235,7 +235,7 @@ func (s *Scheduler) endSlice() {
 // isSilent reports whether a request neither waits for a reply nor seems to poll.
 func (s *Scheduler) isSilent(request int) bool {
 	last := s.requests[request].last
-	return last == nil || !last.answered.IsZero() && last.Repeats == 0 && !s.Profile.habits[request].parallel
+	return last == nil || !last.answered.IsZero() && last.Repeats == 0 && !s.Profile.behaviors[request].parallel
 }
 
 func (r *request) hold(step *Step) {
@@ -267,7 +267,7 @@ func (s *Scheduler) onArrival(step *Step) {
 // most requests do one thing at a time.
 func (s *Scheduler) isBackground(e *tap.Exchange, request int) bool {
 	b, r := s.Profile.background, &s.requests[request]
-	if !b.mayInclude(e) || s.Profile.habits[request].parallel {
+	if !b.mayInclude(e) || s.Profile.behaviors[request].parallel {
 		return b.includes(e)
 	}
 	awaitsReply := r.last != nil && r.last.answered.IsZero() && r.last.Exchange != e.Previous()
@@ -317,8 +317,8 @@ func (s *Scheduler) endWait(request int) {
 	r, other := &s.requests[request], &s.requests[1-request]
 	for _, slice := range r.waiting {
 		slice.Wait.ended, slice.Wait.release = time.Now(), other.position
-		if time.Since(other.progressed) > s.Patience {
-			slice.Wait.Unaided = s.Patience + time.Since(slice.Ended)
+		if time.Since(other.progressed) > s.WaitTimeout {
+			slice.Wait.Unaided = s.WaitTimeout + time.Since(slice.Ended)
 		}
 	}
 	r.waiting = nil

@@ -137,7 +137,7 @@ func (p *Profile) Successors(t *Trace) (next []Candidate) {
 
 // preempt returns an order with each further preemption that a slice allows. waiting is the wait that has led to it, if any.
 func (p *Profile) preempt(o Order, s *Slice, waiting *Wait) (next []Candidate) {
-	habit := p.habits[s.Request]
+	behavior := p.behaviors[s.Request]
 	isCertain := func(step *Step) bool {
 		return p.recurs(step) && !p.background.mayInclude(step.Exchange) && !step.OfOther()
 	}
@@ -146,16 +146,16 @@ func (p *Profile) preempt(o Order, s *Slice, waiting *Wait) (next []Candidate) {
 			Order:     Order{Leader: o.Leader, Preemptions: append(slices.Clip(o.Preemptions), step.point)},
 			At:        step.Exchange,
 			Optional:  !p.recurs(step) || step.OfOther() || !slices.ContainsFunc(s.Steps[:i], isCertain),
-			Ambiguous: habit.parallel && habit.usual[step.point.Command] > 1 || p.background.mayInclude(step.Exchange),
+			Ambiguous: behavior.parallel && behavior.usual[step.point.Command] > 1 || p.background.mayInclude(step.Exchange),
 		}
 		switch {
 		case step.exempt:
 			continue
 		case step.Repeats > maxRepeats, step.Repeats > 0 && s.Wait != nil: // a poll
 			continue
-		case i > 0 && s.Steps[i-1].IsExecutedBy(step.Exchange) && habit.has(s.Steps[i-1]): // one preemption is enough for the two steps
+		case i > 0 && s.Steps[i-1].IsExecutedBy(step.Exchange) && behavior.has(s.Steps[i-1]): // one preemption is enough for the two steps
 			continue
-		case i > 0, habit.parallel:
+		case i > 0, behavior.parallel:
 		case step.point.Slice > 0: // nothing would have happened since the last switch
 			continue
 		default: // the servers see a serial order, but the request may have taken a connection, or read the clock
@@ -171,5 +171,5 @@ func (p *Profile) preempt(o Order, s *Slice, waiting *Wait) (next []Candidate) {
 
 // recurs reports whether a step may be expected in the next run that takes the same path.
 func (p *Profile) recurs(s *Step) bool {
-	return s.Repeats == 0 && (s.HasID() || p.habits[s.request].has(s))
+	return s.Repeats == 0 && (s.HasID() || p.behaviors[s.request].has(s))
 }

@@ -42,7 +42,7 @@ func (s *stream) filter(d fault.Direction, b []byte) (pass bool) {
 	}
 	s.begun[d] = 0
 	for first, flush := true, false; ; first = false {
-		out, rest, patience := s.sift(d, b, flush)
+		out, rest, timeout := s.sift(d, b, flush)
 		unchanged := out.bytes[1-d] == nil && out.stops == nil && bytes.Equal(out.bytes[d], b)
 		if first && rest == nil && unchanged {
 			s.sent(d)
@@ -52,7 +52,7 @@ func (s *stream) filter(d fault.Direction, b []byte) (pass bool) {
 		if s.sent(d); rest == nil {
 			return false
 		}
-		more := s.conn.ReadAhead(d, patience)
+		more := s.conn.ReadAhead(d, timeout)
 		b, flush = slices.Concat(rest, more), more == nil
 	}
 }
@@ -82,8 +82,8 @@ func (s *stream) sent(d fault.Direction) {
 	}
 }
 
-// sift records some bytes, and decides what to send for them. rest and patience are those of the splitter.
-func (s *stream) sift(d fault.Direction, b []byte, flush bool) (out outbox, rest []byte, patience time.Duration) {
+// sift records some bytes, and decides what to send for them. rest and timeout are those of the splitter.
+func (s *stream) sift(d fault.Direction, b []byte, flush bool) (out outbox, rest []byte, timeout time.Duration) {
 	t := s.tap
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -115,7 +115,7 @@ func (s *stream) sift(d fault.Direction, b []byte, flush bool) (out outbox, rest
 		}
 	}
 	s.sending[d] = true
-	return out, rest, s.splitter.Patience()
+	return out, rest, s.splitter.WaitTimeout()
 }
 
 // classify tells the tap what a piece of r, which may be nil, reveals about the connection.

@@ -40,7 +40,7 @@ type Trap struct {
 
 	dropping   bool // replies are being dropped
 	cut        bool // one has been, so nothing may follow
-	allowance  int  // bytes of the payload that still pass, if it is to end halfway
+	quota      int  // bytes of the payload that still pass, if it is to end halfway
 	replied    int  // bytes of the reply since the request was let through
 	serverGone bool
 }
@@ -90,14 +90,14 @@ func (t *Trap) offer(s *stream, e *Exchange, request *protocol.Request) (sprung 
 		s.refuse(request, t.way)
 		t.down = t.way == RepeatedError
 	case t.way == PartialRequest:
-		t.allowance = t.selector.reply.upload / 2
+		t.quota = t.selector.reply.upload / 2
 	case e.movable && request != nil:
 		t.holding, t.aside = true, true
 	default:
 		t.dropping, t.holding = t.way.LosesReply(), !t.way.LosesReply()
 	}
 	if t.way == PartialReply {
-		t.allowance = t.selector.reply.payload / 2
+		t.quota = t.selector.reply.payload / 2
 	}
 	t.spring(e)
 	return true
@@ -133,13 +133,13 @@ func (t *Trap) request(p protocol.Piece, out *outbox) {
 		<-t.released
 		t.tap.mu.Lock()
 	}
-	isHalved := t.way == PartialRequest && t.allowance > 0 && t.run.exchanges[p.Of] == t.caught
+	isHalved := t.way == PartialRequest && t.quota > 0 && t.run.exchanges[p.Of] == t.caught
 	switch {
 	case isHalved && isUpload(p):
-		n := min(t.allowance, len(p.Bytes))
+		n := min(t.quota, len(p.Bytes))
 		out.add(fault.Requests, p.Bytes[:n])
-		t.allowance -= n
-		t.holding = t.allowance == 0
+		t.quota -= n
+		t.holding = t.quota == 0
 	case t.holding && (!t.aside || t.run.exchanges[p.Of] == t.caught):
 		t.withheld = append(t.withheld, p.Bytes...)
 	default:
@@ -157,11 +157,11 @@ func (t *Trap) reply(p protocol.Piece, out *outbox) {
 	case t.cut, !t.way.LosesReply():
 		b, t.cut = nil, true
 	case p.Of == nil, e != nil && e.number < t.caught.number: // an upload needs its window updates
-	case e == t.caught && t.allowance > 0 && !p.Payload:
-	case e == t.caught && t.allowance > len(b):
-		t.allowance -= len(b)
+	case e == t.caught && t.quota > 0 && !p.Payload:
+	case e == t.caught && t.quota > len(b):
+		t.quota -= len(b)
 	case e == t.caught:
-		b, t.cut = b[:t.allowance], true
+		b, t.cut = b[:t.quota], true
 	default:
 		b, t.cut = nil, true
 	}

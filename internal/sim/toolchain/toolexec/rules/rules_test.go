@@ -11,22 +11,22 @@ func TestRoutes(t *testing.T) {
 		isCleanup bool
 		want      simRoute
 	}{
-		"the test calls a server":                {simByTest, simOfOtherLife, method, false, simBorrows},
-		"a cleanup calls a server":               {simByTest, simOfOtherLife, method, true, simBorrows},
+		"the test calls a server":                {simByTest, simOfOtherIncarnation, method, false, simBorrows},
+		"a cleanup calls a server":               {simByTest, simOfOtherIncarnation, method, true, simBorrows},
 		"the test calls its own object":          {simByTest, simOfTheTest, method, false, simStays},
 		"a server was constructed outside":       {simByTest, simStartedByOne, method, false, simIsOutsider},
 		"a cleanup shuts that down":              {simByTest, simStartedByOne, method, true, simStays},
 		"a start uses an object of the test":     {simByStart, simOfTheTest, method, false, simWatchesStart},
 		"a start uses the harness":               {simByStart, simOfTheTest, ofHarness, false, simStays},
-		"a start calls another node":             {simByStart, simOfOtherLife, method, false, simBorrows},
-		"a restart calls the old server":         {simByStart, simOfFormerLife, method, false, simWatchesOwner},
-		"a restart reuses a part of a harness":   {simByStart, simOfFormerLife, ofHarness, false, simAdopts},
-		"an adapter still has the old server":    {simByVisit, simOfFormerLife, getter, false, simBorrows},
-		"a transport has the old server":         {simBySend, simOfFormerLife, getter, false, simBorrows},
-		"a transport reads the sender's message": {simBySend, simOfOtherLife, simHasResults, false, simStays},
-		"a node asks its peer":                   {simByNode, simOfOtherLife, getter, false, simWatchesOwner},
-		"a node counts in a metric of a peer":    {simByNode, simOfOtherLife, method, false, simStays},
-		"a node reads the store of its old run":  {simByNode, simOfFormerLife, getter, false, simStays},
+		"a start calls another node":             {simByStart, simOfOtherIncarnation, method, false, simBorrows},
+		"a restart calls the old server":         {simByStart, simOfFormerIncarnation, method, false, simWatchesOwner},
+		"a restart reuses a part of a harness":   {simByStart, simOfFormerIncarnation, ofHarness, false, simAdopts},
+		"an adapter still has the old server":    {simByVisit, simOfFormerIncarnation, getter, false, simBorrows},
+		"a transport has the old server":         {simBySend, simOfFormerIncarnation, getter, false, simBorrows},
+		"a transport reads the sender's message": {simBySend, simOfOtherIncarnation, simHasResults, false, simStays},
+		"a node asks its peer":                   {simByNode, simOfOtherIncarnation, getter, false, simWatchesOwner},
+		"a node counts in a metric of a peer":    {simByNode, simOfOtherIncarnation, method, false, simStays},
+		"a node reads the store of its old run":  {simByNode, simOfFormerIncarnation, getter, false, simStays},
 		"a node calls an object of the test":     {simByNode, simOfTheTest, getter, false, simStays},
 	} {
 		if got := simRouteOf(test.by, test.of, test.callee, test.isCleanup); got != test.want {

@@ -16,16 +16,16 @@ const (
 	simByNode                   // a node's own code
 )
 
-// A simReceiver says who has allocated the object of a call. A life is one run of an embedded node.
+// A simReceiver says who has allocated the object of a call. An incarnation is one run of an embedded node.
 type simReceiver uint8
 
 const (
-	simOfNoOne      simReceiver = iota // it is a package variable, or is on a stack, or several nodes have started things with it
-	simOfTheTest                       // and no node has started anything with it
-	simStartedByOne                    // the test has allocated it, and one node has started a server with it
-	simOfOwnLife                       // the life that the caller acts as
-	simOfFormerLife                    // an earlier life of that node
-	simOfOtherLife
+	simOfNoOne             simReceiver = iota // it is a package variable, or is on a stack, or several nodes have started things with it
+	simOfTheTest                              // and no node has started anything with it
+	simStartedByOne                           // the test has allocated it, and one node has started a server with it
+	simOfOwnIncarnation                       // the incarnation that the caller acts as
+	simOfFormerIncarnation                    // an earlier incarnation of that node
+	simOfOtherIncarnation
 )
 
 // A simCallee describes a function. Toolexec has the same values.
@@ -43,9 +43,9 @@ type simRoute uint8
 
 const (
 	simStays        simRoute = iota // nothing
-	simBorrows                      // it acts as the life of the object, until the call returns
-	simAdopts                       // the object now belongs to the caller's life
-	simWatchesOwner                 // it stays, but what it does to the objects of that life is watched
+	simBorrows                      // it acts as the incarnation of the object, until the call returns
+	simAdopts                       // the object now belongs to the caller's incarnation
+	simWatchesOwner                 // it stays, but what it does to the objects of that incarnation is watched
 	simWatchesStart                 // it stays, and the object is a server if the call starts anything
 	simIsOutsider                   // it stays who it is, although it works for the node that has started the object
 )
@@ -54,18 +54,18 @@ const (
 func simRouteOf(by simCaller, of simReceiver, callee simCallee, isCleanup bool) simRoute {
 	isOfHarness, isMethod := callee&simOfTestFile != 0, callee&simIsMethod != 0
 	switch {
-	case by == simBySend && isMethod && (of == simOfOwnLife || of == simOfFormerLife): // the transport may still have the old server
+	case by == simBySend && isMethod && (of == simOfOwnIncarnation || of == simOfFormerIncarnation): // the transport may still have the old server
 		return simBorrows
 	case by == simBySend, by == simByNode: // the outermost receiver decides, so that a node stays one
-		if of == simOfOtherLife && simMayBePeer(callee) {
+		if of == simOfOtherIncarnation && simMayBePeer(callee) {
 			return simWatchesOwner
 		}
 		return simStays
-	case by == simByStart && of == simOfFormerLife && isOfHarness: // which outlives its servers
+	case by == simByStart && of == simOfFormerIncarnation && isOfHarness: // which outlives its servers
 		return simAdopts
-	case by == simByStart && of == simOfFormerLife: // a start may read what is left in memory, but must not shut the old server down
+	case by == simByStart && of == simOfFormerIncarnation: // a start may read what is left in memory, but must not shut the old server down
 		return simWatchesOwner
-	case of == simOfOwnLife, of == simOfFormerLife, of == simOfOtherLife:
+	case of == simOfOwnIncarnation, of == simOfFormerIncarnation, of == simOfOtherIncarnation:
 		return simBorrows
 	case of == simOfNoOne, !isMethod, isOfHarness:
 		return simStays
@@ -81,7 +81,7 @@ func simRouteOf(by simCaller, of simReceiver, callee simCallee, isCleanup bool) 
 // metric or a logger that the nodes share.
 func simMayBePeer(callee simCallee) bool { return callee&simIsMethod != 0 && callee&simHasResults != 0 }
 
-// A simReturn describes the end of a call that has borrowed a life.
+// A simReturn describes the end of a call that has borrowed an incarnation.
 type simReturn struct {
 	isDead     bool
 	isReplaced bool // the node had been restarted when the call began
@@ -120,19 +120,19 @@ func simAnswerOf(r simReturn) simAnswer {
 	return simAsReturned
 }
 
-// A simHalt describes a goroutine of a life that is paused or dead.
+// A simHalt describes a goroutine of an incarnation that is paused or dead.
 type simHalt struct {
 	isDead      bool
-	holdsShared bool // it has a lock that is not its life's
+	holdsShared bool // it has a lock that is not its incarnation's
 	isBorrowed  bool
-	isAwaited   bool // another goroutine is blocked in a method of the life, or on one of its locks
-	isShutDown  bool // the test may be waiting for the end of a dead life: of one with a successor, only after minutes
-	isCleanedUp bool // a cleanup or a deferred call of the test needs the life
+	isAwaited   bool // another goroutine is blocked in a method of the incarnation, or on one of its locks
+	isShutDown  bool // the test may be waiting for the end of a dead incarnation: of one with a successor, only after minutes
+	isCleanedUp bool // a cleanup or a deferred call of the test needs the incarnation
 	reachesOut  bool // it is about to lock an object of somebody else, or to send on such a channel
 }
 
-// simMayRun reports whether such a goroutine runs nevertheless. A dead life has no effect in the kernel, and runs while somebody needs
-// it, so that calls of its methods return. Unless it is being shut down, it keeps to its own memory: the next life may use the same store.
+// simMayRun reports whether such a goroutine runs nevertheless. A dead incarnation has no effect in the kernel, and runs while somebody needs
+// it, so that calls of its methods return. Unless it is being shut down, it keeps to its own memory: the next incarnation may use the same store.
 func simMayRun(h simHalt) bool {
 	if h.holdsShared || h.isCleanedUp {
 		return true

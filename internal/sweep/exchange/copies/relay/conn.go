@@ -120,9 +120,9 @@ func (c *conn) Send(d fault.Direction, b []byte) {
 }
 
 // ReadAhead implements [fault.Conn].
-func (c *conn) ReadAhead(d fault.Direction, patience time.Duration) []byte {
+func (c *conn) ReadAhead(d fault.Direction, timeout time.Duration) []byte {
 	from, _ := c.ends(d)
-	from.SetReadDeadline(time.Now().Add(patience))
+	from.SetReadDeadline(time.Now().Add(timeout))
 	defer from.SetReadDeadline(time.Time{})
 	b := make([]byte, readSize)
 	n, err := from.Read(b)
