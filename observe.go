@@ -66,7 +66,7 @@ func (o *Observation[S]) Always(name string, check func(seen map[*Node]S) error)
 // stays unseen.
 func (o *Observation[S]) Converges(name string, within time.Duration, check func(seen map[*Node]S) error) {
 	if within <= 0 {
-		misuse.Panic(fmt.Sprintf("dist: Observation.Converges(%q, %v): the time must be positive: for a check without one, use Always", name, within))
+		misuse.Panic(fmt.Sprintf("dist: Observation.Converges(%q, %v): the duration must be positive: for a check that must hold at all times, use Always", name, within))
 	}
 	o.add("Converges", name, within, check)
 }

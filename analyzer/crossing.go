@@ -64,7 +64,7 @@ func findFlaw(t types.Type, path string, seen *typeutil.Map) *flaw {
 			return promotedFlaw(t, writes, path)
 		case writes != nil:
 			form := strings.TrimPrefix(writes.Obj().Name(), "Marshal")
-			return &flaw{path, "has Marshal" + form + " and no Unmarshal" + form + ", and arrives as what that writes", true}
+			return &flaw{path, "has Marshal" + form + " and no Unmarshal" + form + ", and arrives as that method's output", true}
 		case named.Obj().Pkg() != nil && named.Obj().Pkg().Path() == "sync":
 			return &flaw{path, "is a sync." + named.Obj().Name() + ", which works in one process only", false}
 		}
@@ -165,7 +165,7 @@ func hiddenFlaw(t types.Type, path string) (lost *flaw) {
 			case slices.ContainsFunc(around, func(t types.Type) bool { return types.Identical(t, inner) }):
 				lost = &flaw{where, "is embedded in itself", true}
 			case encodesItself(inner):
-				lost = &flaw{where, "is embedded, and encodes itself only where it is a field with a name", true}
+				lost = &flaw{where, "is embedded, and its marshal method is used only if it is a named field", true}
 			default:
 				walk(inner, where)
 			}
@@ -232,7 +232,7 @@ func promotedFlaw(t types.Type, marshaler *types.Selection, path string) *flaw {
 	embedded := fields.Field(marshaler.Index()[0])
 	for f := range fields.Fields() {
 		if f != embedded && f.Name() != "_" {
-			return &flaw{path + "." + f.Name(), fmt.Sprintf("is left out by %s, which is that of the embedded %s", marshaler.Obj().Name(), embedded.Name()), true}
+			return &flaw{path + "." + f.Name(), fmt.Sprintf("is left out by %s, which is promoted from the embedded %s", marshaler.Obj().Name(), embedded.Name()), true}
 		}
 	}
 	return nil

@@ -41,7 +41,7 @@ func (c *callsPass) checkGroups(planned []vet.Test) {
 func (c *callsPass) reportGroup(arg ast.Expr, name string, tests, groups []string) {
 	who := tests[0] + " has no group"
 	if len(tests) > 1 {
-		who = "none of the tests that get here has a group"
+		who = "none of the tests that reach this call has a group"
 	}
 	what := "add group=" + name + " to the directive"
 	var fixes []analysis.SuggestedFix

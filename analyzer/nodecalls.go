@@ -36,7 +36,7 @@ func (c *callsPass) checkNodeCalls() {
 			fixes = c.registerFix(u, fn)
 			fixed[k] = true
 		}
-		c.report(vet.Unregistered, fn, fixes, "%s is given to %s outside a test file: register it, or the tests that get here cannot call it", types.ExprString(fn), u.callee())
+		c.report(vet.Unregistered, fn, fixes, "%s is given to %s outside a test file: register it, or the tests that reach this call cannot call it", types.ExprString(fn), u.callee())
 	}
 }
 

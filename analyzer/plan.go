@@ -116,7 +116,7 @@ func (p *planPass) checkDefault() {
 		at, _ := p.def.find("", needs.WordSimulate)
 		p.report(vet.Unused, at, nil, "simulate has no effect: in a package's default it applies only to searches: write it above each test, or write simulate=only")
 	case !p.defIsUsed:
-		p.report(vet.Unused, p.def.at(), nil, "the package's default has no effect: it applies only to tests of this package that need a cluster, and give no size")
+		p.report(vet.Unused, p.def.at(), nil, "the package's default has no effect: it applies only to tests of this package that need a cluster and do not declare its size")
 	}
 }
 

@@ -58,5 +58,5 @@ func TestAccessOfAnother(t *testing.T) {
 	with("SHLVL=7", "TMUX_PANE=%3").Check(t, 0, `is up, owned by distkit up`, `!: started`, `!differs`)
 
 	write("seed/sql/2.sql", "")
-	world(e2e.Programs, "-test.run=^TestAccessForgotten$", "-test.v").Check(t, 0, `: started`, `is not used: the sources of copy have changed`)
+	world(e2e.Programs, "-test.run=^TestAccessForgotten$", "-test.v").Check(t, 0, `: started`, `is not used: the files listed in .copy.`)
 }

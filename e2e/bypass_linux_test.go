@@ -23,8 +23,8 @@ func TestBypass(t *testing.T) {
 		}
 		e2e.NewRun(t, e2e.Suite, links, "-test.run=^TestBypassed$/brief", "-test.v").Check(t, 1, `!--- PASS`, `!WRONG`,
 			`heal .*: node-1 has a connection to node-2`, `heal .*: node-1 has sent node-2 a datagram`,
-			`cannot trust the result of TestBypassed/brief-delay.*\n.*past the links`, `cannot trust the result of TestBypassed/brief-bandwidth.*\n.*past the links`,
-			`cannot trust the result of TestBypassed/brief-loss.*\n.*past the links`, `cannot trust the result of TestBypassed/brief-restarted.*\n.*past the links`)
+			`cannot trust the result of TestBypassed/brief-delay.*\n.*bypass.* the links`, `cannot trust the result of TestBypassed/brief-bandwidth.*\n.*bypass.* the links`,
+			`cannot trust the result of TestBypassed/brief-loss.*\n.*bypass.* the links`, `cannot trust the result of TestBypassed/brief-restarted.*\n.*bypass.* the links`)
 	})
 	t.Run("none", func(t *testing.T) {
 		e2e.NewRun(t, e2e.Suite, links+" DIST_ACCEPT_GAPS=idle@TestNoBypass", "-test.run=^Test(NoBypass|SourceAddress)$", "-test.v").Check(t, 0, `PASS: TestNoBypass`, `TestSourceAddress dist.reason .*by links`, `PASS: TestSourceAddress`)

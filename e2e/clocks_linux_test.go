@@ -26,7 +26,7 @@ func TestClocks(t *testing.T) {
 	t.Run("ordinary user", func(t *testing.T) {
 		t.Parallel()
 		asOrdinaryUser(t, e2e.NewRun(t, clocks, "", "-test.v")).Check(t, 0, `PASS: TestStep`, `PASS: TestNotDumpable`,
-			`rate set to 2: only Go programs get it, not process \d+ \(sleep\)`, `a clock rate does not apply to .*nanosleep`,
+			`rate set to 2: the clock rate applies only to Go programs, not to process \d+ \(sleep\)`, `a clock rate does not apply to .*nanosleep`,
 			`slows down every system call of a node in which \S+ has a seccomp filter of its own`)
 		e2e.NewRun(t, clocks, "", "-test.v", "-test.run=^TestSystemCallsWithDisk$").Check(t, 0, `!slows down`)
 		for test, env := range map[string]string{"^TestSystemCallsWithNetwork$": "", "^TestSearch$": "DIST_EXPLORE=300ms"} {

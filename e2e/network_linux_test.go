@@ -130,13 +130,13 @@ func TestAutoFaults(t *testing.T) {
 	}
 	t.Run("namespaces", func(t *testing.T) {
 		needNamespaces(t)
-		const told = `network faults by namespaces \(links: it cannot be found out here which process a connection comes from\)`
+		const told = `network faults by namespaces \(links: on this system, dist cannot tell which process a connection comes from\)`
 		run(t, e2e.Programs, noLinks, "TestNetwork(Cut|Isolated)").Check(t, 0, told, `--- PASS: TestNetworkCut `, `--- PASS: TestNetworkIsolated `)
 		run(t, e2e.Suite, noLinks, "TestNetworkSeen").Check(t, 0, told)
 	})
 	t.Run("nothing", func(t *testing.T) {
 		const none = "echo 0 >/proc/sys/user/max_net_namespaces && "
 		run(t, e2e.Programs, none+noLinks, "TestNetworkCut").Check(t, 1,
-			`!network faults by`, `partition .*: a fault between nodes is unsupported here: .*"namespaces", and no networks could be made for them: .*no space left on device.*; nor by links: it cannot be found out here which process a connection comes from`)
+			`!network faults by`, `partition .*: a fault between nodes is unsupported here: .*"namespaces", and the nodes' network namespaces could not be created: .*no space left on device.*; nor by links: on this system, dist cannot tell which process a connection comes from`)
 	})
 }

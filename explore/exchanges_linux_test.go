@@ -171,7 +171,7 @@ func TestExchangesWithoutEvidence(t *testing.T) {
 			inner := newShop(t, c, "blind")
 			s.check = func(context.Context, string, []error) error { return errors.New(inner.sweep().String()) }
 		}},
-		{"blind", `api-. has a connection to db-1 that goes past the links`, func(s *shop) {
+		{"blind", `api-. has a connection to db-1 that bypasses the links`, func(s *shop) {
 			s.counters = must(dist.Call(t.Context(), c.Group("db").Node(0), boundURL, struct{}{}))
 		}},
 	} {

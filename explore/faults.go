@@ -133,7 +133,7 @@ func (o *options) check() error {
 	for _, kind := range o.without {
 		switch {
 		case kind == fault.Action, o.actions[kind] != nil && !slices.Contains(known, kind):
-			return fmt.Errorf("Without(%q): actions are always drawn: remove the option Action instead", kind)
+			return fmt.Errorf("Without(%q): actions cannot be excluded: remove the option Action instead", kind)
 		case slices.Contains(named, kind):
 			return fmt.Errorf("Without(%q): Only or Also asks for that kind: remove it from one of them", kind)
 		}

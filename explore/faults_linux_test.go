@@ -216,7 +216,7 @@ func TestFaultsVerdicts(t *testing.T) {
 		{kill, []Option{started, Also("kil")}, judge.Unusable, `unknown kind of fault "kil"`},
 		{kill, []Option{started, Without("kil")}, judge.Unusable, `unknown kind of fault "kil"`},
 		{kill, []Option{started, Without("stop"), Also("stop")}, judge.Unusable, "Only or Also asks for that kind"},
-		{kill, []Option{started, Without("compact"), Action("compact", idle)}, judge.Unusable, "actions are always drawn"},
+		{kill, []Option{started, Without("compact"), Action("compact", idle)}, judge.Unusable, "actions cannot be excluded"},
 		{"", []Option{started, Without("kill", "pause", "power-off", "disk-slow")}, judge.Unusable, "none of the faults can be injected"},
 		{kill, []Option{started, Role("node-1", vacant)}, judge.Unusable, "choose another name"},
 		{kill, []Option{started, Role("leader", vacant)}, judge.Unknown, "no node ever had the role leader: no quorum"},

@@ -51,7 +51,7 @@ func TestGapSkipsTheWholeTest(t *testing.T) {
 		t.Error("go test could cache the run, and then never try again")
 	}
 	s.run("many new choices", exitPass, gap+`.*--- SKIP: TestSubject .*--- SKIP: TestSubject/large .*--- PASS: TestSubject/search`, "-test.v", "DIST_STRICT=1")
-	s.run("many new choices", exitFail, gap+`.*allows no such skip.*\nFAIL\n`, "DIST_STRICT=all")
+	s.run("many new choices", exitFail, gap+`.*does not allow this skip.*\nFAIL\n`, "DIST_STRICT=all")
 }
 
 // The configuration might have been strict, so the gap must not pass.

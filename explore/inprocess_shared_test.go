@@ -231,7 +231,7 @@ func TestInProcessKillsOneProcess(t *testing.T) {
 func TestInProcessExplainsAClientOfAnEarlierTest(t *testing.T) {
 	testenv.NeedExtended(t)
 	url, db := startTallies(t), setOnce()
-	for _, want := range []string{"the tally is 1", "keeps one from an earlier test"} {
+	for _, want := range []string{"the tally is 1", "reuses a client that an earlier test closed"} {
 		t.Run("", func(t *testing.T) {
 			r := transcribe(t)
 			appService(t, url, url, db, field()).Interleavings(r, onDB(getAndPut), onDB(getAndPut), dbHas(2))
@@ -325,7 +325,7 @@ func TestInProcessNoticesAGlobalMutex(t *testing.T) {
 	}
 	r := transcribe(t)
 	tallyService(t, startTallies(t)).Interleavings(r, request, request, tallyIs(2))
-	r.want(false, `(?s)without asking a server, as for a global mutex.*on two replicas`)
+	r.want(false, `(?s)in memory, such as on a global mutex.*on two replicas`)
 }
 
 // Between two polls, a request also waits without an exchange.

@@ -105,7 +105,7 @@ func TestInterleavingsReportWhatTheyCannotOrder(t *testing.T) {
 		}
 		explore.Interleavings(s.result, s.group, viaWorker, add.send, s.check)
 		s.want(`(?s)counts 2.*POST /add/<id> \(by worker-1\)`)
-		s.wantLog("while it serves no call")
+		s.wantLog("while it is not serving a call")
 	})
 	t.Run("other transports", func(t *testing.T) {
 		dir := must(os.MkdirTemp("/tmp", "dist-test-")) // that of t may be too long for a socket

@@ -190,7 +190,7 @@ func TestFlawsUnderDiskErrors(t *testing.T) {
 		flaw, ways string
 		want       outcome
 	}{
-		{"none", "eio full short-write", outcome{"", "missed the error in 0"}},
+		{"none", "eio full short-write", outcome{"", "did not reach the operation chosen to fail in 0"}},
 		{"exits", "eio", outcome{"", "went on to an Ack in 0"}},
 		{"rewrites its log, and exits", "eio", outcome{"", "went on to an Ack in 0"}},
 		{"exits, and trusts the page cache", "eio", outcome{`next is lost.*write the end of the log again.*Without\("restart"\)`, "errors: "}},

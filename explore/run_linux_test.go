@@ -439,7 +439,7 @@ func TestRunGoesPastKnownFailures(t *testing.T) {
 	}
 	s.run("large fails twice", exitFail, `found a failure.*another bug.*\nFAIL\n`, "-test.run=^TestSubject$/search", "DIST_EXPLORE=4m", "DIST_EXPLORE_SHRINK=0")
 	s.run("passes", exitPass, `no longer fails \(\d+ tries passed.*remove "known".*\nPASS\n`)
-	s.run("large fails twice", exitFail, `in a way that is not known.*another bug.*plan: .*\nFAIL\n`)
+	s.run("large fails twice", exitFail, `with a failure that is not marked as known.*another bug.*plan: .*\nFAIL\n`)
 	s.run("large fails twice", exitFail, `no plan was saved, because \S+ has the same failure`)
 	if plans := s.plans(); len(plans) != 2 || string(must(os.ReadFile(path))) != marked {
 		t.Errorf("want the marked plan as it was, and one more: %q", plans)
@@ -459,7 +459,7 @@ func TestRunRenewsReleasedSignatures(t *testing.T) {
 	mark(s.run("large fails", exitPass, `to renew it, replace it with ([^\n]*),\n.*\nPASS\n`, "-test.v")[1])
 	s.run("large fails", exitPass, `RUN +TestSubject/large\n[^\n]*is a known failure.*\nPASS\n`, "-test.v")
 	mark(fmt.Sprintf(`"signature": %q`, at))
-	s.run("large fails", exitFail, `large.json did not have its known failure.*renew that mark.*\nFAIL\n`)
+	s.run("large fails", exitFail, `large.json did not have its known failure.*from that plan to this one.*\nFAIL\n`)
 }
 
 func TestRunSavesBrokenEditWithoutSteps(t *testing.T) {
@@ -495,5 +495,5 @@ func TestRunKeepsMarkOfLiveBug(t *testing.T) {
 	s.save("rare.json", strings.Replace(rare, "{", `{"known": "why",`, 1))
 	s.run("passes", exitPass, `may have missed its failure`)
 	s.save("large.json", planOfLarge)
-	s.run("large fails", exitFail, `keep its mark`)
+	s.run("large fails", exitFail, `keep its "known" field`)
 }

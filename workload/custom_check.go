@@ -78,7 +78,7 @@ func byName(found []Anomaly, indexes []int) (kinds []oplog.Anomaly, _ error) {
 		kind := oplog.Anomaly{Name: a.Name, Summary: cmp.Or(a.Summary, a.Name), Count: 1}
 		for _, i := range a.Ops {
 			if i < 0 || i >= len(indexes) {
-				return nil, fmt.Errorf("the anomaly %.80q has operation %d of %d: list indexes into the argument of Spec.Check", a.Name, i, len(indexes))
+				return nil, fmt.Errorf("the anomaly %.80q refers to operation %d, but there are %d: its Ops must be indexes into the slice passed to Spec.Check", a.Name, i, len(indexes))
 			}
 			kind.Ops = append(kind.Ops, indexes[i])
 		}

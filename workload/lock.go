@@ -52,7 +52,7 @@ const (
 func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial func(*dist.Node) (LockClient, error), opts ...Option) *Workload {
 	t.Helper()
 	if ttl < time.Millisecond || ttl > 24*time.Hour {
-		return &Workload{t, clients.Refuse(t, "lock", fmt.Errorf("the TTL is %v: pass the one that the adapter asks for, from 1ms to 24h", ttl))}
+		return &Workload{t, clients.Refuse(t, "lock", fmt.Errorf("the TTL is %v: pass the TTL that the adapter requests for its locks, from 1ms to 24h", ttl))}
 	}
 	g := &locks{items: items{prefix: newPrefix()}, ttl: ttl, finishing: make(signal)}
 	w := clients.Workload{Name: "lock", Model: string(tenure), TTL: ttl, NoReaders: true, NeedsFinalRead: true, Excuse: excuse.SkewedLease, EvidenceItems: g.evidenceItems}

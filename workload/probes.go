@@ -79,7 +79,7 @@ func (g *locks) startProbes(r clients.Recovery) {
 // checker they are missing by chance.
 func (g *locks) evidenceItems(*oplog.Log, func(*oplog.Op) bool) (list evidence.List) {
 	for _, item := range g.unprobed {
-		list = append(list, evidence.Lease.Unmet(item.Subject, evidence.Always, fmt.Sprintf("Check does not wait for a TTL of %v", g.ttl)))
+		list = append(list, evidence.Lease.Unmet(item.Subject, evidence.Always, fmt.Sprintf("a TTL of %v is too long for Check to wait for", g.ttl)))
 	}
 	return list
 }

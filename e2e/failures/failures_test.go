@@ -80,7 +80,7 @@ var failures = []failure{
 		remedy: `uses a descriptor by its number`, follow: corrected, person: "to correct the tests",
 	}, {
 		name: "init starts the test binary again", cause: fails("recursion"),
-		code: "DIST-NODE-RECURSION", says: `started by itself 9 times`,
+		code: "DIST-NODE-RECURSION", says: `started itself recursively, 9 levels deep`,
 		remedy: `set a variable in the child's environment`, follow: corrected, person: "to correct the tests",
 	}, {
 		name: "init listens", test: "TestListens", cause: both(fails("init listens"), func(w *world) { w.env["FAILURE_ADDR"] = w.freeAddr() }),
@@ -492,7 +492,7 @@ var failures = []failure{
 			w.done = end
 			set("DIST_CLUSTER_MODE", "manual")(w)
 		},
-		code: "DIST-CLUSTER-REFUSED", says: `it hung up on what .*\.owner says is its secret`,
+		code: "DIST-CLUSTER-REFUSED", says: `it closed the connection after receiving the secret from .*\.owner`,
 		remedy: `stop the owner named in the evidence with go tool distkit down or kill, and start the cluster again`, follow: func(w *world, _ string) { w.done(); w.owner() },
 	}, {
 		name: "stale registry", test: "TestServer", cause: func(w *world) {

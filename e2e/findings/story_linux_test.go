@@ -116,7 +116,7 @@ func (s story) tell(p *project) {
 	p.editPlans("TestServer", "{", mark)
 	step("marked", buggy, all, `is a known failure.*\nPASS\n`)
 	step("moved", shifted(buggy), all, `is a known failure.*\nPASS\n`, "DIST_SEED=2")
-	step("fixed, and still marked", correct, plan, `its mark can go.*\nPASS\n`)
+	step("fixed, and still marked", correct, plan, `no longer fails .*: remove "known".*\nPASS\n`)
 	p.editPlans("TestServer", mark, "{")
 
 	step("wrongly fixed", wronglyFixed, "", red)

@@ -20,7 +20,7 @@ func TestShrunkTrialOfNodesIsReplayed(t *testing.T) {
 	p.run("TestWay", "WAY=yield "+command, 1, lostDeposit, regexp.QuoteMeta(command), fingerprint.FindString(found), `it needs a goroutine that yields`)
 	p.run("TestWay", "WAY=yield DIST_SEED=1 DIST_SEED_SHRUNK=0", 0)
 	p.run("TestWay", "WAY=yield DIST_SEED_SHRUNK=0", 1, `DIST_SEED_SHRUNK needs the DIST_SEED`)
-	p.run("TestWay", "WAY=yield DIST_SEED=1 DIST_SEED_SHRUNK=0,x", 1, `DIST_SEED_SHRUNK=0,x is not valid: .*copy that again`)
+	p.run("TestWay", "WAY=yield DIST_SEED=1 DIST_SEED_SHRUNK=0,x", 1, `DIST_SEED_SHRUNK=0,x is not valid: .*copy the command again`)
 }
 
 // The second run of DIST_SIMULATE=twice records, and has to have the fingerprint of the first.
@@ -36,7 +36,7 @@ func TestRecordingChangesNoTrial(t *testing.T) {
 		`waits for arrived`, `signals arrived`, `is woken by arrived`, `uses seen`, `loads counter`, `updates counter`,
 		`sends on turns`, `receives from turns`, `waits in a select`, `closes turns`, `finds nothing in turns`, `cancels a context`,
 		`adds to wg`, `is done with wg`, `has waited for wg`, `starts a goroutine, events_test.go`, `sleeps for 1ms`, `sets a timer for 1h`, `is woken by a timer`,
-		`receives from fakeTicks`, `writes to a connection`, `reads from a connection`, `closes a connection`, `the test\tfails`, `!the record is cut`)
+		`receives from fakeTicks`, `writes to a connection`, `reads from a connection`, `closes a connection`, `the test\tfails`, `!the record is truncated`)
 
 	different, ofPass := make(map[string]bool), regexp.MustCompile(`fingerprint \w+`)
 	for seed := 1; seed <= 100; seed++ {

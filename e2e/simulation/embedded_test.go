@@ -49,7 +49,7 @@ func TestFlawedTestsOfEmbeddedNodes(t *testing.T) {
 		"outside-killed":        {`not checked: .* the server of node-1 sends to node-2 as the test`},
 		"on-no-node":            {`not checked: .* node-1 sends to a server that is on no node, and listens at server.go:\d+ as the nodes do`},
 		"stop-without-cleanup":  {`node-1 has no cleanup, so a stop only ends its context`, `!note:`},
-		"local-service":         {`connection refused`, `no server of this machine is in reach`},
+		"local-service":         {`connection refused`, `a simulation cannot reach servers on this machine`},
 		"certificate":           {`the simulated date is 2030-01-01: to change it`},
 		"nil-future":            {`a call into node-1 has returned nil, because that is down .* Node.Run`, `!nil pointer`},
 		"old-inbox":             {`not checked: .* node-1 uses a channel of its dead instance`},

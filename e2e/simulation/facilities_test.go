@@ -48,7 +48,7 @@ func TestFakedFacilitiesAreNamed(t *testing.T) {
 
 func TestUnvaried(t *testing.T) {
 	p := newProject(t, searches)
-	const unvaried = `any other seed would run alike`
+	const unvaried = `any other seed would give the same run`
 	p.run("TestFacility", "NO_CLOCK=1 WAY=plain", 0, unvaried, `1 trial in`)
 	p.run("TestFacility", "DIST_SEED=1 WAY=plain", 0, `of virtual time`, `!`+unvaried)
 	for _, way := range []string{

@@ -102,6 +102,6 @@ func TestReplayDrawsTheNumbersOfTheSearch(t *testing.T) {
 	found := p.run("TestRandomNumbers", "CI=true DIST_EXPLORE=10m DIST_EXPLORE_PARALLEL=1 DIST_EXPLORE_SHRINK=1ns", 1, drew, `plan: `)
 	all := regexp.MustCompile(drew).FindAllString(found, -1)
 	for _, env := range []string{"CI=true", "CI=", "DIST_SIMULATE=twice DIST_SEED=7 DIST_STRICT=1 ANOTHER=variable"} {
-		p.run("TestRandomNumbers", env, 1, `the saved plan fails, after 1 try`, regexp.QuoteMeta(all[len(all)-1]), `!another course`)
+		p.run("TestRandomNumbers", env, 1, `the saved plan fails, after 1 try`, regexp.QuoteMeta(all[len(all)-1]), `!diverged from the saved run`)
 	}
 }

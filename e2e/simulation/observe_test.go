@@ -37,7 +37,7 @@ func TestFlawsThatObservationsShow(t *testing.T) {
 		"silent-after-a-fault":    {`not checked: .*the nodes did not answer.* \[check:zero after a fault\]`},
 		"too-short-after-a-fault": {`not checked: .*no node stayed undisturbed for 3s.* \[check:zero after a fault\]`},
 		"resumed":                 {`node-2: 0; then: it is back`},
-		"too-short":               {`not checked: .* never ran, since no two nodes stayed together and undisturbed for 1h`},
+		"too-short":               {`not checked: .* never ran, since no two nodes stayed connected and undisturbed for 1h`},
 		"panic":                   {`the function of the observation panicked on node-\d: no server`},
 		"other-failure":           {`raft, as last observed:\s+node-1…2: Terms={vote=4}\s+node-3: Terms={vote=4}; then: it is down`},
 	} {
@@ -67,7 +67,7 @@ func TestSearchChecksDuringFaults(t *testing.T) {
 	if err := os.WriteFile(plan, []byte(strings.Replace(string(text), "{", `{"known": "one sender",`, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p.run("^TestSearchOfEmbedded$", "FLAW=one-sender", 0, `known`, `!another course`)
+	p.run("^TestSearchOfEmbedded$", "FLAW=one-sender", 0, `known`, `!diverged from the saved run`)
 }
 
 func TestTrialEndsAtItsFailure(t *testing.T) {

@@ -60,12 +60,12 @@ func TestOutputNamesTheYield(t *testing.T) {
 	if !inWindow {
 		t.Errorf("no yield is in the race's window:\n%s", out)
 	}
-	p.run("TestVary", "WAY=yield", 1, `the saved plan fails, after 1 try`, fingerprint.FindString(out), `!another course`)
+	p.run("TestVary", "WAY=yield", 1, `the saved plan fails, after 1 try`, fingerprint.FindString(out), `!diverged from the saved run`)
 
 	file := p.takePlan()
 	file.Yields = []string{"simulation.renamed: before Lock"}
 	p.putPlan("TestVary", file)
-	p.run("TestVary/plan", "WAY=yield", 1, `has taken another course`, `adapted: yielded anywhere`)
+	p.run("TestVary/plan", "WAY=yield", 1, `diverged from the saved run`, `adapted: yielded anywhere`)
 }
 
 func TestConcurrentMapWrites(t *testing.T) {
@@ -108,6 +108,6 @@ func TestFragilePlanGetsMoreSchedules(t *testing.T) {
 	p := newProject(t, searches)
 	for repeats, want := range map[string]string{"0 of 50": "passed 100 tries", "20 of 50": "passed 20 tries"} {
 		p.putPlan("TestVary", faultplan.File{Plan: faultplan.Plan{Seed: 1, Fingerprint: "other"}, Repeats: repeats, Tries: 20})
-		p.run("TestVary/plan", "WAY=yield DIST_STRICT=1", 0, want, `has taken another course`)
+		p.run("TestVary/plan", "WAY=yield DIST_STRICT=1", 0, want, `diverged from the saved run`)
 	}
 }

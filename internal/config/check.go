@@ -97,7 +97,7 @@ func checkVersion(path, version string) (problem, remedy string) {
 	case !strings.Contains(module, "."):
 		return "names a version of a package that is in no module", "did you mean " + quote("./"+path+"@"+version) + "?"
 	case !exact().MatchString(version):
-		return "names no exact version", "write one such as " + quote(path+"@v1.2.3") + ": a test must not change by itself"
+		return "names no exact version", "write one such as " + quote(path+"@v1.2.3") + ": an unpinned version could change between runs"
 	}
 	return "", ""
 }
@@ -125,7 +125,7 @@ func checkImage(text string) (problem, remedy string) {
 	case path == "" || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune("\\\"'{}$", r) }):
 		return "is not the name of an image", form
 	case strings.Contains(text, "://"):
-		return "is the address of something else", form
+		return "is a URL, not an image name", form
 	case path != strings.ToLower(path):
 		return "has capital letters", "use lower case, as registries require"
 	}
@@ -237,7 +237,7 @@ func checkRange(text string) (problem, remedy string) {
 		return "is not inside 127.0.0.0/8", "it must be " + rangeWhat
 	}
 	if p != p.Masked() {
-		return "has bits of an address beyond its length", "write " + quote(p.Masked().String())
+		return "has host bits set beyond its prefix length", "write " + quote(p.Masked().String())
 	}
 	for _, t := range taken {
 		if t.Contains(p.Addr()) && p.Bits() >= t.Bits() {

@@ -61,7 +61,7 @@ func parseTemplate(text string) (*parsed, *templateError) {
 	if len(trees) > 1 || len(trees) == 1 && tree.Root == nil {
 		return nil, &templateError{
 			offset:  max(0, strings.Index(text, "define")),
-			problem: "defines a template", remedy: "write out what is to stand there",
+			problem: "defines a template", remedy: "write its contents inline instead",
 		}
 	}
 	return &parsed{text, tree}, nil
@@ -252,7 +252,7 @@ func (e *evaluation) node(dot any, n ast.Node) control {
 		return continueLoop
 	case *ast.CommentNode:
 	default:
-		fail(n, "uses "+quote(n.String()), "write out what is to stand there")
+		fail(n, "uses "+quote(n.String()), "write its contents inline instead")
 	}
 	return proceed
 }
@@ -347,7 +347,7 @@ func (e *evaluation) printed(at ast.Node, v any) string {
 	case bool:
 		return strconv.FormatBool(v)
 	}
-	remedy := "name what is to stand there, such as .Name"
+	remedy := "name the field to print, such as .Name"
 	if _, ok := v.([]string); ok {
 		remedy = `join it: {{join (.Addrs "port") ","}}`
 	} else if _, ok := v.([]*templateNode); ok {
@@ -452,7 +452,7 @@ func (e *evaluation) value(dot any, n ast.Node) any {
 		}
 		fail(n, "has the number "+printable(n.Text), "numbers are integers")
 	}
-	fail(n, "has "+quote(n.String())+" as a value", "values are strings, integers, true and false, and what the node and its cluster are")
+	fail(n, "has "+quote(n.String())+" as a value", "values are strings, integers, true and false, and the fields of the node and its cluster")
 	return nil
 }
 
@@ -769,7 +769,7 @@ func (e *evaluation) call(dot any, n *ast.IdentifierNode, nodes []ast.Node, fina
 
 func (e *evaluation) logic(dot any, n *ast.IdentifierNode, nodes []ast.Node, final []any) any {
 	if len(nodes)+len(final) == 0 {
-		fail(n, "gives "+n.Ident+" no arguments", "give it what it is to decide on")
+		fail(n, "gives "+n.Ident+" no arguments", "give it at least one operand")
 	}
 	var v any
 	for i := range len(nodes) + len(final) {
@@ -875,7 +875,7 @@ func (c call) compare() any {
 	for i, other := range c.args[1:] {
 		order, ok := compare(c.args[0], other)
 		if _, isBool := other.(bool); !ok || isBool && name != "eq" && name != "ne" {
-			fail(c.at, fmt.Sprintf("compares %s with %s", kindOf(c.args[0]), kindOf(other)), "compare strings, integers or truths with their like")
+			fail(c.at, fmt.Sprintf("compares %s with %s", kindOf(c.args[0]), kindOf(other)), "compare values of the same type: strings, integers or booleans")
 		}
 		switch {
 		case name == "eq" && order == 0:

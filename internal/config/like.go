@@ -46,10 +46,10 @@ func (l *loader) like(all, own *node, name string) *node {
 		if near := spelling.Nearest(m.value.text, names); near != "" {
 			remedy = "did you mean " + quote(near) + "?"
 		}
-		l.failAt(m.value.at, key, key+" names "+quote(m.value.text)+", which is no other program of this file", remedy)
+		l.failAt(m.value.at, key, key+" names "+quote(m.value.text)+", which is not another program in this file", remedy)
 		return whole
 	case other.value.member("like") != nil:
-		l.failAt(m.value.at, key, key+" names "+quote(m.value.text)+", which is like another one itself", "name that one")
+		l.failAt(m.value.at, key, key+" names "+quote(m.value.text)+", which itself sets like", "name that one")
 		return whole
 	}
 	what := runKeys

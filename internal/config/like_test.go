@@ -39,9 +39,9 @@ func TestLikeWhat(t *testing.T) {
 	const kv = "[program.kv]\ncommand = ['kv']\n[program.old]\ncommand = ['old']\nlike = "
 	for like, want := range map[string]string{
 		"3":                             `distributed.toml:5:8: program.old.like is the integer 3; it must be the name of another program`,
-		"'kw'":                          `distributed.toml:5:8: program.old.like names "kw", which is no other program of this file; did you mean "kv"?`,
-		"'old'":                         `distributed.toml:5:8: program.old.like names "old", which is no other program of this file; known are kv`,
-		"'kv'\n[program.x]\nlike='old'": `distributed.toml:7:6: program.x.like names "old", which is like another one itself; name that one`,
+		"'kw'":                          `distributed.toml:5:8: program.old.like names "kw", which is not another program in this file; did you mean "kv"?`,
+		"'old'":                         `distributed.toml:5:8: program.old.like names "old", which is not another program in this file; known are kv`,
+		"'kv'\n[program.x]\nlike='old'": `distributed.toml:7:6: program.x.like names "old", which itself sets like; name that one`,
 	} {
 		if got := messages(t, kv+like); len(got) == 0 || !strings.HasPrefix(got[0], want) {
 			t.Errorf("like = %s:\ngot  %q\nwant %s", like, got, want)

@@ -84,7 +84,7 @@ func (l *loader) load(dir string) {
 
 	dir, err := filepath.Abs(dir)
 	if err != nil {
-		l.fail(&Error{Problem: "cannot tell which directory is meant: " + err.Error(), Err: err})
+		l.fail(&Error{Problem: "cannot resolve the directory's absolute path: " + err.Error(), Err: err})
 		return
 	}
 	read := true

@@ -357,7 +357,7 @@ func TestWrongFile(t *testing.T) {
 		{"range too wide", "[network]\nrange = '126.0.0.0/7'", nil, []string{
 			`distributed.toml:2:9: network.range is "126.0.0.0/7", which is not inside 127.0.0.0/8; it must be "", a CIDR inside 127.0.0.0/8, or ports such as "20000-21000"`}},
 		{"range with host bits", "[network]\nrange = '127.7.0.1/16'", nil, []string{
-			`distributed.toml:2:9: network.range is "127.7.0.1/16", which has bits of an address beyond its length; write "127.7.0.0/16"`}},
+			`distributed.toml:2:9: network.range is "127.7.0.1/16", which has host bits set beyond its prefix length; write "127.7.0.0/16"`}},
 		{"range of others", "[network]\nrange = '127.0.1.128/25'", nil, []string{
 			`distributed.toml:2:9: network.range is "127.0.1.128/25", which is wholly inside 127.0.1.0/24, which others use; choose another, such as "127.77.0.0/16"`}},
 		{"range upside down", "[network]\nrange = '21000-20000'", nil, []string{
@@ -393,13 +393,13 @@ func TestWrongFile(t *testing.T) {
 		{"image with failpoints", "[program.x]\nimage = 'x'\nfailpoints = true", nil, []string{
 			`distributed.toml:3:14: program.x.failpoints is given besides image; build the program from its package, or remove it`}},
 		{"images", "[program.a]\nimage = 'docker://x'\n[program.b]\nimage = 'org/Server:V1'\n[program.c]\nimage = 'a b'\n[program.d]\nimage = 'x:{{.Name}}'", nil, []string{
-			`distributed.toml:2:9: program.a.image is "docker://x", which is the address of something else; write one such as "postgres:17" or "ghcr.io/org/server:v1.2.0"`,
+			`distributed.toml:2:9: program.a.image is "docker://x", which is a URL, not an image name; write one such as "postgres:17" or "ghcr.io/org/server:v1.2.0"`,
 			`distributed.toml:4:9: program.b.image is "org/Server:V1", which has capital letters; use lower case, as registries require`,
 			`distributed.toml:6:9: program.c.image is "a b", which is not the name of an image; write one such as "postgres:17" or "ghcr.io/org/server:v1.2.0"`,
 			`distributed.toml:8:9: program.d.image is "x:{{.Name}}", which is not the name of an image; write one such as "postgres:17" or "ghcr.io/org/server:v1.2.0"`}},
 		{"numbers of ports", "[program.x]\nimage = 'x'\nports = { sql = 0 }\n[program.y]\ncommand = ['y']\nports = { sql = 5432 }", nil, []string{
 			`distributed.toml:3:17: program.x.ports has a port sql that is 0; it must be an integer from 1 to 65535`,
-			`distributed.toml:6:9: program.y.ports gives its ports numbers, which only an image has; write ["sql"], and give the program the addresses that dist chooses: {{.Listen "PORT"}} in args`}},
+			`distributed.toml:6:9: program.y.ports sets port numbers, which only an image may do; write ["sql"], and give the program the addresses that dist chooses: {{.Listen "PORT"}} in args`}},
 		{"a file beside the node's directory", "[program.x]\ncommand = ['x']\nfiles = { '/etc/x.conf' = 'distributed.toml' }", nil, []string{
 			`distributed.toml:3:11: program.x.files has "/etc/x.conf" as the name of a file, which is not in the node's directory; write a name such as "server.conf"`}},
 		{"failpoints", "[program.x]\ncommand = ['a']\nfailpoints = true\nenv = { GOFAIL_HTTP = 'x' }", nil, []string{
@@ -419,10 +419,10 @@ func TestWrongFile(t *testing.T) {
 			`distributed.toml:2:11: program.a.package is "./...", which is a pattern; name one main package`,
 			`distributed.toml:4:11: program.b.package is "/abs", which is not an import path; write one such as example.com/mod/cmd/server, or ./cmd/server, relative to distributed.toml`,
 			`distributed.toml:6:11: program.c.package is "a b", which is not an import path; write one such as example.com/mod/cmd/server, or ./cmd/server, relative to distributed.toml`,
-			`distributed.toml:8:9: program.d.package is "x.io/y@v1", which names no exact version; write one such as "x.io/y@v1.2.3": a test must not change by itself`,
+			`distributed.toml:8:9: program.d.package is "x.io/y@v1", which names no exact version; write one such as "x.io/y@v1.2.3": an unpinned version could change between runs`,
 			`distributed.toml:10:9: program.e.package is "./main.go", which is a file; name a package, such as ./cmd/server`}},
 		{"versions", "[program.a]\npackage = 'x.io/y@latest'\n[program.b]\npackage = './y@'\n[program.c]\npackage = './y@-f'\n[program.d]\npackage='cmd/y@v1.2.3'\n[program.e]\npackage='./y...@v1.2.3'", nil, []string{
-			`distributed.toml:2:11: program.a.package is "x.io/y@latest", which names no exact version; write one such as "x.io/y@v1.2.3": a test must not change by itself`,
+			`distributed.toml:2:11: program.a.package is "x.io/y@latest", which names no exact version; write one such as "x.io/y@v1.2.3": an unpinned version could change between runs`,
 			`distributed.toml:4:11: program.b.package is "./y@", which names no revision after the @; write a tag, a branch or a commit, such as "./y@v1.2.3"`,
 			`distributed.toml:6:11: program.c.package is "./y@-f", which names no revision after the @; write a tag, a branch or a commit, such as "./y@v1.2.3"`,
 			`distributed.toml:8:9: program.d.package is "cmd/y@v1.2.3", which names a version of a package that is in no module; did you mean "./cmd/y@v1.2.3"?`,

@@ -24,7 +24,7 @@ func (l *loader) absolute(key, path string) string {
 		}
 		return filepath.Join(home, rest)
 	case strings.HasPrefix(first, "~") || strings.HasPrefix(first, "$") || strings.HasPrefix(first, "%"):
-		l.failKey(key, pos{}, "has the path "+quote(path)+", and no shell that expands "+first,
+		l.failKey(key, pos{}, "has the path "+quote(path)+", but dist does not expand "+first,
 			"write the whole path, one relative to "+FileName+", or one that begins with ~/")
 		return path
 	case runtime.GOOS != "windows" && strings.Contains(path, `\`):

@@ -108,7 +108,7 @@ func (l *loader) checkProgram(p *Program) {
 		l.failKey(prefix+"command", section, "is given besides package", "keep one of the two")
 	}
 	if len(p.Command) > 0 && strings.Contains(p.Command[0], "{{") {
-		l.failKey(prefix+"command", section, "has the executable "+quote(p.Command[0])+", a template", "all nodes run the same file; arguments may differ")
+		l.failKey(prefix+"command", section, "has the executable "+quote(p.Command[0])+", a template", "use templates only in the arguments: all nodes run the same executable")
 		return
 	}
 	// Shells complete the name of a directory with a slash.
@@ -175,7 +175,7 @@ func (l *loader) checkProgram(p *Program) {
 // checkOfProcess applies what holds where a node is a process of this machine.
 func (l *loader) checkOfProcess(p *Program, prefix string, section pos) {
 	if p.Numbers != nil {
-		l.failKey(prefix+"ports", section, "gives its ports numbers, which only an image has",
+		l.failKey(prefix+"ports", section, "sets port numbers, which only an image may do",
 			"write "+list(p.Ports)+", and give the program the addresses that dist chooses: {{.Listen \"PORT\"}} in args")
 	}
 	for _, key := range containerKeys {

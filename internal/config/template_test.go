@@ -141,7 +141,7 @@ func TestExpandFails(t *testing.T) {
 		"{{range 300}}{{printf `%1000d` .}}{{end}}":  "program.kv.args, for node-2, gives more than 131071 bytes; put long values into a file",
 		`{{(.Group "porxy").Size}}`:                  `program.kv.args, for node-2, names the group "porxy", which the test does not have; did you mean "proxy"? its groups are kv, proxy`,
 		`{{(.Group "proxy").Addrs "htpp"}}`:          `program.kv.args, for node-2, names the port "htpp", which is not declared; did you mean "http"? ports has http`,
-		`{{.Group "proxy"}}`:                         `program.kv.args, for node-2, prints a group as a whole; name what is to stand there, such as .Name`,
+		`{{.Group "proxy"}}`:                         `program.kv.args, for node-2, prints a group as a whole; name the field to print, such as .Name`,
 		"{{printf `%c` 0}}":                          "program.kv.args, for node-2, gives a NUL character; remove it: no argument can carry one",
 	} {
 		_, err := (&Program{Name: "kv", Args: []string{template}}).Expand(three())
@@ -191,8 +191,8 @@ func TestWrongTemplates(t *testing.T) {
 		{arg(`{{range .Name}}{{end}}`), `4:20: program.x.args ranges over the string "node-1"; *`},
 		{arg(`{{index .Nodes}}`), `4:14: program.x.args gives index 1 argument; give it 2`},
 		{arg(`{{1.5}}`), `4:14: program.x.args has the number 1.5; numbers are integers`},
-		{arg(`{{template "x"}}`), `4:23: program.x.args uses "{{template \"x\"}}"; write out what is to stand there`},
-		{arg(`{{define "x"}}{{end}}`), `4:14: program.x.args defines a template; write out what is to stand there`},
+		{arg(`{{template "x"}}`), `4:23: program.x.args uses "{{template \"x\"}}"; write its contents inline instead`},
+		{arg(`{{define "x"}}{{end}}`), `4:14: program.x.args defines a template; write its contents inline instead`},
 		{arg("{{range 2000}}{{range 2000}}{{end}}{{end}}"), `4:34: program.x.args takes more than 1048576 steps; make it simpler`},
 		// Places inside of strings that the file spells in other ways.
 		{"[program.x]\ncommand = ['x', \"\\u00e9\\t\\\"{{.X}}\"]", `2:30: program.x.command has the unknown field .X; *`},
@@ -203,7 +203,7 @@ func TestWrongTemplates(t *testing.T) {
 		{"[program.x]\ncommand = ['x']\nreset = ['x', '{{.X}}']", `3:18: program.x.reset has the unknown field .X; *`},
 		{"[program.x]\ncommand = ['./x', '{{.X}}']", `2:22: program.x.command has the unknown field .X; *`},
 		{"[program.x]\ncommand = ['x']\nready = { exec = ['{{.X}}'] }", `3:22: program.x.ready.exec has the unknown field .X; *`},
-		{"[program.x]\ncommand = ['{{.Name}}', 'x']", `2:11: program.x.command has the executable "{{.Name}}", a template; all nodes run the same file; arguments may differ`},
+		{"[program.x]\ncommand = ['{{.Name}}', 'x']", `2:11: program.x.command has the executable "{{.Name}}", a template; use templates only in the arguments: all nodes run the same executable`},
 		{"[attach.x]\nnodes = [{ a = 'h:1' }]\nready.exec = ['x', '{{.Listen `a`}}']", `3:23: attach.x.ready.exec asks for .Listen, which is not known of an attached node; use .Addr`},
 		{"[attach.x]\nnodes = [{ a = 'h:1' }]\nready.exec = ['x', '{{.Dir}}']", `3:23: attach.x.ready.exec asks for .Dir, which an attached node does not have; *`},
 		{"[attach.x]\nnodes = [{ a = 'h:1' }]\nready.exec = ['x', '{{.Addr `b`}}']", `3:23: attach.x.ready.exec names the port "b", which is not declared; *`},

@@ -53,9 +53,9 @@ func TestHomeInPaths(t *testing.T) {
 	}
 	os.Unsetenv("DIST_ARTIFACTS_DIR")
 	for dir, want := range map[string]string{
-		"~gopher/a":      `distributed.toml:2:7: artifacts.dir has the path "~gopher/a", and no shell that expands ~gopher; write the whole path, one relative to distributed.toml, or one that begins with ~/`,
-		"$ARTIFACTS/a":   `distributed.toml:2:7: artifacts.dir has the path "$ARTIFACTS/a", and no shell that expands $ARTIFACTS; write the whole path, one relative to distributed.toml, or one that begins with ~/`,
-		`%USERPROFILE%/`: `distributed.toml:2:7: artifacts.dir has the path "%USERPROFILE%/", and no shell that expands %USERPROFILE%; write the whole path, one relative to distributed.toml, or one that begins with ~/`,
+		"~gopher/a":      `distributed.toml:2:7: artifacts.dir has the path "~gopher/a", but dist does not expand ~gopher; write the whole path, one relative to distributed.toml, or one that begins with ~/`,
+		"$ARTIFACTS/a":   `distributed.toml:2:7: artifacts.dir has the path "$ARTIFACTS/a", but dist does not expand $ARTIFACTS; write the whole path, one relative to distributed.toml, or one that begins with ~/`,
+		`%USERPROFILE%/`: `distributed.toml:2:7: artifacts.dir has the path "%USERPROFILE%/", but dist does not expand %USERPROFILE%; write the whole path, one relative to distributed.toml, or one that begins with ~/`,
 	} {
 		if got := strings.Join(messages(t, "[artifacts]\ndir = '"+dir+"'"), "\n"); got != want {
 			t.Errorf("artifacts.dir = %q: Load says\n%s\nwant\n%s", dir, got, want)

@@ -67,7 +67,7 @@ const longestWritten = time.Minute
 
 // ParsePlan is the inverse of [Plan.String].
 func ParsePlan(text string) (p Plan, _ error) {
-	malformed := errors.New("it must be as a replay command has it, with delays of at most a minute: copy that again")
+	malformed := errors.New("it must have the format of a printed replay command, with delays of at most a minute: copy the command again")
 	for part := range strings.SplitSeq(text, ",") {
 		fields := strings.Split(part, ":")
 		if len(fields) != 4 {

@@ -51,7 +51,7 @@ func Together(all []*Directive) (requirement.Requirement, []*Error) {
 			errs = append(errs, d.mistake(BadValue, needs.WordProgram, "%q is not a valid group name: add group=NAME", name))
 			continue
 		case slices.ContainsFunc(r.Groups, func(g requirement.Group) bool { return strings.EqualFold(g.Name, name) }):
-			errs = append(errs, d.mistake(BadValue, needs.WordGroup, "there is a group %s already: names of groups differ by more than case", name))
+			errs = append(errs, d.mistake(BadValue, needs.WordGroup, "there is a group %s already: group names must differ by more than case", name))
 			continue
 		case d.Requirement.Nodes == 0:
 			errs = append(errs, d.mistake(BadValue, "", "group %s names no size: add nodes=N", name))

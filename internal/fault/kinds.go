@@ -457,7 +457,7 @@ var Kinds = []Kind{
 	},
 	{
 		Name:  LostMessage,
-		Doc:   "Loses one message with its connection.",
+		Doc:   "Drops one message and breaks its connection.",
 		Layer: Network, Needs: NeedNetwork | NeedProxy, Places: InProcess | InContainer, Hits: "messages lost", Band: BandSlow,
 		Drawn: ByDefault,
 		cover: links, check: checkMessage, say: messageWords,

@@ -89,9 +89,9 @@ func MessageFate(kind string, a Args) string {
 	case a.Window == 0:
 		return text
 	case a.Fraction > 0:
-		return fmt.Sprintf("%s, like %.4g %% of those in the next %v", text, 100*a.Fraction, a.Window)
+		return fmt.Sprintf("%s, and likewise %.4g %% of such messages in the next %v", text, 100*a.Fraction, a.Window)
 	}
-	return fmt.Sprintf("%s, like its retries in the next %v", text, a.Window)
+	return fmt.Sprintf("%s, and likewise its retries in the next %v", text, a.Window)
 }
 
 // delays returns "5ms", or "5ms to 7ms".

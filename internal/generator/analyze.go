@@ -254,7 +254,7 @@ func (g *generation) checkNames(tests []Test) {
 		case other == nil:
 			first[t.Name] = t
 		case other.Package != t.Package && !reflect.DeepEqual(other.Test, t.Test):
-			g.errors.add(t.Pos, fmt.Sprintf("%s here and %[1]s at %v are in one test binary and need different clusters, which nothing but their names could tell apart: rename one", t.Name, other.Pos))
+			g.errors.add(t.Pos, fmt.Sprintf("%s here and %[1]s at %v are in one test binary and need different clusters, but dist tells tests apart only by name: rename one", t.Name, other.Pos))
 		}
 	}
 }

@@ -394,7 +394,7 @@ func (b *Builder) explainFolder(said []string) []string {
 	if err != nil || !info.IsDir() || !strings.HasPrefix(strings.Join(said, "\n"), "package "+b.Program.Package+" is not in std") {
 		return said
 	}
-	return append([]string{fmt.Sprintf("%s is no package of the standard library; did you mean ./%[1]s?", b.Program.Package)}, said...)
+	return append([]string{fmt.Sprintf("%s is not a standard library package; did you mean ./%[1]s?", b.Program.Package)}, said...)
 }
 
 // Stderr returns the output of a command that failed.

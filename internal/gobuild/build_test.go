@@ -219,7 +219,7 @@ func TestBuildBroken(t *testing.T) {
 		{"missing import", "./cmd/kv", map[string]string{"store/store.go": "package store\n\nimport _ \"example.com/nowhere\"\n\nconst Name = \"\"\n"},
 			[]string{"no required module provides package example.com/nowhere", "go get example.com/nowhere"}, []string{"store/store.go", "go.mod"}},
 		{"missing package", "./cmd/vk", nil, []string{"cmd/vk", "directory not found"}, []string{"go.mod"}},
-		{"folder", "cmd/kv", nil, []string{"cause: cmd/kv is no package of the standard library; did you mean ./cmd/kv?"}, []string{"go.mod"}},
+		{"folder", "cmd/kv", nil, []string{"cause: cmd/kv is not a standard library package; did you mean ./cmd/kv?"}, []string{"go.mod"}},
 		{"missing module", "example.com/server", nil, []string{"no required module provides package example.com/server", "go get example.com/server"}, []string{"go.mod"}},
 		{"library", "./store", nil, []string{"./store is package store, not main"}, []string{"store/store.go", "go.mod"}},
 		{"broken go.mod", "./cmd/kv", map[string]string{"go.mod": "modul x\n"}, []string{"go.mod:1: unknown directive: modul"}, nil},

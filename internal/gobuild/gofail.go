@@ -107,7 +107,7 @@ func (g *gofailBuild) rewrite(ctx context.Context, packages []Package) (all []*m
 		found = found || len(m.names) > 0
 	}
 	if !found {
-		return nil, g.failpointsError(nil, fmt.Errorf("no package that the program is linked of has a comment such as %s var beforeSave struct{}", gofailComment))
+		return nil, g.failpointsError(nil, fmt.Errorf("no package that is linked into the program has a comment such as %s var beforeSave struct{}", gofailComment))
 	}
 	return all, nil
 }

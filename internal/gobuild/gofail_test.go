@@ -102,7 +102,7 @@ func TestFailpointErrors(t *testing.T) {
 		code diagnostics.Code
 		want string
 	}{
-		"no comment":     {"", diagnostics.ProgramFailpoints, "no package that the program is linked of has a comment such as // gofail: var beforeSave struct{}"},
+		"no comment":     {"", diagnostics.ProgramFailpoints, "no package that is linked into the program has a comment such as // gofail: var beforeSave struct{}"},
 		"a bad comment":  {"// gofail: var beforeSave", diagnostics.ProgramFailpoints, `malformed comment header "\t// gofail: var beforeSave`},
 		"a bad type":     {"// gofail: var beforeSave nothing", diagnostics.ProgramBuild, "store/store.go:4:"},
 		"does not build": {"undefined()\n\t// gofail: var beforeSave struct{}", diagnostics.ProgramBuild, "store/store.go:4:2: undefined: undefined"},

@@ -53,7 +53,7 @@ func (b *Builder) SelectPackages(packages []Package) (Instrumentation, error) {
 			}
 		}
 		if selected[pattern] == nil {
-			return nil, b.instrumentError(fmt.Sprintf("%q matches no package that the program is linked from, apart from dist and the standard library%s", pattern, suggest(pattern, base, packages)))
+			return nil, b.instrumentError(fmt.Sprintf("%q matches no package that is linked into the program, apart from dist and the standard library%s", pattern, suggest(pattern, base, packages)))
 		}
 	}
 	return selected, nil

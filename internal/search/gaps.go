@@ -108,7 +108,7 @@ func (t *Totals) evidenceOfVerdicts() evidence.List {
 	case 2*t.Excused[excuse.Undecided.Name] > unknown:
 		return evidence.List{evidence.Search.Unmet("trials", evidence.Always, "most trials could not be checked")}
 	}
-	return evidence.List{evidence.Load.Unmet("", evidence.Chance, "most trials timed out on an overloaded machine, or lost a node to it")}
+	return evidence.List{evidence.Load.Unmet("", evidence.Chance, "most trials timed out on an overloaded machine, or lost a node to a machine problem")}
 }
 
 // noChance returns a list in which the unmet items of a kind are missing in every run.

@@ -35,7 +35,7 @@ func (t *Tally) Details() string {
 func (t *Tally) Doubt() string {
 	hasChecks := slices.ContainsFunc(t.EvidenceItems, func(i evidence.Item) bool { return i.Kind == evidence.Check.Name && i.Met })
 	if t.Operations == 0 && !hasChecks && t.goal.For > 0 && t.With(judge.Passed) > 0 && len(t.Hits) > 0 {
-		return "without a workload or a history, only the test's own checks can show that the faults met any work"
+		return "without a workload or a history, only the test's own checks can show that the faults affected any work"
 	}
 	return ""
 }

@@ -171,7 +171,7 @@ func (p *Package) executable(ctx context.Context, what *simbuild.Simulation) (st
 	}
 	switch {
 	case ctx.Err() != nil:
-		return "", fmt.Errorf("build the simulation (the next build goes on from here): %w", context.Cause(ctx))
+		return "", fmt.Errorf("build the simulation (the next build resumes from here): %w", context.Cause(ctx))
 	case err != nil:
 		return "", classify(err)
 	}

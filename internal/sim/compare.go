@@ -58,7 +58,7 @@ func firstDifference(a, b []sched.Effect) string {
 	case i < len(b):
 		second = b[i].String()
 	default:
-		return fmt.Sprintf("the runs are alike in the %d effects that were kept", i)
+		return fmt.Sprintf("the runs are identical in the %d events that were recorded", i)
 	}
 	return fmt.Sprintf("the runs first differ here:\n  %s\n  %s", first, second)
 }

@@ -55,7 +55,7 @@ func messagesOf(trace []sched.Effect, operations []job.Operation, name message.N
 			continue
 		}
 		if e.Conn != 0 && e.Data == nil {
-			note("The labels are cut off: the simulation's trace had no room for the bytes of later messages.")
+			note("Later messages have no labels: the simulation's trace was too full to record their bytes.")
 		}
 		if strings.Contains(e.Who+e.Object, "#") {
 			note("The test has had several clusters. Their nodes of the same name share a lifeline.")

@@ -45,7 +45,7 @@ func TestMessagesOfTrace(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%q, want\n%q", got, want)
 	}
-	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "labels are cut off") {
+	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "messages have no labels") {
 		t.Errorf("notes: %q", r.Notes)
 	}
 }

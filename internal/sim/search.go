@@ -82,7 +82,7 @@ func (s *Simulator) withoutVerdict(ctx context.Context, spec trial.Spec, err err
 	if ctx.Err() != nil {
 		// By its CPU time the search tells whether it was stuck, however busy the machine is.
 		cut, _ := errors.AsType[cutOff](err)
-		return trial.Result{Plan: plan, Aborted: true, Took: cut.cpu, Stack: "(a simulated trial shows its stack only at its own limit)"}
+		return trial.Result{Plan: plan, Aborted: true, Took: cut.cpu, Stack: "(a simulated trial shows its stack only when it exceeds one of the simulation's own limits)"}
 	}
 	if !spec.Replay { // its seed alone would aim the steps elsewhere
 		plan.Origin = encodeOrigin(spec, plan)

@@ -29,7 +29,7 @@ func TestFirstDifference(t *testing.T) {
 		{padding + "b" + padding, padding + "x", `(?s)from byte 960: "-{40}b-{39}"\n.*from byte 960: "-{40}x"$`},
 		{"a", "a b", `nothing more\n  at 0s, node-1 sends to node-2`},
 		{"a b", "a", `sends to .*\n  nothing more$`},
-		{"a b", "a b", `alike in the 2 effects`},
+		{"a b", "a b", `identical in the 2 events`},
 	} {
 		if got := firstDifference(trace(test.a), trace(test.b)); !regexp.MustCompile(test.want).MatchString(got) {
 			t.Errorf("got %q, want %s", got, test.want)

@@ -99,7 +99,7 @@ func Diagnose(f Failure) *Diagnosis {
 		}
 	}
 	if f.Exit != nil && log.condition == addressInUse && !log.unixSocket() { // whatever row tells of the exit
-		d.Remedies = append(d.Remedies, `if the node binds its Addr: in a test with network faults dist holds that, so bind ListenAddr, or {{.Listen "PORT"}} in a program's args`)
+		d.Remedies = append(d.Remedies, `in a test with network faults, dist itself listens on the node's Addr: if the node binds Addr, bind ListenAddr instead, or {{.Listen "PORT"}} in a program's args`)
 	}
 	d.Evidence = evidence(&f, d, log)
 	return d

@@ -132,7 +132,7 @@ func (l *logTail) readConditions() {
 // What dist itself says in a node's log, and is looked for there.
 const (
 	ranTests      = "but its TestMain has run the tests"
-	startedItself = "this test binary has been started by itself "
+	startedItself = "this test binary has started itself recursively, "
 	PodGone       = "dist: the pod is gone, and this node with it: " // at the beginning of a line, before the reason
 )
 

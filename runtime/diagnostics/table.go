@@ -532,7 +532,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a served function does not listen",
 			problem:  "{name} did not bind all ports of {node} within {limit}",
 			causes:   []string{"{err}", "nothing listens on one of the node's ports"},
-			explain:  "Serve, and each later restart, wait until the node has bound every port that the test declares for it, over TCP or UDP. The server may be listening on a different address, the directive may list a port that this node does not use, or the function passed to Serve may be stuck before it listens.",
+			explain:  "Serve, and each later restart, wait until the node has bound every port that the test declares for it, over TCP or UDP. The server may be listening on a different address, the directive may list a port that this node does not use, or the function passed to Serve may be blocked before it listens.",
 			evidence: "which code the function passed to Serve is executing, the last lines of the node's log",
 			remedies: always(
 				"listen with dist.Self(ctx).Listen(PORT), or give the server dist.Self(ctx).ListenAddr(PORT) to bind",
@@ -950,7 +950,7 @@ var table = sync.OnceValue(func() []*row {
 			title:    "a cluster's teardown hangs",
 			problem:  "the teardown hangs",
 			causes:   []string{"it had not finished after {limit} and was abandoned", "it did not finish in time and was abandoned"},
-			explain:  "Stopping nodes and removing their files, networks and containers has a time limit: `stop_timeout`, plus the longest `stop.grace` of the cluster's programs, plus one minute. After that, dist stops waiting and fails the test, or the run. What is left is removed when the test process exits.",
+			explain:  "Stopping nodes and removing their files, networks and containers has a timeout: `stop_timeout`, plus the longest `stop.grace` of the cluster's programs, plus one minute. After that, dist stops waiting and fails the test, or the run. What is left is removed when the test process exits.",
 			evidence: "where the teardown is blocked",
 			remedies: always("if the nodes are containers or pods, check that the daemon or the cluster responds", "look for a process that cannot be killed, in state D of ps", "otherwise report the evidence as a bug in dist"),
 		}, {
@@ -1204,7 +1204,7 @@ var table = sync.OnceValue(func() []*row {
 		}, {
 			code:     EngineGone,
 			title:    "the Docker or Kubernetes engine exited",
-			problem:  "the program that was to start {node} has ended",
+			problem:  "the helper process that starts {node} has exited",
 			causes:   []string{"{err}", "it was killed, or it crashed"},
 			explain:  "dist starts containers and pods through a helper process, the engine. It exited before the tests finished. Its containers and pods are removed.",
 			evidence: "the last output of the engine, dist's helper process that starts containers or pods",

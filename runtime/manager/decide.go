@@ -59,7 +59,7 @@ type Decision struct {
 // applies decides.
 var Rows = []struct{ Name, Doc string }{
 	{"off", "mode is off: distributed tests are skipped"},
-	{"short", "-short was given and short is skip"},
+	{"short", "-short was given and cluster.short = skip"},
 	{"unknown-program", "neither [program.NAME] nor [attach.NAME] is configured"},
 	{"attached-group", "a group of nodes names an attached cluster, which cannot be part of another cluster"},
 	{"unknown-port", "the test asks for a port that the program, or the attached cluster, does not have"},
@@ -67,7 +67,7 @@ var Rows = []struct{ Name, Doc string }{
 	{"attached", "the cluster is already running, and its addresses are in [attach.NAME]"},
 	{"too-large", "the test's minimum size exceeds a limit"},
 	{"up", "a cluster of the program is up, with the requested size, build and configuration"},
-	{"manual", "mode is manual and no matching cluster is up (clusters of the test binary never are)"},
+	{"manual", "mode is manual and no matching cluster is up (clusters that run the test binary are never started in advance)"},
 	{"reduced", "the requested size exceeds a limit, and the test accepts fewer nodes"},
 	{"start", "otherwise"},
 }

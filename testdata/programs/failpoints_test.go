@@ -151,7 +151,7 @@ func TestFailpointErrors(t *testing.T) {
 		{"failing", "beforeSett", "panic", `set failpoint beforeSett of failing-1: there is no such failpoint; did you mean "beforeSet"? the program has beforeSet, setError`},
 		{"failing", "beforeSet", "pnic", `gofail refuses "pnic": failpoint: could not parse terms; terms are such as panic, sleep(300)`},
 		{"failing", "beforeSet", "5*", `gofail refuses "5*"`},
-		{"kv", "beforeSet", "panic", `set failpoint beforeSet of kv-1: program kv was not started for that: add failpoints = true to [program.kv]`},
+		{"kv", "beforeSet", "panic", `set failpoint beforeSet of kv-1: program kv was not started with failpoints enabled: add failpoints = true to [program.kv]`},
 		{"tests", "beforeSet", "panic", `the node runs the test binary, and only programs have failpoints: let it run one with failpoints = true in its [program.NAME]`},
 	} {
 		err := c.Group(test.group).Node(0).Try().Failpoint(t.Context(), test.name, test.terms)

@@ -67,7 +67,7 @@ func (r *testRun) coverPrograms(dir string) error {
 	defer f.Close()
 	first := make([]byte, len(mode))
 	if _, err := f.ReadAt(first, 0); err != nil || !bytes.Equal(first, mode) {
-		return fmt.Errorf("%s is of another mode than theirs, %q", profile, mode)
+		return fmt.Errorf("%s has a different coverage mode than the programs' profile, %q", profile, mode)
 	}
 	// Who reads it adds up what it says of a block more than once.
 	_, err = f.Write(lines)

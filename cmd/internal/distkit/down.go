@@ -105,7 +105,7 @@ func (v *survey) choose(names []string, force bool) (chosen []owned, wrong []str
 			switch {
 			case seen[c.ID]:
 			case !c.Owner.Kept && !(force && c.ID == name):
-				wrong = append(wrong, fmt.Sprintf("%s is not kept: it ends with its %s (pid %d)", c.ID, spelling.Command(c.Owner.Kind), c.Owner.PID))
+				wrong = append(wrong, fmt.Sprintf("%s was not started by distkit up: it stops with its %s (pid %d)", c.ID, spelling.Command(c.Owner.Kind), c.Owner.PID))
 			default:
 				chosen = append(chosen, c)
 			}

@@ -44,7 +44,7 @@ func (l *leftover) String() string {
 var kindWords = map[string]string{
 	"run":   "of a test binary that was killed",
 	"test":  "of a distkit test that was killed",
-	"owner": "of an owner of clusters that was killed",
+	"owner": "of a killed process that owned clusters",
 	"build": "a build that has not been used recently",
 
 	"container": "of a test binary that was killed together with its engine",

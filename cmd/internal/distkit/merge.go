@@ -32,7 +32,7 @@ the module, at the commit that was searched.
 It saves the best plan of each new failure in its package's testdata/dist, and
 lists the failures that are new, known, or no longer there. It writes one page
 with a report of each failure and, under GitHub Actions, a job summary. A shard
-that was cut short, is damaged or is from other code than this checkout is
+that was cut short, is damaged or is from another revision than this checkout is
 reported, and so is whatever no shard has covered.
 
   -o dir   write the pages to this directory, instead of among the artifacts

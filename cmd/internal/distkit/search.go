@@ -173,7 +173,7 @@ func (c *searchCommand) list(ctx context.Context, patterns []string, s streams) 
 		total += len(p.searches)
 	}
 	if total == 0 {
-		return nil, 0, errors.New("no test of these packages gets to explore.Run: name others, such as ./..." + gapLines(packages))
+		return nil, 0, errors.New("no test of these packages calls explore.Run: name others, such as ./..." + gapLines(packages))
 	}
 	return packages, total, nil
 }

@@ -29,7 +29,7 @@ type summary struct {
 	Replaced   int        `json:"replaced"`             // nodes
 	Retried    int        `json:"retried,omitempty"`    // starts
 	Reduced    int        `json:"reduced,omitempty"`    // clusters
-	Waited     int        `json:"waited,omitempty"`     // clusters, for room on this machine
+	Waited     int        `json:"waited,omitempty"`     // clusters, for capacity on this machine
 	Over       int        `json:"overcommit,omitempty"` // clusters that had to be had although there was none
 	P50        float64    `json:"ready_p50_ms"`         // wait for a cluster
 	P95        float64    `json:"ready_p95_ms"`         //
@@ -276,7 +276,7 @@ func (s *summary) String() string {
 		fmt.Fprintf(&b, "; %s smaller than requested", plural.Of(s.Reduced, "cluster"))
 	}
 	if s.Waited > 0 {
-		fmt.Fprintf(&b, "; %s waited for room on this machine", plural.Of(s.Waited, "test"))
+		fmt.Fprintf(&b, "; %s waited for capacity on this machine", plural.Of(s.Waited, "test"))
 	}
 	if s.Over > 0 {
 		fmt.Fprintf(&b, "; %s over this machine's capacity", plural.Of(s.Over, "cluster"))

@@ -80,7 +80,7 @@ func TestSummary(t *testing.T) {
 			{Package: "m/a", Ended: true, Tests: []leaselog.TestReport{leased}, Stats: manager.Stats{Retried: 1, Reduced: 1, Waited: 1, Overcommitted: 1}},
 			{Package: "m/b", Ended: true, Stats: manager.Stats{Retried: 1}},
 		},
-			text: one + "; 2 starts retried; 1 cluster smaller than requested; 1 test waited for room on this machine; 1 cluster over this machine's capacity",
+			text: one + "; 2 starts retried; 1 cluster smaller than requested; 1 test waited for capacity on this machine; 1 cluster over this machine's capacity",
 			json: `"retried":2,"reduced":1,"waited":1,"overcommit":1`},
 		{name: "something to look at", reports: []leaselog.Report{
 			{Package: "m/b", Ended: true, Tests: []leaselog.TestReport{leased}, Artifacts: "kept/b"},

@@ -126,7 +126,7 @@ func get(ctx context.Context, u string, over time.Duration) ([]byte, error) {
 		return nil, errors.New(resp.Status)
 	}
 	if disposition := resp.Header.Get("Content-Disposition"); disposition == "" && !isDump(b) {
-		return nil, errors.New("it is no answer of net/http/pprof")
+		return nil, errors.New("the response is not from net/http/pprof")
 	}
 	return b, nil
 }

@@ -144,7 +144,7 @@ var causes = map[string]*regexp.Regexp{
 	"would no longer send the name":       regexp.MustCompile(`(?i)require|verify-ca|ssl=true|strict|^rediss:.*skip_verify`),
 	"hostaddr would lead":                 regexp.MustCompile(`(?i)staddr`),
 	"names no host":                       regexp.MustCompile(`^postgres|=`),
-	"take the address for different":      regexp.MustCompile(`^postgres.*(,|(st|rt|service)=)`),
+	"would connect to different":          regexp.MustCompile(`^postgres.*(,|(st|rt|service)=)`),
 	"prefers the host and the port of a":  regexp.MustCompile(`(?is)service.*(port|whole)`),
 	"adds the lists in PGHOST and PGPORT": regexp.MustCompile(`PG(HOST|PORT)=\S+,`),
 	"where the URL's host begins":         regexp.MustCompile(`://.*(#|[/?].*@|@.*@)`),

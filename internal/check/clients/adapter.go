@@ -60,7 +60,7 @@ func checkMethods(adapter any, own []reflect.Type) error {
 		}
 		m := want.Method(0)
 		if have := v.MethodByName(m.Name); have.IsValid() {
-			remedy := "declare it so on the adapter, rename it, or keep the type that has it in a named field instead of embedding it"
+			remedy := "give the adapter's method that signature, rename it, or, if it comes from an embedded type, make that type a named field"
 			if m.Name == "Close" {
 				remedy = "give the adapter a method `Close() error` that calls the client's Close and returns nil"
 			}

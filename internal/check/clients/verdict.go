@@ -174,7 +174,7 @@ func summarize(l *oplog.Log) string {
 	}):
 		return text + "the faults had nothing to destroy, because no write was acknowledged before their end: call Await(1)(ctx) first"
 	case during == 0:
-		return text + "no operation ran during a fault: hold faults with Await"
+		return text + "no operation ran during a fault: call Await while a fault is active"
 	}
 	return text + fmt.Sprintf("%d ran during faults", during)
 }

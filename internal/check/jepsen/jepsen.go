@@ -165,7 +165,7 @@ func (r *reader) event(line int) error {
 	case invoked && waits:
 		return fmt.Errorf("process %s invokes an operation, but the one of line %d has not completed", r.quote(at[keyProcess]), r.l.Ops[call.op].Line)
 	case invoked && r.completionsOnly:
-		return fmt.Errorf("this is an invocation, but the completion on line %d has none", r.l.Ops[0].Line)
+		return fmt.Errorf("this is an invocation, but the completion on line %d has no invocation", r.l.Ops[0].Line)
 	case waits && f != call.f && f != "" && call.f != "":
 		return fmt.Errorf("%.40q completes, but line %d has invoked %.40q", f, r.l.Ops[call.op].Line, call.f)
 	case invoked || waits:

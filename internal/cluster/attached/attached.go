@@ -87,7 +87,7 @@ func (b backend) Do(ctx context.Context, op lease.Op) (lease.Reply, error) {
 		b.view.Index = op.Node
 		return r, program.Attached(ctx, b.owner.Engine, b.owner.Attach, b.view)
 	case lease.Wait:
-		return r, fmt.Errorf("the node belongs to the attached cluster %s, and is no process of dist", cluster)
+		return r, fmt.Errorf("the node belongs to the attached cluster %s, so dist does not manage its process", cluster)
 	case lease.Exec, lease.ReadFile, lease.WriteFile:
 		return r, fmt.Errorf("the node belongs to the attached cluster %s, of which dist knows only the addresses", cluster)
 	}

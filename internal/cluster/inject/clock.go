@@ -37,7 +37,7 @@ func settingOf(ops []fault.Op) (s clock.Setting, err error) {
 		s.Offset = sum
 	}
 	if err := fault.CheckClockRate(cmp.Or(s.Rate, 1)); err != nil {
-		return s, fmt.Errorf("with the other rates of the node: %w", err)
+		return s, fmt.Errorf("combined with the node's other clock rates: %w", err)
 	}
 	return s, nil
 }
@@ -107,7 +107,7 @@ func (w withoutRate) String() string {
 	if len(w) > most {
 		names += fmt.Sprintf(" and %d more", len(w)-most)
 	}
-	return "only Go programs get it, not " + names
+	return "the clock rate applies only to Go programs, not to " + names
 }
 
 // Close heals the clocks, so that the nodes shut down in real time.

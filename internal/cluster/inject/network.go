@@ -79,7 +79,7 @@ func (l *links) Execute(_ context.Context, c fault.Change) (fault.Result, error)
 	case c.Tracked != nil:
 		return fault.Result{Count: c.Tracked}, nil
 	case fault.OnMessages(c.Op.Kind):
-		return fault.Result{}, failed(c, errors.New("only a search can aim at messages: use explore.Run, or delay the link"))
+		return fault.Result{}, failed(c, errors.New("only a search can inject faults into individual messages: use explore.Run, or delay the link"))
 	case c.Op.Kind == fault.Reset:
 		n, err := net.Reset(pairs(c.Targets))
 		return fault.Result{Hits: int64(n), Detail: connections(n)}, failed(c, l.lease.withNames(err))
@@ -187,7 +187,7 @@ func (l Lease) Proxy() (fault.Proxy, error) {
 	proxy, ok := unwrap(net).(fault.Proxy)
 	switch {
 	case net.Backend() == namespaces.Backend:
-		return nil, fmt.Errorf(`the network is made of %v, so no proxy sees the traffic between nodes: set faults = "links" in [network]`, net)
+		return nil, fmt.Errorf(`the network backend is %v, so no proxy sees the traffic between nodes: set faults = "links" in [network]`, net)
 	case !ok:
 		return nil, errors.New(`the test cannot see the traffic between pods: set engine = "process" in [cluster]`)
 	}

@@ -132,5 +132,5 @@ var (
 	// ErrNoDisks is the error of a disk operation on a cluster that did not request disks.
 	ErrNoDisks = errors.New("the nodes were started without disks of their own")
 	// ErrNoBarriers is the error of a barrier among nodes that run a program.
-	ErrNoBarriers = errors.New("the nodes run no functions, so they cannot arrive: barriers need nodes of the test binary")
+	ErrNoBarriers = errors.New("the nodes run no functions, so they cannot reach a barrier: barriers need nodes of the test binary")
 )

@@ -83,7 +83,7 @@ func (r *Request) Mismatch(has Shape, build, wantBuild string) string {
 		reasons = append(reasons, "started from another configuration: "+strings.Join(names, ", "))
 	case build == wantBuild || wantBuild == "":
 	case copies && strings.HasPrefix(wantBuild, executables+copyMark):
-		reasons = append(reasons, "the sources of copy have changed, or other inputs")
+		reasons = append(reasons, "the files listed in `copy`, or other inputs, have changed")
 	default:
 		reasons = append(reasons, "another build of the program")
 	}

@@ -166,7 +166,7 @@ func TestUnnoticedBefore(t *testing.T) {
 			t.Error("a node that was killed is paused")
 		}
 		clustertest.Act(t, l, 0, fault.Restart)
-		check(t, "noticed", clustertest.Release(t, l).Problems, "signal: killed", "the test got this exit as an error")
+		check(t, "noticed", clustertest.Release(t, l).Problems, "signal: killed", "the test saw this exit as an error")
 		// Who comes to share the cluster has it repaired, which is not to keep it from
 		// who has it, and is nothing to the next.
 		a := clustertest.Request(t, 1)

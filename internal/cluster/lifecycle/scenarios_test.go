@@ -186,7 +186,7 @@ var scenarios = []struct {
 		s.read("data")
 	}, want: `
 		eat: error: unknown action "eat"
-		failpoint: error: set failpoint beforeSave of node-1: program kv was not started for that: add failpoints = true to [program.kv]
+		failpoint: error: set failpoint beforeSave of node-1: program kv was not started with failpoints enabled: add failpoints = true to [program.kv]
 		state: error: node 1 of a cluster of 1
 		wait: error: node 1 of a cluster of 1
 		read: error: node 1 of a cluster of 1`},

@@ -52,5 +52,5 @@ type Unsupported struct {
 }
 
 func (e *Unsupported) Error() string {
-	return fmt.Sprintf("%s is unsupported here: network faults are made by %q, and %s", e.Fault, e.Backend, e.Why)
+	return fmt.Sprintf("%s is unsupported here: network faults are injected by %q, and %s", e.Fault, e.Backend, e.Why)
 }

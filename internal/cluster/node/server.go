@@ -221,7 +221,7 @@ func (n *nodeSide) leaseOfCalls(ctx context.Context) (*Lease, error) {
 	if n.turn == nil {
 		test, err := n.conn.Call(ctx, nodeproto.MethodTestName, nil)
 		if err != nil {
-			return nil, fmt.Errorf("ask which test has the shared node: %w", err)
+			return nil, fmt.Errorf("ask which test is using the shared node: %w", err)
 		}
 		id := n.local.id
 		id.Test, id.Shared = string(test), false

@@ -175,7 +175,7 @@ func (b Builder) testBinary(ctx context.Context, r *lease.Request) (*program.Exe
 		return x.(*program.Executable), nil
 	}
 	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(info.Path, "command-line-arguments") {
-		return nil, clustererr.Prepare("instrument the test binary", "", errors.New("go test was given files, which cannot be built again: give it a package"))
+		return nil, clustererr.Prepare("instrument the test binary", "", errors.New("go test was given a list of files, from which dist cannot rebuild the binary: give it a package"))
 	}
 	x, err := program.Build(ctx, p, gobuild.Options{Dir: cmp.Or(inputs.Module(), r.Dir), Flags: r.Flags, Root: b.Root}, nil)
 	if err == nil {

@@ -42,7 +42,7 @@ func (p *Pool) AcquireForPeer(ctx context.Context, r lease.Request) (*lease.Leas
 // never evicted.
 func (p *Pool) Up(ctx context.Context, r lease.Request) (lease.Info, error) {
 	if r.Shared = false; r.SingleUse() {
-		return lease.Info{}, fmt.Errorf("keep a cluster up for %s: one with late nodes, or with nodes of the test binary, ends with its only lease", r.Who)
+		return lease.Info{}, fmt.Errorf("keep a cluster up for %s: a cluster with late nodes, or with nodes of the test binary, is single-use and stops after one test", r.Who)
 	}
 	c := &claim{Request: &r, queues: true, warmUp: true}
 	if _, err := p.acquire(ctx, c); err != nil {
@@ -97,7 +97,7 @@ func (p *Pool) acquire(ctx context.Context, c *claim) (*lease.Lease, error) {
 func (p *Pool) admit(c *claim) error {
 	invalid := func(g lease.Group) bool { return g.Nodes < 1 || g.Program == nil && c.Binary == nil }
 	if n := c.Size(); n > maxNodes || len(c.Groups) == 0 || slices.ContainsFunc(c.Groups, invalid) {
-		return fmt.Errorf("lease a cluster for %s: a cluster has programs and 1 to %d nodes, not %d", c.Who, maxNodes, n)
+		return fmt.Errorf("lease a cluster for %s: a cluster needs a program for each group, and 1 to %d nodes, not %d", c.Who, maxNodes, n)
 	}
 	c.Groups, c.queues = slices.Clone(c.Groups), c.queues || p.Quota == nil || c.TakesTurns()
 	if c.Sinks == nil {

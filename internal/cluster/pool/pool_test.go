@@ -286,7 +286,7 @@ func TestUpRefusesSingleUse(t *testing.T) {
 			p, e := newPool(t)
 			r := request(t, 1)
 			change(&r)
-			if _, err := p.Up(bounded(t), r); err == nil || !strings.Contains(err.Error(), "ends with its only lease") {
+			if _, err := p.Up(bounded(t), r); err == nil || !strings.Contains(err.Error(), "is single-use") {
 				t.Errorf("Up: %v, want a refusal", err)
 			}
 			if _, peak := e.count(); peak > 0 || !p.Empty() {

@@ -79,7 +79,7 @@ type Busy struct {
 }
 
 func (e *Busy) Error() string {
-	return fmt.Sprintf("no room on this machine after %v: %s", e.Waited.Round(time.Millisecond), e.text())
+	return fmt.Sprintf("no free capacity on this machine after %v: %s", e.Waited.Round(time.Millisecond), e.text())
 }
 
 func (e *Busy) text() string {
@@ -144,7 +144,7 @@ func (a *Allowance) Acquire(ctx context.Context, r Request) (*Grant, error) {
 		if now := time.Now(); now.After(next) {
 			next = now.Add(announceEvery)
 			if r.Announce != nil {
-				r.Announce("for room on this machine: " + a.busy(w, nil).text())
+				r.Announce("for capacity on this machine: " + a.busy(w, nil).text())
 			}
 		}
 		tick := headTick

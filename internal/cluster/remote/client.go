@@ -79,7 +79,7 @@ func Dial(ctx context.Context, r Record) (*Client, error) {
 	code := diagnostics.ClusterGone
 	switch {
 	case errors.Is(err, io.EOF): // the owner hangs up on a client with the wrong secret
-		code, err = diagnostics.ClusterRefused, fmt.Errorf("it hung up on what %s says is its secret", r.File)
+		code, err = diagnostics.ClusterRefused, fmt.Errorf("it closed the connection after receiving the secret from %s", r.File)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		err = fmt.Errorf("it does not answer: %w", err)
 	case err != nil:

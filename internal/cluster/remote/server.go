@@ -68,7 +68,7 @@ func (g *gate) close() <-chan struct{} {
 // Listen adds a pool to the registry, so that other processes can find it. Serve answers their requests.
 func Listen(p *pool.Pool, o Options) (*Server, error) {
 	fail := func(err error) (*Server, error) {
-		return nil, fmt.Errorf("enter the owner of clusters into the registry: %w", err)
+		return nil, fmt.Errorf("register the process that owns the clusters: %w", err)
 	}
 	if !usersocket.Available {
 		return fail(errors.New("clusters can be leased to other processes on Unix systems only"))

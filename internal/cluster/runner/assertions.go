@@ -48,7 +48,7 @@ func (a *assertions) taint() string {
 	if !a.output.Broken() {
 		return ""
 	}
-	return "it had broken an assertion, and would not report that again"
+	return "an assertion had failed on it, and the same process would not report that failure again"
 }
 
 func (a *assertions) close() { a.output.Close() }

@@ -36,7 +36,7 @@ func (d *directory) prepare(ctx context.Context, spec program.Spec) (err error) 
 	default:
 		if disk := d.node.Disk; disk != nil {
 			if err := disk.Close(); err != nil {
-				return clustererr.Prepare("give back the disk of "+d.node.Name, d.node.Dir, err)
+				return clustererr.Prepare("unmount the disk of "+d.node.Name, d.node.Dir, err)
 			}
 		}
 		err = d.prepareFirst(ctx, spec)

@@ -61,7 +61,7 @@ func (f *failpoints) do(ctx context.Context, s *supervisor.Supervisor, op lease.
 	case p == nil:
 		return true, errors.New("the node runs the test binary, and only programs have failpoints: let it run one with failpoints = true in its [program.NAME]")
 	case !p.Failpoints:
-		return true, fmt.Errorf("program %s was not started for that: add failpoints = true to [program.%[1]s]", p.Name)
+		return true, fmt.Errorf("program %s was not started with failpoints enabled: add failpoints = true to [program.%[1]s]", p.Name)
 	case op.Kind == lease.FailpointHits:
 		r.Hits = f.count(ctx, s, op.Name)
 		return true, nil

@@ -232,7 +232,7 @@ func canReplace(own, p *config.Program) error {
 		return strings.Join(slices.DeleteFunc(slices.Clone(ports), func(port string) bool { return slices.Contains(others, port) }), ", ")
 	}
 	if missing := without(own.Ports, p.Ports); missing != "" {
-		return fmt.Errorf("program %s does not have the ports %s of %s, under which the node is known: add them to ports in [program.%s]", p.Name, missing, own.Name, p.Name)
+		return fmt.Errorf("program %s does not have the ports %s of %s, at which other nodes reach this node: add them to ports in [program.%s]", p.Name, missing, own.Name, p.Name)
 	}
 	if extra := without(p.Ports, own.Ports); extra != "" {
 		return fmt.Errorf("program %s has the ports %s, for which a node of %s has no addresses: add them to ports in [program.%s], too", p.Name, extra, own.Name, own.Name)

@@ -217,7 +217,7 @@ func checkType(t reflect.Type, path []string, seen map[reflect.Type]bool) error 
 		return nil
 	}
 	if form := writesOnly(t); form != "" {
-		return fail("has Marshal" + form + " and no Unmarshal" + form + ", and would arrive as what that writes")
+		return fail("has Marshal" + form + " and no Unmarshal" + form + ", and would arrive as that method's output")
 	}
 	if method, ok := marshals(t); ok {
 		if lost := besides(t, method); lost != "" {
@@ -320,7 +320,7 @@ func hidden(t reflect.Type) (lost, why string) {
 			case slices.Contains(around, inner):
 				lost, why = at, fmt.Sprintf("%v is embedded in itself", inner)
 			case encodesItself(inner):
-				lost, why = at, fmt.Sprintf("%v is embedded, and encodes itself only where it is a field with a name", inner)
+				lost, why = at, fmt.Sprintf("%v is embedded, and its marshal method is used only if it is a named field", inner)
 			default:
 				walk(inner, at+".")
 			}

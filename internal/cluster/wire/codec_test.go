@@ -231,8 +231,8 @@ func TestCheckType(t *testing.T) {
 		{reflect.TypeFor[struct { // neither's methods are the struct's
 			time.Time
 			netip.Addr
-		}](), "field Time, which would be lost: time.Time is embedded, and encodes itself only where"},
-		{reflect.TypeFor[struct{ Password password }](), "wire.password has MarshalText and no UnmarshalText, and would arrive as what that writes (at Password)"},
+		}](), "field Time, which would be lost: time.Time is embedded, and its marshal method is used only if"},
+		{reflect.TypeFor[struct{ Password password }](), "wire.password has MarshalText and no UnmarshalText, and would arrive as that method's output (at Password)"},
 		{reflect.TypeFor[halfStamp](), "MarshalBinary from an embedded field, which leaves out the field Zone"},
 	} {
 		if err := CheckType(test.typ); err == nil || !strings.Contains(err.Error(), test.want) {

@@ -369,7 +369,7 @@ func (c *Conn) take(f incoming) (*request, error) {
 			return nil, err
 		}
 		if c.hears == nil {
-			return nil, fmt.Errorf("%w: %q told to one who only answers", ErrProtocol, method)
+			return nil, fmt.Errorf("%w: one-way message %q sent to a side that only handles requests", ErrProtocol, method)
 		}
 		c.hears(method, body)
 	default:

@@ -488,7 +488,7 @@ func TestErrorsCross(t *testing.T) {
 	for _, bad := range []error{nil, list{uncomparable{}}} {
 		func() {
 			defer func() {
-				if v := recover(); v == nil || !strings.Contains(fmt.Sprint(v), "give a variable") {
+				if v := recover(); v == nil || !strings.Contains(fmt.Sprint(v), "pass a sentinel error") {
 					t.Errorf("%T is taken: %v", bad, v)
 				}
 			}()

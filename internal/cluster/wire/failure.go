@@ -72,7 +72,7 @@ func Carry(errs ...error) {
 	defer carried.Unlock()
 	for _, err := range errs {
 		if err == nil || !reflect.ValueOf(err).Comparable() {
-			misuse.Panic(fmt.Sprintf("dist.RegisterErrors: %T cannot be told from other errors by errors.Is: give a variable, as in var ErrNotFound = errors.New(\"not found\")", err))
+			misuse.Panic(fmt.Sprintf("dist.RegisterErrors: %T cannot be matched by errors.Is: pass a sentinel error, as in var ErrNotFound = errors.New(\"not found\")", err))
 		}
 		if slices.Contains(carried.errs, err) {
 			continue

@@ -180,7 +180,7 @@ func (s *shared) listen() error {
 	var b [16]byte
 	n, err := s.bell.Read(b[:])
 	if junk := bytes.Trim(b[:n], "\x00"); len(junk) > 0 {
-		return fmt.Errorf("%w: %q, where the other side only wakes this one", ErrProtocol, junk)
+		return fmt.Errorf("%w: %q received on a socket that carries only wakeups", ErrProtocol, junk)
 	}
 	if errors.Is(err, syscall.ECONNRESET) {
 		err = io.EOF // the peer exited before it read the bell, which carries no data that the memory lacks

@@ -265,7 +265,7 @@ func (r *reader) next() error {
 		}
 		size := int64(binary.BigEndian.Uint32(head)) - (headerSize - 4)
 		if size < 0 || size > r.conn.most {
-			return fmt.Errorf("%w: one of %d bytes announced, at most %d", ErrProtocol, size, r.conn.most)
+			return fmt.Errorf("%w: a frame declares %d bytes, and the limit is %d", ErrProtocol, size, r.conn.most)
 		}
 		if head[4] == 0 {
 			return fmt.Errorf("%w: one of unknown kind 0", ErrProtocol)

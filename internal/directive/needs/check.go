@@ -111,13 +111,13 @@ func Validate(r requirement.Requirement) error {
 		return validateGroups(r)
 	}
 	if r.Late {
-		return fmt.Errorf("%s is about a group: write %[1]s=N for the last N nodes of a cluster", WordLate)
+		return fmt.Errorf("%s without a number applies only to a group: write %[1]s=N for the last N nodes of a cluster", WordLate)
 	}
 	if r.Embedded && r.Program != "" {
 		return fmt.Errorf("%s and %s=%s exclude each other: a program is a process of its own, so give it a group of its own", WordEmbedded, WordProgram, r.Program)
 	}
 	if r.Program == "" && len(r.Args)+len(r.Env) > 0 {
-		return fmt.Errorf("arguments and variables need a %s: nodes of the test binary have those of the test; to set a variable, call t.Setenv before Require, or pass dist.Env to Start", WordProgram)
+		return fmt.Errorf("arguments and variables need a %s: nodes that run the test binary inherit the test's; to set a variable, call t.Setenv before Require, or pass dist.Env to Start", WordProgram)
 	}
 	return cmp.Or(CheckEnv(r.Env), checkMin(r), checkLate(r))
 }

@@ -190,7 +190,7 @@ func validateGroups(r requirement.Requirement) error {
 			return err
 		}
 		if slices.ContainsFunc(r.Groups[:i], func(other requirement.Group) bool { return strings.EqualFold(other.Name, g.Name) }) {
-			return fmt.Errorf("two groups are called %s: names of groups differ by more than case", g.Name)
+			return fmt.Errorf("two groups are called %s: group names must differ by more than case", g.Name)
 		}
 		if g.Nodes == 0 {
 			return fmt.Errorf("group %s names no size: add %s=N", g.Name, WordNodes)

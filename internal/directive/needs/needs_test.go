@@ -51,7 +51,7 @@ func TestValidate(t *testing.T) {
 		{requirement.Requirement{Nodes: 3, LateNodes: 1, Shared: true}, "late=1 and shared exclude each other: a test cannot start a node that others use"},
 		{requirement.Requirement{Timeout: -time.Second}, "timeout=-1s: a timeout is longer than 0"},
 		{build("nodes=3 group=a; nodes=4 min=1 ports=x group=b"), ""},
-		{build("nodes=3 group=a; nodes=4 group=A"), "two groups are called A: names of groups differ by more than case"},
+		{build("nodes=3 group=a; nodes=4 group=A"), "two groups are called A: group names must differ by more than case"},
 		{build("nodes=3 group=a; min=4 group=b"), "group b names no size: add nodes=N"},
 		{build("nodes=3 group=a; nodes=4 min=5 group=b"), "group b: min=5 is more than nodes=4"},
 		{requirement.Requirement{Shared: true, Groups: []requirement.Group{{Name: "a", Nodes: 3}, {Name: "b", Nodes: 4, Late: true}}}, "group b has late nodes, and a shared test cannot start a node that others use"},

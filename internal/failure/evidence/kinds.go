@@ -49,7 +49,7 @@ var (
 	Check = &Kind{
 		Name:   "check",
 		Missed: "An [`Always` or `Converges`](../searching.md#observations) never runs: at all, with two nodes, with some node, or after a fault.",
-		Remedy: "make the nodes answer the observation; for Converges, leave them without a fault for that long",
+		Remedy: "make the nodes answer the observation; for Converges, leave them without a fault for the duration that you pass to it",
 	}
 	Load = &Kind{
 		Name:   "load",
@@ -62,7 +62,7 @@ var (
 var (
 	Search = &Kind{
 		Name:   "search",
-		Missed: "Most trials cannot be checked. Or `distkit search` skips a search in the source, cannot build it, or has no result of it.",
+		Missed: "Most trials cannot be checked. Or `distkit search` skips a search in the source, cannot build it, or gets no result from it.",
 		Remedy: "run the search to its end, on a machine and with the build tags that it needs",
 	}
 	Plan = &Kind{
@@ -83,7 +83,7 @@ var (
 	Outage = &Kind{
 		Name:   "outage",
 		Missed: "No outage outlasts the `explore.Lease`: the allowed faults cause none, or the lease is too long to wait for on real processes.",
-		Remedy: "allow pauses, and simulate a lease of over two minutes",
+		Remedy: "allow pauses, and simulate the test if the lease is over two minutes",
 	}
 	Disk = &Kind{
 		Name:   "disk",
@@ -107,7 +107,7 @@ var (
 	Request = &Kind{
 		Name:   "request",
 		Missed: "A method of an [adapter](workloads.md#adapters), or a [kind of custom request](workloads.md#custom-workloads), never succeeds. That fails the test if it has had enough calls on the healed cluster. Or no trial sees a history's clients write and read after healing.",
-		Remedy: "fix the request or keep making it, remove the method if it is optional, or return a rightful refusal as a result",
+		Remedy: "fix the request or keep making it, remove the method if it is optional, or return an expected rejection as a result, not an error",
 	}
 	Size = &Kind{
 		Name:   "size",

@@ -44,7 +44,7 @@ type Verdict struct {
 }
 
 // StrictFailure explains why a gap has failed a test or a command.
-const StrictFailure = "DIST_STRICT, or strict in distributed.toml, allows no such skip: get the evidence, or add its name from the brackets to accept_gaps"
+const StrictFailure = "DIST_STRICT, or strict in distributed.toml, does not allow this skip: make the test cover the gap, or add the name in brackets to accept_gaps"
 
 // Decide returns the verdict on some evidence. It is pure, and the only place that knows what follows from a [Cause].
 func (p Policy) Decide(e Evidence) Verdict {

@@ -91,7 +91,7 @@ var (
 	RetriedStart = &Excuse{
 		Name: "retried start", Forgives: "A node that fails while `Require` starts its cluster",
 		Evidence: "It has not panicked, and its failure points to the machine, as a port in use does. The trial got another cluster, or was skipped as configured.",
-		Noun:     "node", Outcome: "failed in a cluster that was given up",
+		Noun:     "node", Outcome: "failed in a cluster that dist then discarded",
 	}
 	Deprived = &Excuse{
 		Name: "missing dependency", Forgives: "A node that exits, or fails to start, while a group that it depends on is unavailable",

@@ -19,7 +19,7 @@ func (t *tracer) attach() error {
 	// Without pidfds the engine waits with waitid, and would mistake a ptrace stop for an exit.
 	fd, err := unix.PidfdOpen(t.first, 0)
 	if err != nil {
-		return fmt.Errorf("%w: clocks need Linux 5.3, and a seccomp profile that allows the call", os.NewSyscallError("pidfd_open", err))
+		return fmt.Errorf("%w: clock faults need Linux 5.3, and a seccomp profile that allows the call", os.NewSyscallError("pidfd_open", err))
 	}
 	unix.Close(fd)
 	if err := t.seizeAll(); err != nil {
@@ -64,7 +64,7 @@ func (t *tracer) seizeAll() error {
 				}
 				p := t.thread(id).process
 				if _, ours := lineage.Of(t.first).Owner(p.pid); !ours { // it has not been stopped, let alone patched
-					return fmt.Errorf("%s has left the node, or has the id of a process that has just exited: try again", describe(p.pid))
+					return fmt.Errorf("%s no longer belongs to the node, or has reused the PID of a process that just exited: try again", describe(p.pid))
 				}
 				if found = true; id != p.pid {
 					seized.Store(id, true)

@@ -106,7 +106,7 @@ func Try() error {
 	}
 	defer g.Cancel()
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("start a process to try clocks on: %w", err)
+		return fmt.Errorf("start a process to probe for clock fault support: %w", err)
 	}
 	c := New()
 	err = c.Follow(cmd.Process.Pid, false)
@@ -116,7 +116,7 @@ func Try() error {
 	}
 	cmd.Wait()
 	if err != nil {
-		return fmt.Errorf("try clocks on a child of this process: %w", err)
+		return fmt.Errorf("probe for clock fault support on a child process: %w", err)
 	}
 	works.Store(true)
 	return nil

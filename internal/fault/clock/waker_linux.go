@@ -127,7 +127,7 @@ func admits(rate float64, anyGo bool) error {
 	switch {
 	case rate == 0 || rate == 1 || simulated.On:
 	case !anyGo:
-		return errors.New("a rate works only for Go programs, and the node runs none: other programs pass their deadlines to the kernel, whose clock keeps its rate; Step moves their wall clock, but nothing hurries their monotonic timeouts: configure shorter ones")
+		return errors.New("a rate works only for Go programs, and the node runs none: other programs pass their deadlines to the kernel, whose clock keeps its rate; Step moves their wall clock, but nothing speeds up their monotonic timeouts: configure shorter ones")
 	case rate > 1:
 		return canWake()
 	}

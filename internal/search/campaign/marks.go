@@ -71,7 +71,7 @@ func (ms marks) observe(r trial.Result) {
 func (ms marks) gaps() (gaps evidence.List) {
 	for _, m := range ms {
 		if m.mayHideBug.Load() {
-			gaps = append(gaps, evidence.Known.Unmet(m.Name(), evidence.Chance, "its mark has excused trials whose disk errors, damage or clock faults may have hit another bug"))
+			gaps = append(gaps, evidence.Known.Unmet(m.Name(), evidence.Chance, "its \"known\" field has excused trials whose disk errors, damage or clock faults may have hit another bug"))
 		}
 	}
 	return gaps
@@ -86,9 +86,9 @@ func acceptKnown(r Result) Result {
 	switch id := o.Failure.Identity; {
 	case p.Identity.Signature == "":
 		p.Identity = id
-		r.Warnings = append(r.Warnings, fmt.Sprintf("%s has no signature, so its mark accepts whatever failure it has: to accept only this one, add %s", p.Path, identityFields(id)))
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s has no signature, so its \"known\" field accepts any failure: to accept only this one, add %s", p.Path, identityFields(id)))
 	case !o.Has(p.Identity):
-		note("the plan has had another known failure than its own: %s", inert.Line(id.Title()))
+		note("the plan hit a known failure other than its own: %s", inert.Line(id.Title()))
 	case !p.Identity.Covers(id): // the replay had both failures
 	case p.Identity.Signature != id.Signature:
 		note("the signature in %s is that of an earlier release, and may not survive edits: to renew it, replace it with %s", p.Path, identityFields(id))
@@ -108,11 +108,11 @@ func (c *Campaign) ReviewMarks() (warnings []string) {
 		switch r, wasReplayed := c.replays.byPath[m.Path]; {
 		case !wasReplayed, r.Verdict != judge.Passed:
 		case m.occurred.Load():
-			warn("%s passes, but other trials still have its failure: keep its mark", m.Path)
+			warn("%s passes, but other trials still hit its failure: keep its \"known\" field", m.Path)
 		case r.isUnsure():
-			warn(`%s passes, but may have missed its failure: remove "known" if a search no longer hits that`, m.Path)
+			warn(`%s passes, but may have missed its failure: remove "known" if a search no longer hits that failure`, m.Path)
 		default:
-			warn(`%s no longer fails (%s passed), so its mark can go: remove "known", which would hide the bug if it came back`, m.Path, plural.Either(r.Tally.Trials(), "try", "tries"))
+			warn(`%s no longer fails (%s passed): remove "known", which would hide the bug if it came back`, m.Path, plural.Either(r.Tally.Trials(), "try", "tries"))
 		}
 	}
 	return warnings
@@ -145,7 +145,7 @@ func (c *Campaign) compareWithMarks(f *Failure) {
 		_, wasReplayed := c.replays.byPath[m.Path]
 		switch {
 		case m.Identity.Broad().Covers(id):
-			f.note(`%s differs only in its detail (%s): if that is mere data, remove its "detail", and delete this plan`, m.Path, m.Identity.Detail)
+			f.note(`%s differs only in its detail (%s): if that detail is only data that varies between runs, remove its "detail", and delete this plan`, m.Path, m.Identity.Detail)
 		case m.occurred.Load() || !wasReplayed:
 		// The failure's identity may have changed because the check was edited, its function was renamed, or dist was upgraded.
 		case m.Identity.Signature == id.Signature:
@@ -156,7 +156,7 @@ func (c *Campaign) compareWithMarks(f *Failure) {
 	}
 }
 
-const renewal = `if this is the same bug, renew that mark: move its "known" to this plan, and delete it`
+const renewal = `if this is the same bug, move "known" from that plan to this one, and delete the old plan`
 
 // identityFields formats an identity as it appears in a plan file.
 func identityFields(id finding.Identity) string {

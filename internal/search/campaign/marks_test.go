@@ -21,9 +21,9 @@ func TestMarks(t *testing.T) {
 		review         string
 	}{
 		"the bug is still there":  {planOf(fault.Kill), after(fault.Kill), judge.Known, judge.Passed, ""},
-		"it is fixed":             {planOf(fault.Kill), noBug, judge.Passed, judge.Passed, "its mark can go"},
-		"only the plan misses it": {planOf(fault.Reset), after(fault.Kill), judge.Passed, judge.Passed, "keep its mark"},
-		"there is another":        {planOf(fault.Kill), after(fault.Pause), judge.Passed, judge.Failed, "its mark can go"},
+		"it is fixed":             {planOf(fault.Kill), noBug, judge.Passed, judge.Passed, "no longer fails"},
+		"only the plan misses it": {planOf(fault.Reset), after(fault.Kill), judge.Passed, judge.Passed, `keep its "known" field`},
+		"there is another":        {planOf(fault.Kill), after(fault.Pause), judge.Passed, judge.Failed, "no longer fails"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

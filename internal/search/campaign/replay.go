@@ -140,7 +140,7 @@ func (c *Campaign) tryPlan(ctx context.Context, p *corpus.Entry, known finding.S
 	r.Verdict, r.Reason = r.Tally.Verdict()
 	r.Fingerprints = tries.Fingerprints()
 	if tries.Strayed && p.Known == "" { // the saved run has ended at its failure, but a trial goes on after a known one
-		r.Notes = append(r.Notes, fmt.Sprintf("the replay has taken another course than the saved run, whose fingerprint was %s: "+
+		r.Notes = append(r.Notes, fmt.Sprintf("the replay diverged from the saved run, whose fingerprint was %s: "+
 			"the code, its inputs, Go or dist have changed", inert.Line(p.Fingerprint)))
 	}
 	return r

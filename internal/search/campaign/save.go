@@ -16,7 +16,7 @@ import (
 func (c *Campaign) keep(ctx context.Context, f *Failure) {
 	if c.test.Shrink == 0 {
 		if slices.ContainsFunc(f.Plan.Steps, faultplan.Step.IsOnMessages) {
-			f.note("the seed alone may aim at other messages: to get a plan that repeats the failure, search without %s=0", EnvShrink)
+			f.note("the seed alone may target different messages: to get a plan that repeats the failure, search without %s=0", EnvShrink)
 		}
 		return
 	}
@@ -29,7 +29,7 @@ func (c *Campaign) keep(ctx context.Context, f *Failure) {
 	}
 	c.save(f, shrink.Result{Plan: f.Plan, Tries: shrink.UnmeasuredTries})
 	if id := f.Trial.Failure.Identity; id.Code != nil && !id.HasCode() && id.Detail == "" {
-		f.note("the failure's statement is not known (is its source missing, or edited since this run began?), so %s", breadth(id))
+		f.note("dist cannot find the statement that failed (is its source missing, or edited since this run began?), so %s", breadth(id))
 	}
 	c.shrink(ctx, f)
 }

@@ -138,7 +138,7 @@ func (s Step) Validate() error {
 	case !OnLinks(s.Kind) && slices.ContainsFunc(s.Nodes, Target.IsOutside):
 		return fmt.Errorf("%s is not a fault of single links, so it cannot target %q or %q: name other nodes", s.Kind, Dependencies, Client)
 	case slices.Contains(s.Nodes, Client), s.LosesReplies() && (s.Kind != fault.Sever || s.Both || len(s.Peers) > 1):
-		return fmt.Errorf(`%q can only lose replies: make it the only one of the "peers" of a sever, without "both"`, Client)
+		return fmt.Errorf(`%q can be targeted only to drop replies: make it the only entry in "peers" of a sever step, without "both"`, Client)
 	case s.Reorder && !fault.LifeCycleOf(s.Kind).LosesPower:
 		return fmt.Errorf(`%s is not a power failure: remove "reorder"`, s.Kind)
 	case s.Throughout && s.Kind != fault.KillAt && s.Kind != fault.PowerOffAt:
@@ -156,7 +156,7 @@ func (s Step) Validate() error {
 	case s.Rounds < 0 || s.Rounds > MaxRounds:
 		return fmt.Errorf(`"rounds" must be from 1 to %d`, MaxRounds)
 	case s.Rounds > 0 && s.Kind == fault.Preempt && (s.Across || s.Until.New != ""):
-		return errors.New(`a round waits only for "answers": remove "rounds", or "across" and "new"`)
+		return errors.New(`a preemption with "rounds" can wait only for "answers": remove "rounds", or "across" and "new"`)
 	case s.Kind == fault.Failpoint && s.Args.Name == "":
 		return errors.New(`the failpoint has no name: add "args": {"name": …, "terms": "panic"}`)
 	}

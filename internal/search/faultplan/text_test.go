@@ -29,7 +29,7 @@ func TestText(t *testing.T) {
 		{0, `{"kind":"late-message","nodes":["all"],"args":{"message":"POST /install from ctl to store","delay":4000000000}}`,
 			"at 0s: POST /install from ctl to store arrives 4s late"},
 		{0, `{"kind":"lost-message","nodes":["leader"],"args":{"message":"reply to COMMIT from db to api","window":1000000000}}`,
-			"at 0s: at the leader, reply to COMMIT from db to api is lost with its connection, like its retries in the next 1s"},
+			"at 0s: at the leader, reply to COMMIT from db to api is lost with its connection, and likewise its retries in the next 1s"},
 		{1, `{"then":true,"kind":"kill","nodes":["the sender"]}`, "then: kill the sender"},
 		{0, `{"kind":"wait","for":"17m"}`, "at 0s: let 17m0s pass"},
 	} {

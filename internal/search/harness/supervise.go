@@ -113,7 +113,7 @@ func (t *Trial) abortIfHung(w *hangWatch) {
 func (t *Trial) Stack() string {
 	var traces []string
 	for _, c := range t.faults.calls() {
-		traces = append(traces, c.What+" has not returned: it has to when its context ends\n"+stack.Of(c.Goroutine))
+		traces = append(traces, c.What+" has not returned: it must return when its context is done\n"+stack.Of(c.Goroutine))
 	}
 	if traces == nil {
 		return stack.Of(t.goroutines.current())

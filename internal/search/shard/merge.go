@@ -105,10 +105,10 @@ func (s *Search) add(r *Result, code string) {
 	}
 	switch r.Code {
 	case "":
-		s.Notes = append(s.Notes, r.Path+" had no sources, so it may be from other code")
+		s.Notes = append(s.Notes, r.Path+" was produced without the source code, so it may be from a different revision")
 	case code:
 	default:
-		s.Problems = append(s.Problems, r.Path+" is from other code, so only its failures count: merge at the commit that was searched")
+		s.Problems = append(s.Problems, r.Path+" is from a different revision of the code, so only its failures count: merge at the commit that was searched")
 		return
 	}
 
@@ -166,7 +166,7 @@ func (s *Search) group() {
 		}
 	}
 	if dropped > 0 {
-		s.Problems = append(s.Problems, fmt.Sprintf("%d failures are left out: a test can have %d different ones", dropped, MaxFailures))
+		s.Problems = append(s.Problems, fmt.Sprintf("%d failures are left out: the limit is %d distinct failures per test", dropped, MaxFailures))
 	}
 }
 

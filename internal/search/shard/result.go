@@ -166,7 +166,7 @@ func Read(f io.Reader) (*Result, error) {
 		}
 		artifactsElsewhere := f.Artifacts != "" && (!filepath.IsLocal(f.Artifacts) || filepath.Base(f.Artifacts) != f.Artifacts)
 		if len(f.file.Format()) > faultplan.MaxSize/2 || artifactsElsewhere {
-			return nil, fmt.Errorf("failure %d is too large, or has its artifacts elsewhere", i+1)
+			return nil, fmt.Errorf("failure %d is too large, or has an artifacts path outside the shard's directory", i+1)
 		}
 		f.Plan, f.file.Known = nil, "" // only the user may mark a failure as known
 	}

@@ -70,7 +70,7 @@ func TestNoEvidence(t *testing.T) {
 		"has version 2":          {`"version":1`, `"version":2`, `"7"`, "[]"},
 		"lacks a valid":          {"m/kv", "m/../../etc"},
 		"larger than 8 MiB":      {"null", "null" + strings.Repeat(" ", MaxSize)},
-		"artifacts elsewhere":    {"null", strings.Replace(failure("lost", "", 1), "{", `{"artifacts":"..",`, 1)},
+		"artifacts path outside": {"null", strings.Replace(failure("lost", "", 1), "{", `{"artifacts":"..",`, 1)},
 		`"seed" is missing`:      {"null", `[{"plan":{"version":3}}]`},
 		"other code":             {`"c1"`, `"c2"`},
 		"only 0 of 1 shard":      {`"verdict":"passed"`, `"verdict":"unknown"`},

@@ -58,7 +58,7 @@ const maxPause = time.Hour
 
 // ParseShrunk is the inverse of [Shrunk.String].
 func ParseShrunk(text string) (s Shrunk, err error) {
-	malformed := errors.New("it must be as a replay command has it: copy that again, or leave it out to replay the whole seed")
+	malformed := errors.New("it must have the format of a printed replay command: copy the command again, or leave it out to replay the whole seed")
 	parts := strings.Split(text, ",")
 	if s.Schedule, err = strconv.ParseUint(parts[0], 10, 64); err != nil {
 		return s, malformed

@@ -99,13 +99,13 @@ var Table = []Row{
 	},
 	{
 		Kind: ShortRead, Need: "a short read", odds: []int{0, 0, 2, 8},
-		Effect: "A read of TCP ends at any byte.",
+		Effect: "A TCP read may return after any number of bytes.",
 		Source: "recv(2)",
 		Quote:  "The receive calls normally return any data available, up to the requested amount, rather than waiting for receipt of the full amount requested.",
 	},
 	{
 		Kind: SmallBuffer, Need: "a write that fills the buffer of a socket", odds: []int{0, 1},
-		Effect: "Buffers have their first size on Linux, instead of 1 or 2 MiB: 144 KiB for TCP, and 208 KiB for UDP. A Unix socket queues about 10 datagrams, instead of 512. Beyond that a write blocks, or a UDP datagram is lost. TCP's buffer grows during a transfer.",
+		Effect: "Socket buffers have Linux's initial sizes, instead of 1 or 2 MiB: 144 KiB for TCP, and 208 KiB for UDP. A Unix socket queues about 10 datagrams, instead of 512. Beyond that a write blocks, or a UDP datagram is lost. TCP's buffer grows during a transfer.",
 		Source: "tcp(7)",
 		Quote:  "TCP dynamically adjusts the size of the send buffer … depending on memory available.",
 	},

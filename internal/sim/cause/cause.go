@@ -128,7 +128,7 @@ func (c *Cause) Dump() []byte {
 	names := w.names(all)
 	text := fmt.Appendf(nil, "%s of the user's code, by virtual time\n", plural.Of(len(r.Events), "event"))
 	if r.Dropped > 0 {
-		text = fmt.Appendf(text, "the record is cut: it lacks %d more, which are not within %d of a yield, a failure or the end\n", r.Dropped, record.Margin)
+		text = fmt.Appendf(text, "the record is truncated: it omits %d events that are not within %d events of a yield, a failure or the end\n", r.Dropped, record.Margin)
 	}
 	for _, e := range r.Events {
 		at := e.At.String()

@@ -59,7 +59,7 @@ func TestRows(t *testing.T) {
 		"one that waits for the delayed":   {"b receive? c, a yield, t fail, a send c", "1 2 3 4", ""},
 		"what the failing check has read":  {"a yield, b lock m, a lock m, c store x, t load x, t fail", "1 2 3 4 5 6", ""},
 		"a delay in which nothing happens": {"a lock n, a yield, a load x, a yield, b store x, t fail", "3 4 5 6", ""},
-		"no conflict":                      {"a lock m, a yield, b lock n, t fail, a lock m", "2 4 5", "look for a plain variable"},
+		"no conflict":                      {"a lock m, a yield, b lock n, t fail, a lock m", "2 4 5", "look for an unsynchronized variable"},
 		"no yield":                         {"a store x, t load x, t fail", "1 2 3", "cannot tell which operations matter"},
 		"a single goroutine":               {"t store x, t load x, t fail", "", ""},
 	} {
@@ -77,7 +77,7 @@ func TestTimersThatAreDueDuringAPause(t *testing.T) {
 	for i, length := range []time.Duration{1, 5, 1, 2, 1, 2} {
 		c.Record.Events[i].Length = length * time.Millisecond
 	}
-	if got, want := c.shown(), []string{"1", "4", "6", "7"}; !slices.Equal(got, want) || strings.Contains(c.text(), "plain variable") {
+	if got, want := c.shown(), []string{"1", "4", "6", "7"}; !slices.Equal(got, want) || strings.Contains(c.text(), "unsynchronized variable") {
 		t.Errorf("want the rows %v, and no doubt:\n%s", want, c.text())
 	}
 }

@@ -150,7 +150,7 @@ func (l *log) selectRows(c *Cause, most int) (_ []int, doubt string) {
 	case !hasConflict && !l.Stacks[l.Events[first].Stack][0].IsUser():
 		doubt = "the goroutine is delayed between two steps of " + l.Stacks[l.Events[first].Stack][0].Package() + ", whose own operations are not shown"
 	case !hasConflict:
-		doubt = "no other goroutine uses a lock, a channel or an atomic of the delayed one meanwhile, so look for a plain variable or a reading of the clock"
+		doubt = "during the delay, no other goroutine uses the delayed goroutine's locks, channels or atomics, so look for an unsynchronized variable or a clock read"
 	}
 	sorted := slices.Sorted(maps.Keys(rows))
 	return sorted[max(len(sorted)-most, 0):], doubt

@@ -36,7 +36,7 @@ func (b *body) noteRaces(output []byte) {
 	}
 	for _, r := range datarace.Parse(string(output)) {
 		if r.IsOfSimulator() {
-			Refuse("the race detector has seen an access of the simulator, which is a bug of dist and not of the test: please report it\n" + r.String())
+			Refuse("the race detector has seen a memory access by the simulator, which is a bug in dist, not in the test: please report it\n" + r.String())
 		}
 		if !b.isTest() {
 			r.Node = b.process.Host.Net.Name

@@ -161,7 +161,7 @@ func (r Rules) limit(e Evidence) string {
 	case e.Limit != "" || !e.Skips || r.IsReplay:
 		return e.Limit
 	case e.Denial != "":
-		return "it skips after the simulation has denied it " + e.Denial
+		return "it skips itself after the simulation denies its request for " + e.Denial
 	case e.Real != NotRun:
 		return "it skips itself in a simulation"
 	}
@@ -170,7 +170,7 @@ func (r Rules) limit(e Evidence) string {
 
 func causeOf(f Failure) string {
 	if f.Denial != "" {
-		return "it fails whenever the simulation denies it " + f.Denial
+		return "it fails whenever the simulation denies its request for " + f.Denial
 	}
 	return "it fails in every trial, but not on real Go"
 }

@@ -47,7 +47,7 @@ func TestDecide(t *testing.T) {
 
 		"a flake":                          {usual, of(Passed, flake), Fails, ""},
 		"a flake, before real Go":          {usual, of(NotRun, flake), Fails, ""},
-		"it passes unless it is denied":    {usual, of(Passed, Failure{HasPassed: true, InCalm: true, CalmPasses: 9, Denial: "netlink"}), NotSimulated, "denies it netlink"},
+		"it passes unless it is denied":    {usual, of(Passed, Failure{HasPassed: true, InCalm: true, CalmPasses: 9, Denial: "netlink"}), NotSimulated, "denies its request for netlink"},
 		"only its race leads to a denial":  {usual, of(Passed, Failure{HasPassed: true, CalmPasses: calmEvidence, Denial: "netlink"}), Fails, ""},
 		"a data race":                      {usual, of(Passed, race), Fails, ""},
 		"a data race, whatever else holds": {usual, of(Passed, Failure{Source: Proof, Denial: "netlink", PassesWithOthers: true}), Fails, ""},
@@ -58,7 +58,7 @@ func TestDecide(t *testing.T) {
 		"its only seed":                 {usual, of(Passed, unvaried), NotSimulated, "every trial"},
 		"too few seeds":                 {usual, of(Passed, early), Open, ""},
 		"every seed, and real Go":       {usual, of(Failed, steady), Fails, ""},
-		"every seed, after a denial":    {usual, of(Passed, denied), NotSimulated, "denies it netlink"},
+		"every seed, after a denial":    {usual, of(Passed, denied), NotSimulated, "denies its request for netlink"},
 		"every seed, in a replay":       {replay, of(NotRun, denied), Fails, ""},
 		"every seed, under go test":     {onlyHere, of(NotRun, denied), Fails, ""},
 		"every seed, at a date":         {dated, of(Passed, steady), Fails, ""},
@@ -82,7 +82,7 @@ func TestDecide(t *testing.T) {
 		"a skip anywhere":       {usual, Evidence{Skips: true, Real: Skipped}, Passes, ""},
 		"a skip only in trials": {usual, Evidence{Skips: true, Real: Passed}, NotSimulated, "skips itself"},
 		"a skip, unchecked":     {noReal, Evidence{Skips: true}, Passes, ""},
-		"a skip after a denial": {noReal, Evidence{Skips: true, Denial: "netlink"}, NotSimulated, "denied it netlink"},
+		"a skip after a denial": {noReal, Evidence{Skips: true, Denial: "netlink"}, NotSimulated, "denies its request for netlink"},
 		"a skip in a replay":    {replay, Evidence{Skips: true, Denial: "netlink"}, Passes, ""},
 	} {
 		d := test.Decide(test.Evidence)

@@ -65,7 +65,7 @@ var (
 	}}
 	From = Setting{"from", "DIST_SEED_FROM", func(v *Values, text string) error {
 		if v.From = text; !strings.Contains(text, "/") {
-			return errors.New("it must be as a replay command has it, such as go1.26.8/amd64")
+			return errors.New("it must have the format of a printed replay command, such as go1.26.8/amd64")
 		}
 		return nil
 	}}
@@ -157,7 +157,7 @@ func (v Values) NoteForSearch(c rerun.Command) string {
 	if names == nil {
 		return ""
 	}
-	return "explore.Run ignores " + strings.Join(names, " and ") + ", since its plans say what varies"
+	return "explore.Run ignores " + strings.Join(names, " and ") + ", since its plans determine the variations"
 }
 
 // Name returns the flag or the variable, whichever a command takes.

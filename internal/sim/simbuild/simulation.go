@@ -52,7 +52,7 @@ func BuildSimulation(ctx context.Context, s Simulation, o gobuild.Options) (*gob
 		return nil, err
 	}
 	if strings.HasPrefix(s.Package, "command-line-arguments") {
-		return nil, NotSimulable("go test was given files, which cannot be built again: give it a package")
+		return nil, NotSimulable("go test was given a list of files, from which dist cannot rebuild the binary: give it a package")
 	}
 	b := &gobuild.Builder{Program: &config.Program{Name: path.Base(s.Package) + ".simulated.test", Package: s.Package}, Options: &o}
 	b.Variant = &gobuild.Variant{Key: s.key(), Prepare: s.prepare}

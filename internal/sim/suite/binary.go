@@ -61,7 +61,7 @@ func (r *run) newRealBuilds(ctx context.Context, p *Package) *realBuilds {
 	b.withSites = sync.OnceValues(func() (*delayable, error) {
 		d, err := b.buildWithSites(ctx)
 		if isOfCode(err) {
-			r.Progress(fmt.Sprintf("the tests of %s get no delays on real Go: %v", p.Path, err))
+			r.Progress(fmt.Sprintf("cannot inject delays into the tests of %s on real Go: %v", p.Path, err))
 			return nil, nil
 		}
 		return d, err

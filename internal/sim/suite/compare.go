@@ -40,7 +40,7 @@ func (s *search) compareWithReal(ctx context.Context) error {
 	date := "the simulated date is " + f.trial.Simulation.Date + ": to change it, set date in [simulation] of distributed.toml"
 	switch {
 	case !mayBeReal && strings.Contains(f.Text, "connection refused"):
-		f.Report.Notes = append(f.Report.Notes, "no server of this machine is in reach of a simulation: if the test needs one, start it on a node")
+		f.Report.Notes = append(f.Report.Notes, "a simulation cannot reach servers on this machine: if the test needs one, start it on a node")
 		return nil
 	case !mayBeReal && !strings.Contains(f.Text, "expired"):
 		return nil
@@ -52,7 +52,7 @@ func (s *search) compareWithReal(ctx context.Context) error {
 	defer cancel()
 	switch ran, err := s.onReal(limited, s.pkg, s.test.Name); {
 	case limited.Err() != nil && !errors.Is(ctx.Err(), context.Canceled):
-		f.Report.Notes = append(f.Report.Notes, "real processes had no verdict in time")
+		f.Report.Notes = append(f.Report.Notes, "the run on real processes did not finish in time")
 	case err != nil:
 		return err
 	case ran.Verdict == transcript.Pass:

@@ -41,9 +41,9 @@ func (s *search) narrow(ctx context.Context, f *Failure) (company []string, _ er
 	probe := *f
 	isLikely, err := s.seek(ctx, &probe, f.trial.withSeed(f.trial.seed+1), 20, narrowingCost)
 	if !isLikely {
-		return []string{"it has failed together with " + listOf(others) + ", but so rarely that it may not need them"}, err
+		return []string{"it has failed together with " + listOf(others) + ", but so rarely that the failure may not depend on them"}, err
 	}
-	return []string{"it needs to run together with " + listOf(others)}, err
+	return []string{"it fails only when run together with " + listOf(others)}, err
 }
 
 // seek tries the seed of a configuration and those after it, up to some number and cost, until one has a failure. It moves the failure there.

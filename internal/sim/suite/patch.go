@@ -174,7 +174,7 @@ func (x *realTest) prove(ctx context.Context, f *Failure, is symptom, patches []
 		if x.measure(ctx, is, &b, countedRuns); b.runs < countedRuns || b.failed*countedRuns > mostWithout*b.runs {
 			return false
 		}
-		f.Report.Causes = append(f.Report.Causes, fmt.Sprintf("confirmed on real Go: with %v, it fails so in %d of %d runs, and in %d of %d without", patch, failed, runs, b.failed, b.runs))
+		f.Report.Causes = append(f.Report.Causes, fmt.Sprintf("confirmed on real Go: with %v, it fails this way in %d of %d runs, and in %d of %d without", patch, failed, runs, b.failed, b.runs))
 		x.save(f, patch, home)
 		return true
 	}

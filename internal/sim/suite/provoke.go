@@ -78,11 +78,11 @@ func (x *repeater) explain(ctx context.Context, f *Failure, run *realRun, b base
 		}
 	}
 	if b.failed > 0 {
-		f.Report.Causes = append(f.Report.Causes, fmt.Sprintf("without delays, it has failed so in %d of %s", b.failed, plural.Of(b.runs, "run")))
+		f.Report.Causes = append(f.Report.Causes, fmt.Sprintf("without delays, it failed this way in %d of %s", b.failed, plural.Of(b.runs, "run")))
 	}
 	if shrunk.Plan == nil {
 		if b.failed == 0 && b.runs > 0 {
-			f.Report.Causes = append(f.Report.Causes, "it is flaky: without delays it has passed "+plural.Of(b.runs, "more run")+", and no delay has repeated it steadily")
+			f.Report.Causes = append(f.Report.Causes, "it is flaky: without delays it has passed "+plural.Of(b.runs, "more run")+", and no delay reproduced the failure reliably")
 		}
 		return
 	}
@@ -150,14 +150,14 @@ func (x *repeater) describe(f *Failure, shrunk delay.Shrunk) {
 		report.Causes = append(report.Causes, fmt.Sprintf("a goroutine was delayed for %v at %v", one.Length, d.Sites[one.Site]))
 	}
 	if len(plan) > maxListed {
-		report.Causes = append(report.Causes, fmt.Sprintf("it has had %d more delays, and %v in all", len(plan)-maxListed, plan.Total()))
+		report.Causes = append(report.Causes, fmt.Sprintf("there were %d more delays, and all delays add up to %v", len(plan)-maxListed, plan.Total()))
 	}
 	switch {
 	case x.Delays != nil, x.Accept:
 	case shrunk.IsReliable:
 		report.Causes = append(report.Causes, fmt.Sprintf("a delay of %v is enough", shrunk.Needed))
 	default:
-		report.Notes = append(report.Notes, "the failure has not repeated steadily with those, so it may not need them")
+		report.Notes = append(report.Notes, "the failure did not reproduce reliably with these delays, so it may not depend on them")
 	}
 	command := x.commandFor(x.pkg, x.order.run, x.order.skip)
 	command.Flags = slices.Insert(command.Flags, 0, "-delay="+x.top+","+plan.String())

@@ -306,7 +306,7 @@ func (s *search) follow(ctx context.Context, t *attempt) (err error) {
 		}
 		again := t.omitting(blockers...)
 		if len(again.omit) == len(t.omit) || s.omissions+len(again.omit)-len(s.base.omit) > maxOmitted+len(s.alone)/2 {
-			t.Unsupported = &trial.Unsupported{Test: t.top, Text: "too many of its parts cannot run to their end"}
+			t.Unsupported = &trial.Unsupported{Test: t.top, Text: "too many of its subtests cannot run to completion"}
 			s.tally(t.top).stopped, s.isOver = t, true
 			return nil
 		}

@@ -51,7 +51,7 @@ func (s *search) spoilers(t *attempt) (names []string) {
 		return nil
 	}
 	if crash := t.crash(); crash != nil && crash.How == trial.Hang && !crash.HasCycle { // the work of all tests adds up, and may look like one
-		t.Unsupported, t.Failures = &trial.Unsupported{Text: "they do not end in time\n" + crash.Text}, t.Failures[:len(t.Failures)-1]
+		t.Unsupported, t.Failures = &trial.Unsupported{Text: "the tests do not finish in time when run together\n" + crash.Text}, t.Failures[:len(t.Failures)-1]
 	}
 	for _, occurred := range t.Failures {
 		for _, own := range s.failuresAlone(occurred.Test) {

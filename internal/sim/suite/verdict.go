@@ -254,7 +254,7 @@ func (p *Package) complete(f *Failure, part *Part) {
 	switch i := slices.IndexFunc(entries, func(entry known.Entry) bool { return entry.Names(f.Failure) }); {
 	case !f.isShown() || i < 0:
 	case entries[i].IsForAnyFlake():
-		f.Report.Notes = append(f.Report.Notes, "the known failures accept the flakes of this test, but it has not passed")
+		f.Report.Notes = append(f.Report.Notes, "the known failures accept this test only as flaky, but it never passed")
 	default:
 		f.Report.Notes = append(f.Report.Notes, "it is worse than the known failure at this line: it has other messages, or is no longer a flake")
 	}

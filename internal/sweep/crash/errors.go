@@ -112,13 +112,13 @@ func (s *sweep) requireWays(t *take) {
 }
 
 func (s *sweep) noteReactions(runs, kinds int, counts [reactions]int) {
-	s.notes = append(s.notes, fmt.Sprintf("errors: %s for %s; fill went on to an Ack in %d, made no further Ack in %d, hung in %d, and missed the error in %d",
+	s.notes = append(s.notes, fmt.Sprintf("errors: %s for %s; fill went on to an Ack in %d, made no further Ack in %d, hung in %d, and did not reach the operation chosen to fail in %d",
 		plural.Of(runs, "run"), plural.Of(kinds, "kind"), counts[wentOn], counts[stopped]+counts[gaveUp], counts[hung], counts[missed]))
 	if counts[wentOn] == 0 {
 		s.notes = append(s.notes, "note: unless the store refuses all writes after an error, make fill go on, as an application would")
 	}
 	s.evidenceItems = append(s.evidenceItems,
-		evidence.DiskError.Item("miss", !tooManyMissed(counts[missed], runs), evidence.Chance, fmt.Sprintf("%d of %d errors were for operations that fill did not repeat", counts[missed], runs)),
+		evidence.DiskError.Item("miss", !tooManyMissed(counts[missed], runs), evidence.Chance, fmt.Sprintf("%d of %d errors were not injected, because fill did not repeat the operations that they targeted", counts[missed], runs)),
 		evidence.DiskError.Item("stop", counts[gaveUp] <= counts[wentOn], evidence.Always, fmt.Sprintf("fill returned %s, and acknowledged no write after them", plural.Of(counts[gaveUp], "error"))))
 }
 

@@ -82,7 +82,7 @@ func (s *sweep) testVerify(ctx context.Context) (err error) {
 // the state. It passes real tears, so a file without any is the fault of the test.
 func (s *sweep) requireSubsector(p *probe, gist string) {
 	first := p.first()
-	why := fmt.Sprintf("%s fails if an append is torn where no sector ends with these values (%s)", s.name(), gist)
+	why := fmt.Sprintf("%s fails if an append is torn inside a sector, at an offset that other values could put on a sector boundary (%s)", s.name(), gist)
 	if first.take.HasRealTear(first.state) {
 		s.evidenceItems = append(s.evidenceItems, evidence.Subsector.Unmet("", evidence.Chance, why))
 	} else {

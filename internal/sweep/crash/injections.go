@@ -71,7 +71,7 @@ func (s *sweep) confirmHangs(ctx context.Context, all []*injection, c *control) 
 		if in.reaction != hung {
 			continue
 		}
-		why := fmt.Sprintf("after an error (%s), fill was given up when it had taken %v", in.Way, timeout.Round(time.Second))
+		why := fmt.Sprintf("after an error (%s), fill timed out after %v", in.Way, timeout.Round(time.Second))
 		if starved {
 			s.requireLoad(why)
 		} else {

@@ -148,7 +148,7 @@ func (s *sweep) verifyAgain(ctx context.Context, takes []*take) (passed []*take,
 		if results[i].Symptom == "" {
 			passed = append(passed, t)
 		} else {
-			s.requireRecovery(t.after, fmt.Sprint("when it runs twice on a state of model ", t.after.state.Model), results[i])
+			s.requireRecovery(t.after, fmt.Sprint("when it runs twice on a state from the crash model ", t.after.state.Model), results[i])
 		}
 	}
 	return passed, nil

@@ -99,7 +99,7 @@ func (s *sweep) replay(ctx context.Context) (replayed bool, err error) {
 	if r.Symptom != "" {
 		text := result.Text{
 			Headline: fmt.Sprintf("explore: %s fails on the kept state, with %s: %s", s.name(), plural.Of(len(k.Acked), "Ack"), strings.TrimSpace(r.Symptom+"\n"+r.Detail)),
-			Notes:    []string{"the earlier run has written that state, so to check a fix of what the store writes, unset " + envCrash},
+			Notes:    []string{"that state was written by the earlier run, so to test a fix that changes what the store writes, unset " + envCrash},
 		}
 		s.fail(r, text.String())
 	} else {

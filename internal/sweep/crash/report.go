@@ -264,13 +264,13 @@ func (s *sweep) describe(g *group) string {
 		b.WriteString("It fails on the directory as fill left it, with nothing lost. Either verify is wrong, or acknowledged writes never left the process.\n")
 	}
 	if g.needsNoError {
-		b.WriteString("It fails in this way without any disk error. Fix that first: it can hide what an error does.\n")
+		b.WriteString("It fails in this way without any disk error. Fix that first: it can hide failures that disk errors cause.\n")
 	}
 	first := f.first()
 	fmt.Fprintf(&b, "for example at point %d, after %s, %s", first.state.Point, plural.Of(first.state.Acks, "Ack"), first.story())
 	if first != f.probe {
 		fmt.Fprintf(&b, "%s passes on that state, but not after a second crash while it runs, %s", s.name(), f.story())
-		b.WriteString("if these are writes of verify itself, and no part of the recovery, it has to accept any prefix of them\n")
+		b.WriteString("if these writes come from verify itself, not from the store's recovery, verify has to accept any prefix of them\n")
 	}
 	if text := details(f.Result); text != "" {
 		fmt.Fprintln(&b, text)

@@ -50,7 +50,7 @@ func TestCheckFailsThroughT(t *testing.T) {
 			s.Requests = append(s.Requests, s.Requests[0])
 			a.err = exchange.Interleave(t.Context(), a, s.Scenario)
 			a.wantFailures("an assertion has failed the test: see its message above\n      first, on node-1  second, on node-2\n   1  GET <id>")
-			a.wantSummary(" 1 failed; a further failure of t would go unnoticed")
+			a.wantSummary(" 1 failed; the test has already failed, so dist could not detect another failed assertion")
 		})
 		simulate(t, c, fmt.Sprint("an exchange, fatal ", fatal), blind, func(t *testing.T, s *service) {
 			a := assertCounter(s, 1)
@@ -78,7 +78,7 @@ func TestErrorsOfNoSerialOrderAreListed(t *testing.T) {
 	}, func(t *testing.T, s *service) {
 		r := s.interleaveWith(anything)
 		r.wantFailures()
-		if r.wantSummary(" as in no serial order: deadlock"); strings.Contains(r.summary, "sold out") {
+		if r.wantSummary(" with an error that no serial order produces: deadlock"); strings.Contains(r.summary, "sold out") {
 			t.Errorf("the error of a serial order is listed:\n%s", r.summary)
 		}
 	})
@@ -141,7 +141,7 @@ func TestNodesOfOtherGroups(t *testing.T) {
 	}, func(t *testing.T, s *service) {
 		r := s.interleave()
 		r.wantFailures("PUT <id> (by worker-1)")
-		r.wantSummary(`worker-1 sends "GET <id>" for the id while it serves no call`)
+		r.wantSummary(`worker-1 sends "GET <id>" for the id while it is not serving a call`)
 	})
 	simulateOrders(t, c, "a service that is called is no worker", func(o *order) error {
 		o.get()

@@ -17,8 +17,8 @@ import (
 // evidenceItems returns what the sweep had to exercise, beyond what lackOfEvidence requires.
 func (s *sweep) evidenceItems(chosen selection) evidence.List {
 	list := append(s.evidenceOfTraffic(s.script.Blurred),
-		evidence.Worker.Item("", s.unproven == "" || s.sharing.CannotKill, evidence.Chance, "a node was not seen to recover, since others did its work, and "+s.unproven),
-		evidence.ID.Item("", !s.repeatsItself, evidence.Always, "each run sends the same bytes, so only the path of a duplicate was tested"),
+		evidence.Worker.Item("", s.unproven == "" || s.sharing.CannotKill, evidence.Chance, "dist could not confirm that a node recovered, because other nodes did its work, and "+s.unproven),
+		evidence.ID.Item("", !s.repeatsItself, evidence.Always, "each run sends the same bytes, so only the handling of duplicate requests was tested"),
 		// A request that only reads is worth a sweep too.
 		evidence.Rows.Item("", !s.missesRows, evidence.Always, "the request's writes for the id match no row, so no fault could lose or repeat a change"))
 	if u := s.unsettled; u != nil {
@@ -80,11 +80,11 @@ func (s *sweep) evidenceOfWays() (list evidence.List) {
 			list = append(list, evidence.Fault.Unmet(name, cause, "no dial could be refused, because the nodes' system calls are not traced"))
 		case !named:
 		case missed:
-			list = append(list, evidence.Hit.Unmet(name, evidence.Chance, "no run had an exchange to which that way applies"))
+			list = append(list, evidence.Hit.Unmet(name, evidence.Chance, "no run had an exchange that can be broken in that way"))
 		case way == tap.Kill && s.sharing.CannotKill:
 			list = append(list, evidence.Hit.Unmet(name, evidence.Always, noKill))
 		default:
-			list = append(list, evidence.Hit.Unmet(name, evidence.Always, "that way applies to none of the exchanges"))
+			list = append(list, evidence.Hit.Unmet(name, evidence.Always, "none of the exchanges can be broken in that way"))
 		}
 	}
 	return list
@@ -192,7 +192,7 @@ func (v *interleaver) lackOfOrders() error {
 	case v.untried != nil, v.cutShort != nil:
 		return nothingInterleaved("no order could be forced: each request has to do the same for each new id")
 	case slices.ContainsFunc(v.profile.Exchanges, v.leavesOut):
-		return nothingInterleaved("explore.Except leaves no exchange to hold after a request's first: leave out fewer")
+		return nothingInterleaved("explore.Except excludes every exchange after each request's first, so there is nothing to interleave: exclude fewer")
 	}
 	return nothingInterleaved("each request makes one exchange, and they only read, or go to different servers: " + v.howToSee())
 }

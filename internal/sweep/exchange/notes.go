@@ -14,7 +14,7 @@ import (
 
 // This file has the last lines of a summary. They change no verdict, but may make a user test more.
 
-const noKill = "no copy was killed, since that would not end and replace a shared client"
+const noKill = "no copy was killed, because the copies share a client, which a kill would not close and replace"
 
 // A notebook collects those lines.
 type notebook []string
@@ -54,7 +54,7 @@ func (s *sweep) notes() (n notebook) {
 // notesOnExchanges returns those of explore.Exchanges.
 func (s *sweep) notesOnExchanges() (n notebook) {
 	if s.isRepeat {
-		n.add("these runs had only one copy, since the worker of another may have done the job in the earlier ones")
+		n.add("these runs had only one copy, because in the earlier runs another copy's background worker may have done the job")
 	}
 	if s.sharing.CannotKill && (slices.Contains(s.Ways, tap.Kill) || s.unproven != "") {
 		n.add(noKill)
@@ -86,13 +86,13 @@ func (v *interleaver) notesOnOrders() (n notebook) {
 		n.add("%v block each other, as in a deadlock, so they were released together only %d times", pairRuns, pairRuns.tries)
 	}
 	for _, e := range v.errors.unexpected[:min(len(v.errors.unexpected), maxGroups)] {
-		n.add("a call has failed in %s as in no serial order: %s", plural.Of(e.orders, "order"), e.text)
+		n.add("a call has failed in %s with an error that no serial order produces: %s", plural.Of(e.orders, "order"), e.text)
 	}
 	if v.timeouts > 0 {
 		n.add("a call has timed out in %s: to forbid that, have check reject context.DeadlineExceeded", plural.Of(v.timeouts, "order"))
 	}
 	if wait := v.waitsInMemory; wait != nil && v.ComparesWithOne && v.knowsSenders() {
-		n.add("%s waits for the other request without asking a server, as for a global mutex: to find a race that only replicas have, sweep nodes", requestNames[wait.Request])
+		n.add("%s waits for the other request in memory, such as on a global mutex: to find races between replicas, run the sweep on nodes", requestNames[wait.Request])
 	}
 	for i, name := range requestNames {
 		if !v.profile.MayHaveID(i) && !v.profile.SharesKey && !v.hasClashed() {
@@ -115,7 +115,7 @@ func (v *interleaver) notesOnUnheld() (n notebook) {
 		n.add("%q %s", e.Label(), e.Limit(false))
 	}
 	if i := slices.IndexFunc(p.Strays, func(e *tap.Exchange) bool { return !v.leavesOut(e) }); i >= 0 {
-		n.add("%s sends %q for the id while it serves no call, so that was not put in every order", v.nameOf(p.Strays[i].Link.From), p.Strays[i].Label())
+		n.add("%s sends %q for the id while it is not serving a call, so that exchange was not tried in every order", v.nameOf(p.Strays[i].Link.From), p.Strays[i].Label())
 	}
 	if leftOut := slices.DeleteFunc(slices.Clone(p.Exchanges), func(e *tap.Exchange) bool { return !v.leavesOut(e) }); len(leftOut) > 0 {
 		n.add("explore.Except has left out exchanges such as %q", someLabels(leftOut))

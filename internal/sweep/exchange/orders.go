@@ -422,7 +422,7 @@ func (v *interleaver) replay(ctx context.Context, o order.Order) error {
 		found = r != nil
 	}
 	if !found && v.doubtful == nil && err == nil {
-		return fmt.Errorf("the requests no longer have the order that %s names: unset it to try all", envExchange)
+		return fmt.Errorf("the order that %s names no longer applies to the requests: unset it to try all orders", envExchange)
 	}
 	return err
 }

@@ -126,7 +126,7 @@ func (v *interleaver) hints(r *run) []string {
 	case r.hasTimedOut():
 		return []string{"a call has timed out: if the service needs longer to end a wait, pass explore.Lease"}
 	case r == v.doubtful:
-		return []string{"a request was probably only slow where it seems to wait, so the replay may pass"}
+		return []string{"a request that appears blocked was probably just slow, so the replay may pass"}
 	case held > 2*v.profile.WaitTimeout():
 		return []string{fmt.Sprintf("a request was held for %v, so a lock or a timeout may have run out", held.Round(time.Millisecond))}
 	}

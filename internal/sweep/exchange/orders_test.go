@@ -248,7 +248,7 @@ replay: `},
 				r.wantSummary("explore: 1 order in ")
 			})
 			simulateOrders(t, c, "other commands", sends("BEGIN", "ADD"), func(t *testing.T, s *service) {
-				s.interleave().wantError(finding.Unusable, "no longer have the order")
+				s.interleave().wantError(finding.Unusable, "no longer applies to the requests")
 			})
 			simulate(t, c, "another kind of sweep", idempotent, func(t *testing.T, s *service) {
 				s.sweep().wantError(finding.Unusable, "another kind")
@@ -396,7 +396,7 @@ func TestNotesOnOrders(t *testing.T) {
 			}
 			return increments(&elsewhere)
 		},
-		"while it serves no call": func(o *order) error {
+		"while it is not serving a call": func(o *order) error {
 			peer := *o
 			peer.node = 1 - o.node
 			return errors.Join(sends("GET", "SET")(o), increments(&peer))

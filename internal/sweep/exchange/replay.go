@@ -81,7 +81,7 @@ func (s *sweep) noteSubstitute(e *tap.Exchange) {
 	s.t.Helper()
 	if e != nil && !s.substituted {
 		s.substituted = true
-		capture.Notef(s.t, "explore: the command that %s names has changed, perhaps only in a random name; replaying the one in its place: %s",
+		capture.Notef(s.t, "explore: the command that %s names has changed, perhaps only in a randomly generated name; replaying the command at the same position: %s",
 			envExchange, s.Conceal(e.Label()))
 	}
 }

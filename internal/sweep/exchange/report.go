@@ -255,7 +255,7 @@ func (r *run) hints() []string {
 	case r.mayBeFinal() && !r.succeeded() && !r.crashed && !s.AllowErrors:
 		return []string{"no call has succeeded: if the service may give up after an error reply, pass explore.AllowErrors, and have check look at calls"}
 	case s.isRepeat:
-		return []string{"this run had one copy, and passes if the worker of another can do the job; if this one only takes longer, pass explore.Lease"}
+		return []string{"this run had one copy, and passes when another copy's background worker can do the job; if a single copy just needs longer, pass explore.Lease"}
 	case r.turn.Trails > 0:
 		return []string{"request had returned by then: if the service finishes its work later, wait for that"}
 	}

@@ -88,7 +88,7 @@ func (r *run) notePanics() {
 	select {
 	case err := <-r.panics:
 		if r.crash(err); err == errAssertion {
-			r.s.stopped = "a further failure of t would go unnoticed"
+			r.s.stopped = "the test has already failed, so dist could not detect another failed assertion"
 		}
 	default:
 	}

@@ -321,7 +321,7 @@ func (s *sweep) breakOne(ctx context.Context, a attempt, insist bool) (*run, err
 			return r, s.conclude(ctx, r)
 		}
 		if r.failure != nil {
-			return nil, r.unprovoked(fmt.Sprintf("the scenario fails in a run without a fault, after %d with one", len(s.hit)))
+			return nil, r.unprovoked(fmt.Sprintf("the scenario fails in a run without a fault, after %d with a fault", len(s.hit)))
 		}
 		later = append(later, r.recording)
 	}

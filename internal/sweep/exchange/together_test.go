@@ -276,7 +276,7 @@ func TestDoubtfulFailureIsReported(t *testing.T) {
 			return nil
 		}
 		return blind(o)
-	}, func(t *testing.T, s *service) { s.interleave().wantFailures("was probably only slow") })
+	}, func(t *testing.T, s *service) { s.interleave().wantFailures("was probably just slow") })
 }
 
 // The two claims are for the same seat only if second has read before first has written.

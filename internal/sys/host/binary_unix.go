@@ -17,7 +17,7 @@ func Binary() (path, key string, err error) {
 	path, err = os.Executable()
 	if err != nil { // on Linux without /proc
 		if path, err = exec.LookPath(os.Args[0]); err != nil {
-			return "", "", fmt.Errorf("without /proc a process is found by the name it was started by: %w", err)
+			return "", "", fmt.Errorf("/proc is not available, so look up this executable by os.Args[0]: %w", err)
 		}
 		if path, err = filepath.Abs(path); err != nil {
 			return "", "", err

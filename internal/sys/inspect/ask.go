@@ -80,7 +80,7 @@ func ask(ctx context.Context, r Record, q Request) (*Answer, error) {
 		case ctx.Err() != nil:
 			err = ctx.Err()
 		case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-			err = errors.New("it hung up: it is ending, or too many ask it")
+			err = errors.New("it closed the connection: it is exiting, or is handling too many queries")
 		}
 		return nil, fmt.Errorf("ask the test process %d: %w", r.PID, err)
 	}

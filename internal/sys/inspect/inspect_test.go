@@ -212,7 +212,7 @@ func TestCrowd(t *testing.T) {
 		t.Errorf("one too many: %q, %v", b, err)
 	}
 	for range 20 { // by an end or a reset
-		if _, err := Ask(t.Context(), s.record, Request{Do: List}); err == nil || !strings.Contains(err.Error(), "too many ask it") {
+		if _, err := Ask(t.Context(), s.record, Request{Do: List}); err == nil || !strings.Contains(err.Error(), "too many queries") {
 			t.Errorf("one more than too many: %v", err)
 		}
 	}

@@ -76,7 +76,7 @@ func (r Role) Assume(args any) (socket int, ok bool) {
 	}
 	peer, err := unix.GetsockoptUcred(a.FD, unix.SOL_SOCKET, unix.SO_PEERCRED)
 	if err != nil || int(peer.Pid) != os.Getppid() {
-		fmt.Fprintf(os.Stderr, "dist: this process was started %s, but its parent is not at the other end: it stops here instead of running the tests\n", r.Purpose)
+		fmt.Fprintf(os.Stderr, "dist: this process was started %s, but it has no socket connected to its parent: it exits instead of running the tests\n", r.Purpose)
 		os.Exit(ExitLost)
 	}
 	unix.CloseOnExec(a.FD)

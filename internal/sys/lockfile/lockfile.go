@@ -59,7 +59,7 @@ func check(dir string) error {
 		return err
 	}
 	if !info.IsDir() || !private(info) || !ownedByUs(info) {
-		return fmt.Errorf("%s is not a directory of this user alone", dir)
+		return fmt.Errorf("%s is not a private directory owned by this user", dir)
 	}
 	return nil
 }

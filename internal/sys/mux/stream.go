@@ -47,7 +47,7 @@ func (s *stream) put(data []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.read+len(s.unread)+len(data) > window {
-		return fmt.Errorf("stream %d has more than its window", s.id)
+		return fmt.Errorf("stream %d exceeded its flow-control window", s.id)
 	}
 	s.unread = append(s.unread, data...)
 	wake(s.readable)

@@ -112,11 +112,11 @@ func TestCrossing(t *testing.T) {
 	dist.Call(ctx, n, echo[text], text{})
 	dist.Call(ctx, n, echo[list[list[int]]], list[list[int]]{})
 	dist.Call(ctx, n, take[left], left{})  // want `argument of type left loses data in transit: \.Name is omitted because of its tag "-"`
-	dist.Call(ctx, n, take[*stamped], nil) // want `argument of type \*stamped loses data in transit: \.Name is left out by MarshalBinary, which is that of the embedded Time`
+	dist.Call(ctx, n, take[*stamped], nil) // want `argument of type \*stamped loses data in transit: \.Name is left out by MarshalBinary, which is promoted from the embedded Time`
 	dist.Call(ctx, n, take[struct {
 		Name string
 		time.Time
-	}], struct { // want `\.Name is left out by MarshalBinary, which is that of the embedded Time`
+	}], struct { // want `\.Name is left out by MarshalBinary, which is promoted from the embedded Time`
 		Name string
 		time.Time
 	}{})
@@ -125,7 +125,7 @@ func TestCrossing(t *testing.T) {
 	dist.Call(ctx, n, echo[numbered], numbered{})
 	dist.Call(ctx, n, take[shadowed], shadowed{}) // want `argument of type shadowed loses data in transit: \.Also is encoded as "Also", and so is \.inner\.Also`
 	dist.Call(ctx, n, take[renamed], renamed{})   // want `\.B is encoded as "x", and so is \.A`
-	dist.Call(ctx, n, take[moments], moments{})   // want `\.Time is embedded, and encodes itself only where it is a field with a name`
+	dist.Call(ctx, n, take[moments], moments{})   // want `\.Time is embedded, and its marshal method is used only if it is a named field`
 	dist.Call(ctx, n, take[Circle], Circle{})     // want `\.Circle is embedded in itself`
 	dist.Call(ctx, n, echo[ownMarshal], ownMarshal{})
 	dist.Call(ctx, n, echo[[]byte], nil)
@@ -136,7 +136,7 @@ func TestCrossing(t *testing.T) {
 	dist.Call(ctx, n, take[function], function{})  // want `argument of type function cannot be sent to another process: \.F is a function`
 	dist.Call(ctx, n, take[hidden], hidden{})      // want `argument of type hidden loses data in transit: \.secret is unexported`
 	dist.Call(ctx, n, take[*embedded], nil)        // want `argument of type \*embedded loses data in transit: \.secret is unexported`
-	dist.Call(ctx, n, take[[]password], nil)       // want `argument of type \[\]password loses data in transit: \[\] has MarshalText and no UnmarshalText, and arrives as what that writes`
+	dist.Call(ctx, n, take[[]password], nil)       // want `argument of type \[\]password loses data in transit: \[\] has MarshalText and no UnmarshalText, and arrives as that method's output`
 	dist.Call(ctx, n, take[tagged], tagged{})      // want `argument of type tagged loses data in transit: \.Name is omitted because of its tag "-"`
 	dist.Call(ctx, n, take[*locked], nil)          // want `argument of type \*locked cannot be sent to another process: \.mu is a sync.Mutex, which works in one process only`
 	dist.Call(ctx, n, take[map[string]iface], nil) // want `argument of type map\[string\]iface cannot be sent to another process: \[\]\.V is an interface`

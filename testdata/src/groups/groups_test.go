@@ -59,7 +59,7 @@ func shared(c *dist.Cluster) {
 }
 
 func ofBoth(c *dist.Cluster) {
-	c.Group("wrker") // want `none of the tests that get here has a group "wrker"; did you mean worker\?`
+	c.Group("wrker") // want `none of the tests that reach this call has a group "wrker"; did you mean worker\?`
 }
 
 type harness struct{ c *dist.Cluster }

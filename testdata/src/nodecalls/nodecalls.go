@@ -33,7 +33,7 @@ func Late() {
 }
 
 func Start(ctx context.Context, n *dist.Node, c *dist.Cluster) {
-	dist.Call(ctx, n, start, 1)                    // want `start is given to dist.Call outside a test file: register it, or the tests that get here cannot call it`
+	dist.Call(ctx, n, start, 1)                    // want `start is given to dist.Call outside a test file: register it, or the tests that reach this call cannot call it`
 	dist.CallAll(ctx, c, start, 1)                 // want `start is given to dist.CallAll outside a test file`
 	dist.CallNodes(ctx, []*dist.Node{n}, start, 1) // want `start is given to dist.CallNodes outside a test file`
 	dist.Call(ctx, n, known, 1)

@@ -62,8 +62,8 @@ func TestBypass(t *testing.T) {
 	images.Need(t)
 	e2e.NewRun(t, tests, "", "-test.v", "-test.run=^TestBypass$").Check(t, 1,
 		`PASS: TestBypass/earlier`, `FAIL: TestBypass/brief`, `FAIL: TestBypass/datagram`, `FAIL: TestBypass/open`,
-		`node-1 has a connection to node-2 that goes past the links: .*:8080, which is the container's own address`,
-		`node-1 has sent node-2 a datagram that goes past the links`)
+		`node-1 has a connection to node-2 that bypasses the links: .*:8080, which is the container's own address`,
+		`node-1 has sent node-2 a datagram that bypasses the links`)
 }
 
 // Without a daemon there are no containers, and the reason is reported.

@@ -92,7 +92,7 @@ func (s *server) answer(r volume.Request, fds []int) (a volume.Reply, err error)
 	case volume.OpClose:
 		return a, s.d.Close()
 	}
-	return a, errors.New("the server of a disk does not know this")
+	return a, errors.New("the disk server does not know this operation")
 }
 
 func (s *server) settle() []volume.Crash {

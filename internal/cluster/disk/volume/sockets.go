@@ -22,5 +22,5 @@ func HiddenSockets(dir string) (paths []string) {
 // ExplainHidden returns the explanation and the remedy for a result of HiddenSockets.
 func ExplainHidden(node, socket string) string {
 	return fmt.Sprintf("only the processes of %s can connect to the Unix socket %s: it is on the node's FUSE disk, "+
-		"which a test with PowerOff or disk faults has from the start; put the socket outside the node's directory, or use a port", node, socket)
+		"which is mounted from the start in a test with PowerOff or disk faults; put the socket outside the node's directory, or use a port", node, socket)
 }

@@ -32,10 +32,10 @@ var serve func(requests int)
 var errUnlinked = errors.New("package disk is not part of the test binary")
 
 func unlinked() error {
-	return &Unsupported{Op: "find the server of disks", Err: errUnlinked, Remedy: "run go generate, which has the bootstrap import it"}
+	return &Unsupported{Op: "find the server of disks", Err: errUnlinked, Remedy: "run go generate to add its import to the bootstrap"}
 }
 
 // aborted returns the error for a disk whose server has exited.
 func aborted(dir string, err error) error {
-	return fmt.Errorf("the process that serves the disk %s has ended, and with it what is known of unsynced data: %w", dir, err)
+	return fmt.Errorf("the process that serves the disk %s has exited, so its record of unsynced data is lost: %w", dir, err)
 }

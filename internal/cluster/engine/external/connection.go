@@ -86,7 +86,7 @@ func (c *connection) handle(_ context.Context, method string, body []byte) ([]by
 		}
 		return nil, err
 	}
-	return nil, fmt.Errorf("the test side does not answer %q", method)
+	return nil, fmt.Errorf("the test process does not support the request %q", method)
 }
 
 // lose marks the remaining processes as killed: the program is gone, and their containers are removed.

@@ -59,7 +59,7 @@ func (e *Engine) Sweep([]engine.Node) []string { return nil }
 
 // Start implements engine.Engine. It always fails: the test binary cannot run in a container.
 func (e *Engine) Start(context.Context, engine.Spec) (engine.Node, error) {
-	return nil, failed("start a node", &Problem{Code: diagnostics.EnginePlatform, Text: "the test binary runs in no container of " + e.name})
+	return nil, failed("start a node", &Problem{Code: diagnostics.EnginePlatform, Text: "the test binary cannot run in a container of " + e.name})
 }
 
 // From sets where the engine's program comes from. It has no effect on a program that has already started.

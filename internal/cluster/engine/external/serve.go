@@ -69,7 +69,7 @@ func Main(name string, open func(ctx context.Context, run string) (Backend, erro
 	}
 	stream, err := net.FileConn(os.Stdin)
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "%s: standard input is no socket: dist starts this program when a test needs it\n", name)
+		fmt.Fprintf(os.Stderr, "%s: standard input is not a socket: dist starts this program when a test needs it\n", name)
 		os.Exit(2)
 	}
 	os.Stdin.Close()
@@ -91,7 +91,7 @@ type server struct {
 func serve(stream net.Conn, name string, open func(context.Context, string) (Backend, error)) error {
 	var g greeting
 	if err := wire.Greeted(stream, &g); err != nil {
-		return fmt.Errorf("hear who wants to be served: %w", err)
+		return fmt.Errorf("read the client's handshake: %w", err)
 	}
 	w := welcome{Protocol: Protocol, Module: wire.ModuleVersion()}
 	s := &server{}
@@ -151,7 +151,7 @@ func (s *server) pods(ctx context.Context, b Pods, method string, body []byte) (
 	case methodClose:
 		return handle(ctx, body, func(context.Context, nothing) (nothing, error) { return nothing{}, b.Close() })
 	}
-	return nil, fmt.Errorf("an engine of pods does not answer %q", method)
+	return nil, fmt.Errorf("the pod engine does not support the request %q", method)
 }
 
 func (s *server) containers(ctx context.Context, b Containers, method string, body []byte) ([]byte, error) {

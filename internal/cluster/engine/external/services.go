@@ -103,7 +103,7 @@ func (s *server) services(ctx context.Context, b Containers, method string, body
 	case methodSurvey:
 		return handle(ctx, body, b.Survey)
 	}
-	return nil, fmt.Errorf("an engine of containers does not answer %q", method)
+	return nil, fmt.Errorf("the container engine does not support the request %q", method)
 }
 
 func (s *server) dial(ctx context.Context, addr netip.AddrPort) (dialed, error) {

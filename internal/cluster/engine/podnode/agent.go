@@ -211,7 +211,7 @@ func (a *agent) handle(ctx context.Context, method string, body []byte) ([]byte,
 			return m.faults(r)
 		})
 	}
-	return nil, fmt.Errorf("an agent does not answer %q", method)
+	return nil, fmt.Errorf("the pod's agent does not support the request %q", method)
 }
 
 // hello starts listening for other agents, and returns the address at which they reach this agent.

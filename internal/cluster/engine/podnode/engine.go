@@ -157,7 +157,7 @@ func (e *Engine) pod(number int) (*pod, error) {
 	return nil, &engine.Error{Failure: diagnostics.Failure{Phase: diagnostics.PhasePrepare, Code: diagnostics.NodePodGone, Op: "start a node", Err: errors.New("its pod is gone")}}
 }
 
-var errNoPlace = errors.New("a node in a pod needs a place in a cluster")
+var errNoPlace = errors.New("a node in a pod must belong to a cluster")
 
 // Start implements engine.Engine.
 func (e *Engine) Start(ctx context.Context, s engine.Spec) (engine.Node, error) {

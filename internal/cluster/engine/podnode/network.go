@@ -88,7 +88,7 @@ func (e *Engine) Join(ctx context.Context, nodes Nodes) (*Network, error) {
 			}
 			if err != nil {
 				n.Close()
-				return nil, fmt.Errorf("make the way from this process to a pod: %w", err)
+				return nil, fmt.Errorf("set up forwarding from this process to a pod: %w", err)
 			}
 		}
 	}

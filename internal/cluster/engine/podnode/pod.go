@@ -66,7 +66,7 @@ func (p *pod) start(dir string) (err error) {
 	_, err = io.ReadFull(p.made.Stream, first)
 	switch {
 	case !slow.Stop():
-		return p.failed("start the agent in a pod", fmt.Errorf("it has said nothing for %v", sendTime))
+		return p.failed("start the agent in a pod", fmt.Errorf("it has sent no output for %v", sendTime))
 	case err != nil || string(first) != present:
 		return p.failed("start the agent in a pod", errors.Join(err, fmt.Errorf("it has said %q", first)))
 	}
@@ -163,7 +163,7 @@ func (p *pod) handle(_ context.Context, method string, body []byte) ([]byte, err
 		}
 		return nil, err
 	}
-	return nil, fmt.Errorf("the test side does not answer %q", method)
+	return nil, fmt.Errorf("the test process does not support the request %q", method)
 }
 
 // accept serves a stream that the agent opens: a connection to a port of this machine, or a stream of datagrams.

@@ -21,7 +21,7 @@ import (
 func checkPeer(fd int) error {
 	cred, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
 	if err != nil {
-		return fmt.Errorf("its control channel does not say who made it: %w", err)
+		return fmt.Errorf("the peer credentials of its control channel cannot be read: %w", err)
 	}
 	// A parent that has just been killed leaves us to another; the lifeline
 	// deals with that.

@@ -97,7 +97,7 @@ func generation() {
 		}
 	}
 	if depth > maxDepth {
-		fmt.Fprintf(os.Stderr, "dist: this test binary has been started by itself %d times over: it stops here, before it goes on without end\n", depth)
+		fmt.Fprintf(os.Stderr, "dist: this test binary has started itself recursively, %d levels deep: exiting to prevent infinite recursion\n", depth)
 		os.Exit(exitLost)
 	}
 	os.Setenv(envDepth, fmt.Sprintf("%s %d", own, depth))

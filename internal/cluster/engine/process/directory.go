@@ -51,7 +51,7 @@ func (e *Engine) Prepare(ctx context.Context, d engine.Directory) error {
 		err = handOver(d.Path, d.User, root)
 	}
 	if err != nil {
-		return prepareError("give a directory to the user of a program", d.Path, err)
+		return prepareError("chown a directory to the program's user", d.Path, err)
 	}
 	return nil
 }

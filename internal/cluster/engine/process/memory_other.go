@@ -13,5 +13,5 @@ import (
 func newMemory() (*os.File, wire.Memory) { return nil, wire.Memory{} }
 
 func inheritMemory() (wire.Memory, error) {
-	return wire.Memory{}, errors.New("this system has no memory for a control channel")
+	return wire.Memory{}, errors.New("this system does not support shared memory for a control channel")
 }

@@ -149,7 +149,7 @@ func reap(told string) {
 	}
 	var t task
 	if err := json.Unmarshal([]byte(told), &t); err != nil {
-		fmt.Fprintf(os.Stderr, "dist: this process was started as a reaper, but not told of what: %v\n", err)
+		fmt.Fprintf(os.Stderr, "dist: this process was started as a reaper, but its task cannot be decoded: %v\n", err)
 		os.Exit(exitLost)
 	}
 	watchGroups(fdEnd, t.Dir)

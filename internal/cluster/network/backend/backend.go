@@ -121,7 +121,7 @@ func (n *Network) Listen(node int, port string) string {
 // String says by what faults are made, and why: "namespaces (links: …)".
 func (n *Network) String() string {
 	if _, ok := n.Faults.(*links.Network); ok && nettrace.Available() != nil {
-		return fmt.Sprintf("%s (brief traffic past them goes unnoticed: %v)", n.Backend(), nettrace.Available())
+		return fmt.Sprintf("%s (brief traffic that bypasses them goes undetected: %v)", n.Backend(), nettrace.Available())
 	}
 	if n.Why == "" {
 		return n.Backend()

@@ -22,9 +22,9 @@ type bypass struct {
 }
 
 func (b *bypass) Error() string {
-	what := fmt.Sprintf("node-%d has a connection to node-%d that goes past the links: it has dialled %v", b.From+1, b.To+1, b.addr)
+	what := fmt.Sprintf("node-%d has a connection to node-%d that bypasses the links: it has dialled %v", b.From+1, b.To+1, b.addr)
 	if b.datagram {
-		what = fmt.Sprintf("node-%d has sent node-%d a datagram that goes past the links: it went to %v", b.From+1, b.To+1, b.addr)
+		what = fmt.Sprintf("node-%d has sent node-%d a datagram that bypasses the links: it went to %v", b.From+1, b.To+1, b.addr)
 	}
 	if b.container {
 		return fmt.Sprintf(`%s, which is the container's own address: have nodes dial node-%d by its Addr or its name, also where they advertise an address to each other`, what, b.To+1)

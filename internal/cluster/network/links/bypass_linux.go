@@ -24,7 +24,7 @@ func (n *Network) openBypass(faulty scope) error {
 	for _, p := range protocols {
 		all, err := n.finder.diag.List(uint8(p), sockets.Established|sockets.SynSent|sockets.FinWait|sockets.CloseWait, 0)
 		if err != nil && p == tcp { // not every kernel reports on UDP
-			return fmt.Errorf("see whether anything goes past the links: %w", err)
+			return fmt.Errorf("check whether any traffic bypasses the links: %w", err)
 		}
 		direct[p] = slices.DeleteFunc(all, func(s sockets.Socket) bool {
 			return s.Inode == 0 || n.isProxy(s.Local) || n.isProxy(s.Remote)
@@ -54,7 +54,7 @@ func (n *Network) openBypass(faulty scope) error {
 func (n *Network) noteOpenEscapes(t *tap) error {
 	all, err := n.finder.diag.List(uint8(tcp), sockets.Established, 0)
 	if err != nil {
-		return fmt.Errorf("see whether anything goes past the links: %w", err)
+		return fmt.Errorf("check whether any traffic bypasses the links: %w", err)
 	}
 	owner := n.ownerFunc()
 	for _, s := range all {

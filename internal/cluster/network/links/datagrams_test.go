@@ -450,7 +450,7 @@ func TestDatagramsGoPastTheLinks(t *testing.T) {
 	w.mu.Unlock()
 	io.WriteString(in, "past\n")
 	get(t, b, "past")
-	if err := w.Set(both); err == nil || !strings.Contains(err.Error(), "node-1 has a connection to node-2 that goes past the links") {
+	if err := w.Set(both); err == nil || !strings.Contains(err.Error(), "node-1 has a connection to node-2 that bypasses the links") {
 		t.Errorf("%v", err)
 	}
 }

@@ -597,7 +597,7 @@ func TestConnectionsCostNoLook(t *testing.T) {
 		t.Errorf("%d looks for connections that no fault concerns", n)
 	}
 	w.set(both)
-	if n := looks.Load(); n > 3 { // for connections, for datagrams, for what goes past the links
+	if n := looks.Load(); n > 3 { // for connections, for datagrams, for what bypasses the links
 		t.Errorf("%d looks for one fault", n)
 	}
 	for _, c := range all {
@@ -650,7 +650,7 @@ func TestUnknownSource(t *testing.T) {
 	}
 }
 
-// A node that dials what another one binds goes past the links, and a cut that
+// A node that dials what another one binds bypasses the links, and a cut that
 // is none is no cut.
 func TestBypass(t *testing.T) {
 	w := newWorld(t, 2)
@@ -666,7 +666,7 @@ func TestBypass(t *testing.T) {
 	w.mu.Unlock()
 	w.set(nil)
 	for _, c := range []map[network.Pair]network.Condition{{there: cut}, {back: cut}, nil} {
-		if err := w.Set(c); err == nil || !strings.Contains(err.Error(), "node-1 has a connection to node-2 that goes past the links") {
+		if err := w.Set(c); err == nil || !strings.Contains(err.Error(), "node-1 has a connection to node-2 that bypasses the links") {
 			t.Errorf("%v: %v", c, err)
 		}
 	}

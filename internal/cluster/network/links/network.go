@@ -124,7 +124,7 @@ func CheckLoss(conditions map[network.Pair]network.Condition, receives func() bo
 	if name == "" || receives() {
 		return nil
 	}
-	return &network.Unsupported{Fault: name, Backend: Backend, Why: "no node has a UDP socket at its ports (yet), and in a stream nothing can be lost: have what receives datagrams started first, or delay or cut the link instead"}
+	return &network.Unsupported{Fault: name, Backend: Backend, Why: "no node has a UDP socket at its ports (yet), and a TCP stream cannot lose packets: start the UDP receiver first, or delay or cut the link instead"}
 }
 
 // Between returns a Network with a link to every port of every node: from addr
@@ -302,7 +302,7 @@ func (n *Network) whence(to int, p protocol, client, server netip.AddrPort, look
 		return i
 	}
 	if n.hosts != nil && client.Addr() != server.Addr() && !client.Addr().IsLoopback() {
-		n.fail(fmt.Sprintf("somebody at %v has reached node-%d", client.Addr(), to+1), errors.New("no node of the cluster has this address, so that nobody can say whether the fault concerns the connection"))
+		n.fail(fmt.Sprintf("somebody at %v has reached node-%d", client.Addr(), to+1), errors.New("no node of the cluster has this address, so dist cannot tell whether the fault applies to the connection"))
 		return unknown
 	}
 	from := n.finder.findIn(looked, p, client, server)

@@ -31,4 +31,4 @@ const (
 	command = -5
 )
 
-var errNoSources = errors.New("it cannot be found out here which process a connection comes from")
+var errNoSources = errors.New("on this system, dist cannot tell which process a connection comes from")

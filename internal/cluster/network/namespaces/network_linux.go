@@ -172,7 +172,7 @@ func (n *Network) start() error {
 			break
 		}
 	}
-	return fmt.Errorf("no networks could be made for them: %w", err)
+	return fmt.Errorf("the nodes' network namespaces could not be created: %w", err)
 }
 
 // run starts the switch.
@@ -210,13 +210,13 @@ func (n *Network) ask(r request, descriptors ...int) (a reply, got []int, err er
 	}
 	if err != nil {
 		if errors.Is(err, unix.EAGAIN) {
-			err = fmt.Errorf("the process that has the nodes' networks did not answer in %v, and was killed: %w", launcher.ReplyTimeout, err)
+			err = fmt.Errorf("the process that holds the nodes' network namespaces did not answer in %v, and was killed: %w", launcher.ReplyTimeout, err)
 		}
 		if said, _, _ := strings.Cut(n.server.Stderr(), "\n"); said != "" {
 			err = fmt.Errorf("%w: %s", err, said)
 		}
 		if errors.Is(err, io.EOF) || errors.Is(err, unix.EPIPE) || errors.Is(err, unix.ECONNRESET) {
-			err = fmt.Errorf("the process that has the nodes' networks has ended (%s): %w", n.server.Status(), err)
+			err = fmt.Errorf("the process that holds the nodes' network namespaces has exited (%s): %w", n.server.Status(), err)
 		}
 		return a, nil, fmt.Errorf("%s: %w", r.Op, err)
 	}
@@ -280,7 +280,7 @@ func (n *Network) unshapeable(c network.Condition) error {
 		}
 		if c.Jitter > mostJitter {
 			return &network.Unsupported{Fault: fmt.Sprintf("a jitter of %v", c.Jitter), Backend: Backend,
-				Why: fmt.Sprintf("the kernel spreads by at most %v", mostJitter.Truncate(time.Millisecond))}
+				Why: fmt.Sprintf("the kernel supports a jitter of at most %v", mostJitter.Truncate(time.Millisecond))}
 		}
 	}
 	return nil
@@ -449,7 +449,7 @@ func (n *Network) goOn(healed []change, lasted time.Duration) error {
 		}
 		ask = request{Op: opWaiting}
 		if time.Since(begin) > lasted+healTime {
-			return fmt.Errorf("%d ends of connections that were held up have not gone on for %v", a.Count, time.Since(begin).Round(time.Second))
+			return fmt.Errorf("%d sockets that the fault had stalled have still not resumed after %v", a.Count, time.Since(begin).Round(time.Second))
 		}
 		time.Sleep(pause)
 	}
@@ -478,7 +478,7 @@ func (n *Network) Reset(pairs []network.Pair) (int, error) {
 	}
 	a, _, err := n.ask(r)
 	if errors.Is(err, unix.EOPNOTSUPP) {
-		err = &network.Unsupported{Fault: "a reset", Backend: Backend, Why: "this kernel does not end other people's connections (CONFIG_INET_DIAG_DESTROY)"}
+		err = &network.Unsupported{Fault: "a reset", Backend: Backend, Why: "this kernel cannot close other processes' connections (CONFIG_INET_DIAG_DESTROY)"}
 	}
 	return count + a.Count, err
 }
@@ -525,7 +525,7 @@ func (h *Host) Start(cmd *exec.Cmd) error {
 	for _, w := range []io.Writer{cmd.Stdout, cmd.Stderr} {
 		f, ok := w.(*os.File)
 		if !ok {
-			return errors.New("the output of a command in a network of its own goes to files only")
+			return errors.New("the output of a command in a network namespace can only go to files")
 		}
 		files = append(files, f)
 	}

@@ -81,7 +81,7 @@ type missing struct {
 }
 
 func (e *missing) Error() string {
-	return fmt.Sprintf(`this kernel has no %s: have root run "modprobe -a sch_netem sch_htb cls_u32" where it comes with them`, e.kind)
+	return fmt.Sprintf(`this kernel has no %s: run "modprobe -a sch_netem sch_htb cls_u32" as root, if these modules are installed`, e.kind)
 }
 func (e *missing) Unwrap() error { return e.err }
 
@@ -349,9 +349,9 @@ func (s *networkSwitch) shapeFrom(from *place, shapes []shape) error {
 		want := netemOf(w.Condition)
 		switch {
 		case after[n].netem != want:
-			return failed(w, fmt.Errorf("the kernel does %+v instead of %+v", after[n].netem, want))
+			return failed(w, fmt.Errorf("the kernel applies %+v instead of %+v", after[n].netem, want))
 		case after[n].seen == before[n].seen:
-			return failed(w, errors.New("it goes past what is to delay it, slow it down or lose it"))
+			return failed(w, errors.New("the traffic bypasses the netem qdisc that should delay, throttle or drop it"))
 		}
 		if w.Condition.Loss == 0 {
 			continue
@@ -473,7 +473,7 @@ func (s *networkSwitch) unshape(directions []change) error {
 			from.endDetour(to.addr), from.routes.deleteFilter(shapedIndex, c.To), from.routes.deleteClass(shapedIndex, c.To),
 		} {
 			if step != nil && !errors.Is(step, unix.ENOENT) && !errors.Is(step, unix.ESRCH) { // not there: it failed before
-				return fmt.Errorf("no longer shape what node-%d sends to node-%d: %w", c.From+1, c.To+1, step)
+				return fmt.Errorf("remove traffic shaping from node-%d to node-%d: %w", c.From+1, c.To+1, step)
 			}
 		}
 		delete(from.shaped, c.To)

@@ -93,7 +93,7 @@ func (s *networkSwitch) answer(r *request, fds []int, a *reply) (made int, err e
 	}
 	for _, c := range r.Changes {
 		if min(c.From, c.To) < 0 || max(c.From, c.To) >= len(s.nodes) {
-			return -1, fmt.Errorf("there is no direction from %d to %d", c.From, c.To)
+			return -1, fmt.Errorf("there is no link from %d to %d", c.From, c.To)
 		}
 	}
 	switch r.Op {

@@ -40,7 +40,7 @@ func (s *Set) Outdated(dir string, test requirement.Test, at string) error {
 	if has == "" {
 		has = "none of its words"
 	}
-	return fmt.Errorf("%s:%d says %s, and the bootstrap, which was generated before, has %s", filepath.Base(file), d.line, word, has)
+	return fmt.Errorf("%s:%d says %s, and the bootstrap, which is out of date, has %s", filepath.Base(file), d.line, word, has)
 }
 
 // SaysSimulate reports whether a test's own directive, as it stands in the source, asks for simulation.

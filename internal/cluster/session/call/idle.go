@@ -35,7 +35,7 @@ func Idle(ctx context.Context, nodes []*manager.Node, said []events.Event) []str
 		}
 		why := "no server was started, or it has ended with the context of the call that started it"
 		if status.Restarted {
-			why = "it was restarted, and what a call has started does not come back"
+			why = "it was restarted, and a server started by a call does not survive a restart"
 		}
 		dialed := func(e events.Event) bool {
 			return !strings.Contains(e.Text, ": bind: ") && slices.ContainsFunc(ports, func(p string) bool { return strings.Contains(e.Text, n.Addr(p)) })

@@ -107,7 +107,7 @@ func TestOverload(t *testing.T) {
 	}{
 		{"Run", "", "SKIP", false, `not covered: TestSubject: timed out after 1ms \(and 4 times that.*not yet.*\[load\]`},
 		{"Run", "DIST_STRICT=1", "SKIP", false, "not covered"},
-		{"Run", "DIST_STRICT=all", "FAIL", false, "allows no such skip"},
+		{"Run", "DIST_STRICT=all", "FAIL", false, "does not allow this skip"},
 		{"Run", "DIST_ACCEPT_GAPS=load", "SKIP", false, "not covered"},
 		{"Run", "DIST_STRICT=all DIST_ACCEPT_GAPS=load", "SKIP", false, "not covered"},
 		{"Run, calm", "", "FAIL", false, "timed out after 1ms:"},

@@ -87,7 +87,7 @@ func (o *Observer) whyNeverRan(c *check) (evidence.Cause, string) {
 	case o.scope.Isolated && c.within > 0 && o.ops > 0 && o.ops == c.opsBefore:
 		return evidence.Always, why + ", since it was added after the faults: add it before the call of Faults"
 	case c.within > 0:
-		why += fmt.Sprintf(", since no two nodes stayed together and undisturbed for %v", c.within)
+		why += fmt.Sprintf(", since no two nodes stayed connected and undisturbed for %v", c.within)
 	}
 	return o.causeOfHaste(), why
 }

@@ -33,7 +33,7 @@ type Write struct {
 // Supported returns an error unless there is a stub for this system.
 func Supported() error {
 	if native == nil {
-		return fmt.Errorf("clocks need Linux on amd64 or arm64, and this is %s/%s; %s", runtime.GOOS, runtime.GOARCH, platform.Remedy)
+		return fmt.Errorf("clock faults need Linux on amd64 or arm64, and this is %s/%s; %s", runtime.GOOS, runtime.GOARCH, platform.Remedy)
 	}
 	return nil
 }

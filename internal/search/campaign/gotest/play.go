@@ -69,7 +69,7 @@ func (s subject) describeLimit(part *suite.Part) string {
 	case part.Limit == nil:
 		return "the test cannot be simulated: " + details
 	case part.Limit.IsCutOff:
-		return fmt.Sprintf("the trial of DIST_SEED=%d may be hung: -timeout cut it off; if it is only slow, raise that\n%s", part.Seed, part.Reason)
+		return fmt.Sprintf("the trial of DIST_SEED=%d may be hung: -timeout cut it off; if it is only slow, raise -timeout\n%s", part.Seed, part.Reason)
 	case s.word == simulation.Embedded:
 		details += "\nthe faults of embedded nodes need the simulation: move that step to a test without faults, or use nodes that are processes"
 	case s.whyNotReal() == "":

@@ -51,7 +51,7 @@ func (o standIn) run(t *testing.T) {
 // runUntilFault stands in for a test with embedded nodes in which distgen has seen no fault. It runs the function on real Go, and
 // simulates the test only if a fault comes nevertheless.
 func (o standIn) runUntilFault(t *testing.T) {
-	const unseen, remedy = "dist: a fault has come that distgen has not seen", "add the word simulate to the test's directive"
+	const unseen, remedy = "dist: the test injects a fault that distgen did not detect", "add the word simulate to the test's directive"
 	t.Cleanup(simulation.WatchForFaults(t.Name()))
 	t.Cleanup(func() {
 		if simulation.IsAbandoned(t.Name()) && !o.isLate { // the test has failed without its fault, or that came in a parallel subtest
@@ -62,7 +62,7 @@ func (o standIn) runUntilFault(t *testing.T) {
 	if !simulation.IsAbandoned(t.Name()) || t.Failed() {
 		return
 	}
-	placeless{t}.Logf("%s, so the test runs again in a simulation\nto go there at once, %s", unseen, remedy)
+	placeless{t}.Logf("%s, so the test runs again in a simulation\nto simulate it from the start, %s", unseen, remedy)
 	o.planned.Simulated, o.isLate = true, true
 	if !o.simulate(t) {
 		placeless{t}.Skip("dist: " + fault.ErrNotSimulated.Error())

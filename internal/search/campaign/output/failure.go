@@ -73,7 +73,7 @@ func (p *Printer) headline(f *campaign.Failure) string {
 	case f.From == nil:
 		return fmt.Sprintf("found a failure in %s and %v", plural.Of(f.Trials, "trial"), f.Elapsed.Round(100*time.Millisecond))
 	case f.From.Known != "":
-		return "the saved plan fails in a way that is not known, after " + tries
+		return "the saved plan fails with a failure that is not marked as known, after " + tries
 	default:
 		return "the saved plan fails, after " + tries
 	}
@@ -183,9 +183,9 @@ func rarity(f *campaign.Failure) []string {
 func statistics(f *campaign.Failure) (lines []string) {
 	switch r := f.Repeats; {
 	case r.Exact:
-		lines = append(lines, fmt.Sprintf("repeats exactly until the code changes, and with %s schedules", cmp.Or(r.Share, "an unknown share of all")))
+		lines = append(lines, fmt.Sprintf("repeats exactly until the code changes, and fails under %s schedules", cmp.Or(r.Share, "an unknown share of all")))
 	case r.Share != "" && r.Stored && f.Trial.IsSimulated() && f.Trial.Simulation.Fingerprint == f.Saved.Fingerprint:
-		lines = append(lines, "repeats exactly until the code changes, and with "+r.Share+" schedules, as measured when it was saved")
+		lines = append(lines, "repeats exactly until the code changes, and fails under "+r.Share+" schedules, as measured when it was saved")
 	case r.Share != "" && r.Stored:
 		lines = append(lines, "repeats "+r.Share+" times, as measured when it was saved")
 	case r.Share != "":

@@ -12,7 +12,7 @@ import (
 func TestStatisticsOfSavedPlan(t *testing.T) {
 	const byChance = "repeats 6 of 9 times, as measured when it was saved"
 	for _, test := range []struct{ name, saved, replayed, want string }{
-		{"exact", "ab", "ab", "repeats exactly until the code changes, and with 6 of 9 schedules, as measured when it was saved"},
+		{"exact", "ab", "ab", "repeats exactly until the code changes, and fails under 6 of 9 schedules, as measured when it was saved"},
 		{"another schedule", "ab", "cd", byChance},
 		{"real processes", "", "", byChance},
 	} {

@@ -153,7 +153,7 @@ func (p *Printer) coverage(r campaign.Result) string {
 func Trial(seed string, s facts.Simulation) string {
 	line := fmt.Sprintf("%s: %v of virtual time, fingerprint %s", seed, s.Length.Round(time.Millisecond), s.Fingerprint)
 	if s.Unvaried {
-		line += "; any other seed would run alike"
+		line += "; any other seed would give the same run"
 	}
 	return line
 }

@@ -364,7 +364,7 @@ func (s *Set[C]) Unseen() (exchange.Unseen, error) {
 	s.mu.Lock()
 	unseen.CheckHasWorker = s.meddles && !s.sharing.oneProcess
 	if !s.dialed {
-		unseen.Cause = "no client has dialed an address from via: if the function given to InProcess keeps one from an earlier test, which has closed it, have it make a new one"
+		unseen.Cause = "no client has dialed an address from via: if the function given to InProcess reuses a client that an earlier test closed, make it create a new client"
 	}
 	s.mu.Unlock()
 	unseen.Cause = cmp.Or(s.peer.cause(), unseen.Cause)

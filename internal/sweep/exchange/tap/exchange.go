@@ -150,7 +150,7 @@ func (e *Exchange) Limit(refusals bool) string {
 	case e.folded > 0:
 		return fmt.Sprintf("stands for the last %d commands of a pipeline of over %d", e.folded+1, maxPipeline)
 	case e.oversized && refusals && !e.OfClient():
-		return "is too large to be refused"
+		return "is too large for dist to inject an error reply"
 	}
 	return ""
 }

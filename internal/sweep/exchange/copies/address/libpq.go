@@ -107,7 +107,7 @@ func readAsPQ(env, given settings, servers []Server) (settings, error) {
 	s := merge(env, given, service)
 	own, err := s.servers()
 	if reachesNone := err == errHost || err == errPort; !reachesNone && !slices.Equal(own, servers) {
-		return nil, errors.New("pgx and lib/pq take the address for different servers: give each host its port, and name neither twice")
+		return nil, errors.New("pgx and lib/pq would connect to different servers with this address: give each host its own port, and do not set the host or the port twice")
 	}
 	return s, nil
 }

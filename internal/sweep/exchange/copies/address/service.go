@@ -19,7 +19,7 @@ func (s settings) service() (settings, error) {
 	home, _ := os.UserHomeDir()
 	text, err := os.ReadFile(cmp.Or(s["servicefile"], filepath.Join(home, ".pg_service.conf")))
 	if err != nil {
-		return nil, fmt.Errorf("read the file of the address's service: %w: set PGSERVICEFILE", err)
+		return nil, fmt.Errorf("read the service file for the service named in the address: %w: set PGSERVICEFILE", err)
 	}
 	found, sections, isWithin := make(settings), 0, false
 	for line := range strings.Lines(string(text)) {
