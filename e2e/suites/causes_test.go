@@ -107,7 +107,7 @@ func TestRecordIsBounded(t *testing.T) {
 		t.Fatalf("there is no record:\n%s", out)
 	}
 	events := readFile(t, string(file[1]))
-	if wrong := e2e.Wrong(string(events), `the record is truncated: it omits \d{7,8} more`, `\tfails, busy_test.go`); wrong != nil || bytes.Count(events, []byte("\n")) > 2+record.MaxEvents {
+	if wrong := e2e.Wrong(string(events), `the record is truncated: it omits \d{7,8} events`, `\tfails, busy_test.go`); wrong != nil || bytes.Count(events, []byte("\n")) > 2+record.MaxEvents {
 		t.Errorf("%v\n%.1000s", wrong, events)
 	}
 	// That is the largest of the command and its children. The linker needs about as much.

@@ -191,4 +191,5 @@ func TestPackageThatAlsoBuildsWithoutCgo(t *testing.T) {
 	r := s.runJSON("CGO_ENABLED=1", "./twin", 0)
 	r.expect("TestAnswer", fatePass)
 	r.expect("TestDriver", fateReal, `it fails in every trial, but not on real Go`)
+	s.run(`CGO_ENABLED=1 "$DISTKIT" simulate ./twin`, 0, `TestDriver in .*\n +the simulated build has no cgo, which \S+/twin uses\n`)
 }

@@ -338,6 +338,17 @@ func TestTestsThatDisturbEachOtherAreRed(t *testing.T) {
 	}
 }
 
+func TestHangAmongOtherTestsIsRed(t *testing.T) {
+	r := newModule(t, "together").runJSON("", "-count=5 -real=false ./gate", 1)
+	r.expect("TestEnters", fateRed, `the test hangs`, `together with TestShuts`)
+}
+
+func TestFailureAfterAnotherSaysSo(t *testing.T) {
+	r := newModule(t, "together").runJSON("", "-count=1 ./port", 1)
+	r.expect("TestKeepsThePort", fateRed, `together with TestBreaks\n`)
+	r.expect("TestNeedsThePort", fateRed, `it fails after TestKeepsThePort has failed in the same trial`)
+}
+
 // Each copy is flaky by itself, and some first fail in a shared trial.
 func TestNeighboursAreNotBlamed(t *testing.T) {
 	r := newModule(t, "together").runJSON("", "-count=1 -real=false ./copies", 1)

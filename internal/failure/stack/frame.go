@@ -2,6 +2,7 @@ package stack
 
 import (
 	"fmt"
+	"path"
 	"path/filepath"
 	"strings"
 )
@@ -63,4 +64,15 @@ func ShortName(symbol string) string {
 		symbol = symbol[end:]
 	}
 	return b.String()
+}
+
+// DisplayName is like [ShortName], for people. It keeps the name of a module before its major version, as in "pond/v2.New", and undoes
+// the linker's escape of a dot. Signatures are stored, and so use ShortName.
+func DisplayName(symbol string) string {
+	name := ShortName(symbol)
+	dir, last := path.Split(Frame{Function: symbol}.Package())
+	if version, ok := strings.CutPrefix(last, "v"); ok && dir != "" && version != "" && strings.Trim(version, "0123456789") == "" {
+		name = path.Base(dir) + "/" + name
+	}
+	return strings.ReplaceAll(name, "%2e", ".")
 }

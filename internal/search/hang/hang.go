@@ -60,7 +60,7 @@ func waitOf(g stack.Goroutine) (wait, bool) {
 	if g.In(nodeBarrier) {
 		verb = "waits for a barrier"
 	}
-	return wait{fmt.Sprintf("%s %s at %s", stack.ShortName(f.Function), verb, f.Place()), rank}, true
+	return wait{fmt.Sprintf("%s %s at %s", stack.DisplayName(f.Function), verb, f.Place()), rank}, true
 }
 
 // bubbleRoot is the function that waits for a bubble. The test goes on in another goroutine.
@@ -132,7 +132,7 @@ func UserLines(goroutines []stack.Goroutine) (lines string) {
 		}
 		inTest := slices.IndexFunc(frames, func(f stack.Frame) bool { return strings.HasSuffix(f.File, "_test.go") })
 		f := frames[max(inTest, 0)]
-		lines += fmt.Sprintf("\nit is at %s, in %s", f.Place(), stack.ShortName(f.Function))
+		lines += fmt.Sprintf("\nit is at %s, in %s", f.Place(), stack.DisplayName(f.Function))
 		if outer := frames[len(frames)-1]; outer.Function != f.Function && strings.HasSuffix(outer.File, "_test.go") { // f is a helper
 			lines += ", called from " + outer.Place()
 		}

@@ -16,7 +16,7 @@ func Stuck(s facts.Stuck) string {
 		text += " on " + s.Node
 	}
 	verb := waitKinds[rankOf(stack.Goroutine{Status: s.Wait})].verb
-	text += fmt.Sprintf(": %s %s at %s", stack.ShortName(s.Function), verb, s.Place)
+	text += fmt.Sprintf(": %s %s at %s", stack.DisplayName(s.Function), verb, s.Place)
 	switch {
 	case s.Count > 1 && s.Started != "":
 		text += fmt.Sprintf(" (%d goroutines, started at %s)", s.Count, s.Started)

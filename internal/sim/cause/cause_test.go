@@ -71,6 +71,14 @@ func TestRows(t *testing.T) {
 	}
 }
 
+func TestFailureIsShownAtTheTestsLine(t *testing.T) {
+	c := newCause("a store x, a yield, t load x, t fail")
+	c.Record.Stacks[3] = []stack.Frame{{Function: "assert.Equal", File: "/src/assert.go", Line: 11}, {Function: "p.TestA", File: "/src/p_test.go", Line: 7}}
+	if got := c.text(); !strings.Contains(got, "fails, p_test.go:7") {
+		t.Errorf("the table lacks the test's line:\n%s", got)
+	}
+}
+
 func TestTimersThatAreDueDuringAPause(t *testing.T) {
 	c := newCause("a timer, a timer, b timer, t sleep, a timer, a yield, t fail")
 	c.Record.Events[4].InBubble = true

@@ -146,11 +146,11 @@ func (l *log) selectRows(c *Cause, most int) (_ []int, doubt string) {
 	case !c.IsMinimal && len(yields) > 1, len(yields) > fewYields:
 		doubt = fmt.Sprintf("dist is not sure which of %d yields matter; these are the likeliest", max(len(yields), len(c.Yields)))
 	case shown < len(yields):
-		doubt = fmt.Sprintf("it needs %d yields, of which these are the likeliest to show its cause", len(yields))
+		doubt = fmt.Sprintf("it needs %d yields, of which these are the likeliest to show its cause", max(len(yields), len(c.Yields)))
 	case !hasConflict && !l.Stacks[l.Events[first].Stack][0].IsUser():
 		doubt = "the goroutine is delayed between two steps of " + l.Stacks[l.Events[first].Stack][0].Package() + ", whose own operations are not shown"
-	case !hasConflict:
-		doubt = "during the delay, no other goroutine uses the delayed goroutine's locks, channels or atomics, so look for an unsynchronized variable or a clock read"
+	case !hasConflict && c.NeededDelay() == 0: // otherwise the result names that cause
+		doubt = "during the delay, no other goroutine uses the delayed goroutine's locks, channels or atomics, so look for an unsynchronized variable, a file or a clock read"
 	}
 	sorted := slices.Sorted(maps.Keys(rows))
 	return sorted[max(len(sorted)-most, 0):], doubt

@@ -151,6 +151,9 @@ func (w wording) action(e record.Event) string {
 // place returns the line of an event, its function and that one's caller. It leaves out the goroutine's own function, and tests.
 func (w wording) place(e record.Event) string {
 	frames := w.Stacks[e.Stack]
+	if e.Op == record.Fail { // the line in a package of assertions is the same for all failures
+		frames = frames[max(slices.IndexFunc(frames, func(f stack.Frame) bool { return strings.HasSuffix(f.File, "_test.go") }), 0):]
+	}
 	text := frames[0].Place()
 	isTest := func(f stack.Frame) bool {
 		return strings.HasSuffix(f.File, "_test.go") && strings.HasPrefix(lastName(f), "Test")

@@ -61,6 +61,9 @@ type SuitePackage struct {
 	Executable string // "" if it was not built
 	Err        error  // why it was not, although it has tests and is not cached: a NotSimulable, or as for [Build]
 
+	// CgoPackage is a package of the tests that uses cgo, which the simulated build switches off; "" if there is none.
+	CgoPackage string
+
 	needsCgo error // its Err if it does not build without cgo; nil if it uses none
 
 	root *gobuild.Package

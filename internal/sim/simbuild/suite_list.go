@@ -77,6 +77,7 @@ func (g packageGraph) suitePackage(root *gobuild.Package, env *gobuild.GoEnv, f 
 		p.UsesDist = p.UsesDist || pkg.IsDist()
 		if err := checkCgo(pkg, f); err != nil {
 			withCgo, p.needsCgo = err, NotSimulable("package "+pkg.Path()+" uses cgo, and the tests do not build without that")
+			p.CgoPackage = pkg.Path()
 		}
 	}
 	// The tests may build without cgo too. If they then fail every trial, as with a stub for a database driver, real Go has the last

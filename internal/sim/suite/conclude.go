@@ -95,7 +95,8 @@ func (s *search) describeTest() {
 	t.HitsNothing = s.missesAll() && s.seeds > idleSeeds
 	for _, found := range s.stuck {
 		key := fmt.Sprint(found.Kind, found.Function, found.Place)
-		t.Stuck = append(t.Stuck, Stuck{Text: output.Stuck(found.Stuck), Replay: s.command(s.pkg, found.trialConfig).String(), Key: key})
+		replay, isInTest := s.command(s.pkg, found.trialConfig).String(), strings.Contains(found.Place, "_test.go:")
+		t.Stuck = append(t.Stuck, Stuck{Text: output.Stuck(found.Stuck), Replay: replay, Key: key, IsInTest: isInTest})
 	}
 	if own.onlySkips() || t.SelectsNothing {
 		t.Verdict = transcript.Skip

@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,16 +117,20 @@ func (s *search) announce(f *Failure) {
 	if !f.How.IsHang() {
 		problem = excerpt.FirstLine(problem)
 	}
-	s.Progress(fmt.Sprintf("%s of %s fails with %s: %s", f.Test, s.pkg.Path, s.seedWord(f.trial.trialConfig), problem))
+	s.Progress(fmt.Sprintf("%s of %s fails with %s: %s", cmp.Or(f.Test, "TestMain"), s.pkg.Path, s.seedWord(f.trial.trialConfig), problem))
 }
 
 // describe words a failure as its trial has had it, without its causes.
 func (s *search) describe(f *Failure) {
 	f.Report = result.Text{
-		Headline: fmt.Sprintf("the test fails with %s, after %s", s.seedWord(f.trial.trialConfig), plural.Of(f.seeds, "seed")),
+		Headline: s.headline(f),
 		Problem:  f.Text,
 		Next:     []result.Item{{Label: result.Replay, Text: s.replay(s.pkg, f.trial.trialConfig)}},
 	}
+}
+
+func (s *search) headline(f *Failure) string {
+	return fmt.Sprintf("the test fails with %s, after %s", s.seedWord(f.trial.trialConfig), plural.Of(f.seeds, "seed"))
 }
 
 // explain gives a failure its report, with the fewest tests and variations that it needs.
@@ -262,7 +267,7 @@ func (s *search) show(ctx context.Context, f *Failure, shrunk *vary.Shrunk) erro
 		}
 		os.RemoveAll(t.Artifacts)
 	}
-	f.Report.Problem = f.Text
+	f.Report.Headline, f.Report.Problem = s.headline(f), f.Text
 	f.Report.Next = []result.Item{{Label: result.Replay, Text: s.replay(s.pkg, f.trial.trialConfig)}, output.ReportItem(s.Distkit, result.Report, f.trial.Artifacts)}
 	if diverged != "" {
 		f.Report.Notes = append(f.Report.Notes, "the simulation may not repeat exactly: "+diverged)

@@ -17,12 +17,15 @@ import (
 // slowProof is the real time after which the user is told of a hang that is not yet certain.
 const slowProof = 500 * time.Millisecond
 
+// hangFactor is how many times the virtual time of a pass a trial has to take to be suspected of hanging.
+const hangFactor = 10
+
 // waitTimeout returns the virtual time at which a trial is stopped; 0 for never.
 func (s *search) waitTimeout() time.Duration {
 	if s.longestPass == 0 || s.rules.IsReplay || s.Debug {
 		return 0
 	}
-	return 10*s.longestPass + time.Second
+	return hangFactor*s.longestPass + time.Second
 }
 
 // earlyHang returns the failure of a trial that has been stopped for that reason, or nil.

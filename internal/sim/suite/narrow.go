@@ -38,12 +38,25 @@ func (s *search) narrow(ctx context.Context, f *Failure) (company []string, _ er
 	if len(others) == 0 || err != nil {
 		return nil, err
 	}
+	if earlier := f.failedBefore(); earlier != "" {
+		return []string{"it fails after " + earlier + " has failed in the same trial, which may have left something behind: fix that test first"}, nil
+	}
 	probe := *f
 	isLikely, err := s.seek(ctx, &probe, f.trial.withSeed(f.trial.seed+1), 20, narrowingCost)
 	if !isLikely {
 		return []string{"it has failed together with " + listOf(others) + ", but so rarely that the failure may not depend on them"}, err
 	}
 	return []string{"it fails only when run together with " + listOf(others)}, err
+}
+
+// failedBefore returns another top-level test that has failed earlier in the failure's trial, or "".
+func (f *Failure) failedBefore() string {
+	for _, other := range f.trial.Failures[:max(slices.IndexFunc(f.trial.Failures, f.Is), 0)] {
+		if top := transcript.Top(other.Test); top != "" && top != transcript.Top(f.Test) {
+			return top
+		}
+	}
+	return ""
 }
 
 // seek tries the seed of a configuration and those after it, up to some number and cost, until one has a failure. It moves the failure there.

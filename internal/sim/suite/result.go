@@ -179,6 +179,7 @@ func (f *Failure) Replay() string {
 type Stuck struct {
 	Text, Replay string
 	Key          string // the same for the same line
+	IsInTest     bool   // that line is in a test file
 }
 
 func (s Stuck) String() string { return s.Text + "\n" + item(result.Replay, s.Replay) }

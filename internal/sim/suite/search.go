@@ -48,6 +48,8 @@ type search struct {
 	base  trialConfig // without a seed
 	// alone has the failures that each of several tests has had in its own search, by test and by part. It is nil for a single test.
 	alone map[string]map[string][]Failure
+	// lengthAlone is the sum of the virtual times that those tests have taken there.
+	lengthAlone time.Duration
 
 	evidence
 	cursor    cursor        // after the seeds that have run

@@ -2,7 +2,9 @@ package suite
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -178,13 +180,13 @@ func TestSeedAloneRepeatsARareTrial(t *testing.T) {
 	}
 }
 
-// A twoChecks has TestA fail at line 9 in each varied trial, and at line 5 too once some variation has been shrunk away.
+// A twoChecks has TestA fail at line 9 in each varied trial, and before that at line 5 once some variation has been shrunk away.
 type twoChecks struct{ fakeSimulator }
 
 func (s twoChecks) RunTests(ctx context.Context, t trial.Spec) (trial.Result, error) {
 	run, err := s.fakeSimulator.RunTests(ctx, t)
 	if run.Failures != nil && len(t.Plan.Vary) < len(sim.SpecOf(t.Plan.Seed, nil, t.Without).Plan.Vary) {
-		run.Failures = append(run.Failures, trial.Failure{Test: "TestA", How: trial.Check, Text: "a_test.go:5: late", Callers: []stack.Frame{{File: "a_test.go", Line: 5}}})
+		run.Failures = slices.Insert(run.Failures, 0, trial.Failure{Test: "TestA", How: trial.Check, Text: "a_test.go:5: late", Callers: []stack.Frame{{File: "a_test.go", Line: 5}}})
 	}
 	return run, err
 }
@@ -199,5 +201,63 @@ func TestFailureMetWhileShrinkingCounts(t *testing.T) {
 	}
 	if want := []string{"a_test.go:9: lost", "a_test.go:5: late"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestWhichFailuresFollowAnother(t *testing.T) {
+	check := func(line int) trial.Failure {
+		f := trial.Failure{Test: "TestA", How: trial.Check, Callers: []stack.Frame{{File: "a_test.go", Line: line}}}
+		f.Signature = fmt.Sprint("the check in line ", line)
+		return f
+	}
+	firstIn := func(f trial.Failure, all ...trial.Failure) *Failure {
+		return &Failure{Failure: f, first: &attempt{Result: trial.Result{Failures: all}}}
+	}
+	a, b := check(1), check(2)
+	earlier := firstIn(a, a)
+	for name, test := range map[string]struct {
+		trial []trial.Failure
+		want  bool
+	}{
+		"after it, in a later trial": {[]trial.Failure{a, b}, true},
+		"before it":                  {[]trial.Failure{b, a}, false},
+		"without it":                 {[]trial.Failure{b}, false},
+	} {
+		if got := firstIn(b, test.trial...).follows(earlier); got != test.want {
+			t.Errorf("%s: got %t, want %t", name, got, test.want)
+		}
+	}
+}
+
+// Under -for, the shared trials may meet a failure of TestMain before the search of the test that causes it.
+func TestFailureOfTestMainIsReportedOnce(t *testing.T) {
+	s := searched(t.Context(), Options{}, func(t trial.Spec) (bool, time.Duration) { return t.Plan.Vary != nil, 0 })
+	again := &Failure{Failure: s.failures[0].Failure}
+	again.Test = ""
+	together := s.newSearch(s.pkg, &s.pkg.Main)
+	together.failures = []*Failure{again}
+	together.concludeTogether()
+	if got := s.pkg.Main.failures(); got != nil {
+		t.Errorf("TestMain has the failures %+v", got)
+	}
+}
+
+func TestStartOfAStuckGoroutineIsThatOfTheFirstTest(t *testing.T) {
+	stuck := func(name, start string) *Test {
+		return &Test{Name: name, Verdict: transcript.Pass, Stuck: []Stuck{{Text: "leaked (started at " + start + ")", Key: "kv.go:9"}}}
+	}
+	var s Summary
+	s.Add(&Package{Path: "kv", Simulation: Simulation{Tests: []*Test{stuck("TestA", "a.go:1"), stuck("TestB", "b.go:1")}}})
+	if got, want := s.Text(""), "(started at a.go:1)\n  in TestA in kv\n  and at the same line in TestB in kv"; !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q in it", got, want)
+	}
+}
+
+func TestStuckGoroutinesOutsideTestsComeLast(t *testing.T) {
+	var s Summary
+	stuck := []Stuck{{Text: "in the library", Key: "1"}, {Text: "in the test", Key: "2", IsInTest: true}}
+	s.Add(&Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA", Verdict: transcript.Pass, Stuck: stuck}}}})
+	if got := s.Text(""); !strings.HasPrefix(got, "in the test") || !strings.Contains(got, "in the library") {
+		t.Errorf("got %q", got)
 	}
 }

@@ -70,6 +70,7 @@ type Group struct {
 
 	key          string
 	isShrunk     bool // see Failure
+	isInTest     bool // see Stuck
 	isAcceptable bool // it has no Command, but the summary has to say that -accept accepts it
 }
 
@@ -112,7 +113,7 @@ func (s *Summary) Add(p *Package) {
 	for _, t := range p.withMain() {
 		m := Member{Package: p.Path, Test: t.Name}
 		for _, stuck := range t.Stuck {
-			join(&s.Stuck, Group{Text: stuck.Text, Command: stuck.Replay, key: stuck.Key}, m)
+			join(&s.Stuck, Group{Text: stuck.Text, Command: stuck.Replay, key: stuck.Key, isInTest: stuck.IsInTest}, m)
 		}
 		if t.Cost > 0 && t.Name != "" {
 			text := fmt.Sprintf("only %s, since each takes %v of CPU time", plural.Of(t.Seeds, "seed"), t.Cost.Round(100*time.Millisecond))
@@ -166,7 +167,7 @@ const dependsOnOthers = "it fails when it runs without the package's other tests
 func (s *Summary) addPart(p *Package, part *Part) {
 	m := Member{Package: p.Path, Test: part.Name}
 	if cause := part.Decision.Cause; cause != "" && p.Unsupported == "" {
-		join(&s.NotSimulated, Group{Text: cause, Details: part.Reason, Command: part.Shows, key: cause}, m)
+		join(&s.NotSimulated, Group{Text: cause, Details: p.cgoNote() + part.Reason, Command: part.Shows, key: cause}, m)
 	}
 	if part.Added != nil {
 		s.Accepted = append(s.Accepted, *part.Added)
@@ -197,6 +198,15 @@ func (s *Summary) addPart(p *Package, part *Part) {
 			join(&s.Failures, groupOf(p, f), m)
 		}
 	}
+}
+
+// cgoNote returns a line if the simulated tests have been built without cgo, and go test uses it. That is the likeliest reason for
+// whatever else keeps them from being simulated.
+func (p *Package) cgoNote() string {
+	if p.built == nil || p.built.CgoPackage == "" || p.built.Err != nil {
+		return ""
+	}
+	return "the simulated build has no cgo, which " + p.built.CgoPackage + " uses\n"
 }
 
 // leadingPlace matches the file and the line with which most failures begin.
@@ -243,8 +253,15 @@ func (s *Summary) Text(more string) string {
 		add("note: "+g.Text+":", "  "+g.Names())
 	}
 	add(listed("costly tests have had fewer seeds; -for gives them more:", s.Costly)...)
-	for _, g := range s.Stuck {
-		add(g.Text, "  in "+g.Names(), item(result.Replay, g.Command))
+	for _, inTests := range []bool{true, false} { // those that users can meet matter more
+		for _, g := range s.Stuck {
+			if g.isInTest == inTests {
+				add(g.stuckLines()...)
+			}
+		}
+	}
+	if len(s.Stuck) > 0 {
+		add("to see how a goroutine got stuck, add -leaks to its replay")
 	}
 	add(listed("known failures:", s.Known)...)
 	add(listed("known failures that no longer occur; once they are fixed, delete their entries:", s.Absent)...)
@@ -279,6 +296,15 @@ func (g *Group) lines() []string {
 		lines = append(lines, "the same line fails "+names(g.Tests[1:]))
 	}
 	return lines
+}
+
+// stuckLines words a group of stuck goroutines. Its text is that of the first test, since the others may start theirs elsewhere.
+func (g *Group) stuckLines() []string {
+	lines := []string{g.Text, "  in " + g.Tests[0].String()}
+	if len(g.Tests) > 1 {
+		lines = append(lines, "  and at the same line in "+names(g.Tests[1:]))
+	}
+	return append(lines, item(result.Replay, g.Command))
 }
 
 // listed returns a heading and a line for each group, or nothing if there is none.

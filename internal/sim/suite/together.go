@@ -27,6 +27,7 @@ func (r *run) newTogether(p *Package) *search {
 			continue
 		}
 		s.alone[name] = make(map[string][]Failure)
+		s.lengthAlone += own.longestPass
 		for _, f := range own.failures {
 			s.alone[name][f.Test] = append(s.alone[name][f.Test], *f) // a copy, since under -for both searches go on at once
 		}
@@ -50,7 +51,8 @@ func (s *search) spoilers(t *attempt) (names []string) {
 	if s.alone == nil {
 		return nil
 	}
-	if crash := t.crash(); crash != nil && crash.How == trial.Hang && !crash.HasCycle { // the work of all tests adds up, and may look like one
+	// The work of all tests adds up, and may look like a hang. Their virtual time cannot grow so much by that.
+	if crash := t.crash(); crash != nil && crash.How == trial.Hang && !crash.HasCycle && t.Simulation.Length < hangFactor*s.lengthAlone {
 		t.Unsupported, t.Failures = &trial.Unsupported{Text: "the tests do not finish in time when run together\n" + crash.Text}, t.Failures[:len(t.Failures)-1]
 	}
 	for _, occurred := range t.Failures {
@@ -85,6 +87,9 @@ func (s *search) concludeTogether() {
 		part.Evidence.Limit, part.Reason, part.Shows = "the tests cannot run together: "+t.Unsupported.Line(), t.Unsupported.Details(), s.command(s.pkg, t.trialConfig).String()
 	}
 	for _, f := range s.failures {
+		if f.Test == "" && s.pkg.failsAlone(f) { // under -for, that search may have found it later
+			continue
+		}
 		part := s.pkg.partOf(f.Test)
 		if !slices.ContainsFunc(part.Failures, func(own *Failure) bool { return own.key == f.key && !own.Evidence.WantsSeeds() }) {
 			part.Failures = append(slices.Clip(part.Failures), f)
@@ -93,4 +98,11 @@ func (s *search) concludeTogether() {
 			part.Reason, part.Shows = f.Text, f.Replay()
 		}
 	}
+}
+
+// failsAlone reports whether the search of some test has settled a failure of the same origin as one of TestMain.
+func (p *Package) failsAlone(f *Failure) bool {
+	return slices.ContainsFunc(p.searches, func(s *search) bool {
+		return slices.ContainsFunc(s.failures, func(own *Failure) bool { return own.Origin() == f.Origin() && own.Evidence.FailsAnyway() })
+	})
 }

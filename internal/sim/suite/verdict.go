@@ -102,10 +102,14 @@ func (f *Failure) repeats(earlier *Failure) bool {
 	return f.Is(earlier.Failure) || f.follows(earlier) || !f.Evidence.HasPassed && !earlier.Evidence.HasPassed && f.Evidence.Source == policy.Trial
 }
 
-// follows reports whether the failure is a check or a leak that has first occurred in the same trial as an earlier failure of its
-// part. It is mostly a consequence, as when a test complains about the error that dist has just reported.
+// follows reports whether the failure is a check or a leak that has first occurred after an earlier failure of its part, in one
+// trial. It is mostly a consequence, as when a test complains about the error that dist has just reported.
 func (f *Failure) follows(earlier *Failure) bool {
-	return (f.How == trial.Check || f.How == trial.Stuck) && f.first != nil && f.first == earlier.first && f.Test == earlier.Test
+	if f.How != trial.Check && f.How != trial.Stuck || f.first == nil || f.Test != earlier.Test {
+		return false
+	}
+	before := f.first.Failures[:max(slices.IndexFunc(f.first.Failures, f.Is), 0)]
+	return f.first == earlier.first || slices.ContainsFunc(before, earlier.Is)
 }
 
 // end gives the tests of a package their verdicts, once all has run.

@@ -110,7 +110,7 @@ func projectFrame(f trial.Failure, shown string) []string {
 	if f.InProject.Line == 0 || strings.Contains(shown, f.InProject.Place()) {
 		return nil
 	}
-	return []string{fmt.Sprintf("called from %s at %s", stack.ShortName(f.InProject.Function), f.InProject.Place())}
+	return []string{fmt.Sprintf("called from %s at %s", stack.DisplayName(f.InProject.Function), f.InProject.Place())}
 }
 
 // lastStates returns the lines of trial.Result.States, as far as they fit.

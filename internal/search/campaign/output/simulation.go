@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distkit/dist/internal/cluster/session/simulation"
+	"github.com/distkit/dist/internal/failure/stack"
 	"github.com/distkit/dist/internal/fault/preempt/sitename"
 	"github.com/distkit/dist/internal/search/campaign"
 	"github.com/distkit/dist/internal/search/vary"
@@ -58,7 +59,9 @@ func Needs(odds vary.Odds, proven []vary.Kind) (lines []string) {
 // Yields says where the goroutines of a failed trial have yielded, if those places are few, and where the first few have stalled.
 func Yields(odds vary.Odds, yielded []vary.Yielded) (lines []string) {
 	for _, y := range yielded {
-		site := strings.ReplaceAll(sitename.Brief(y.Site), "%2e", ".") // the linker escapes the dot of a path such as nats.go
+		site, _, _ := strings.Cut(y.Site, sitename.CalledBy)
+		function := sitename.Function(site)
+		site = stack.DisplayName(function) + site[len(function):]
 		if y.Stall > 0 && len(lines) < maxYields {
 			lines = append(lines, fmt.Sprintf("a goroutine stalled for %v at %s, in %s", y.Stall, y.Place, site))
 		} else if len(yielded) <= maxYields && odds[vary.Yield] > 0 {
