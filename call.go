@@ -20,10 +20,10 @@ import (
 // function.
 func Register[In, Out any](fn func(context.Context, In) (Out, error)) { functions.Register(fn) }
 
-// RegisterFunc is [Register] for a function of [Cluster.Serve] or [Cluster.Do].
+// RegisterFunc makes fn callable on nodes with [Cluster.Serve] or [Cluster.Do]. [Register] says when that is needed.
 func RegisterFunc(fn func(context.Context) error) { functions.RegisterPlain(fn) }
 
-// RegisterFuncArg is [Register] for a function of [Serve] or [Do].
+// RegisterFuncArg makes fn callable on nodes with [Serve] or [Do]. [Register] says when that is needed.
 func RegisterFuncArg[In any](fn func(context.Context, In) error) { functions.RegisterArg(fn) }
 
 // RegisterErrors makes the errors of Call, CallAll and Do wrap those of errs

@@ -27,7 +27,7 @@ func (c *Cluster) WatchLog(pattern string) *LogWatch {
 	return watchLog(logwatch.FromNow, "any node", c.nodes, pattern)
 }
 
-// WatchLog is [Cluster.WatchLog] for one node.
+// WatchLog watches the log of one node, as [Cluster.WatchLog] does for all.
 func (n *Node) WatchLog(pattern string) *LogWatch {
 	return watchLog(logwatch.FromNow, n.Name(), []*Node{n}, pattern)
 }

@@ -48,7 +48,7 @@ func (c *Cluster) Serve(ctx context.Context, fn func(context.Context) error) err
 	return run(ctx, c, serving, fn, nil, struct{}{})
 }
 
-// Serve is [Cluster.Serve] for one node.
+// Serve runs a server function on one node, as [Cluster.Serve] does on all.
 func (n *Node) Serve(ctx context.Context, fn func(context.Context) error) error {
 	tbOf(n).Helper()
 	return run(ctx, n, serving, fn, nil, struct{}{})
@@ -69,7 +69,7 @@ func (c *Cluster) Do(ctx context.Context, fn func(context.Context) error) error 
 	return run(ctx, c, doing, fn, nil, struct{}{})
 }
 
-// Do is [Cluster.Do] for one node.
+// Do runs a function on one node, as [Cluster.Do] does on all.
 func (n *Node) Do(ctx context.Context, fn func(context.Context) error) error {
 	tbOf(n).Helper()
 	return run(ctx, n, doing, fn, nil, struct{}{})

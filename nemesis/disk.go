@@ -31,7 +31,7 @@ func PowerOff(v Victims) Fault {
 // The test fails if the trigger never fires and no target performs even within/10 operations in a round.
 func KillAt(within int, v Victims) Fault { return at("kill", fault.KillAt, within, v) }
 
-// PowerOffAt is [KillAt] with a power failure.
+// PowerOffAt is like [KillAt], but the node loses power, and with it the data that it has not synced.
 func PowerOffAt(within int, v Victims) Fault {
 	return at("power off", fault.PowerOffAt, within, v)
 }

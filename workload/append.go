@@ -11,7 +11,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// An AppendClient is the adapter for a transactional database.
+// An AppendClient is the adapter through which the workload calls your transactional database.
 type AppendClient interface {
 	// Transact runs ops in order in one transaction, stores the result of each read in its List,
 	// and commits. The error should wrap history.ErrNotDone if the transaction was definitely

@@ -16,7 +16,7 @@ import (
 	"github.com/distkit/dist/internal/cluster/session/protect"
 )
 
-// A CustomClient is the adapter for a [Spec].
+// A CustomClient sends the requests that you have defined in a [Spec] to the system under test. You implement it.
 type CustomClient[In, Out any] interface {
 	// Do performs one request. It must not modify in, or reuse the memory of its result.
 	Do(ctx context.Context, in In) (Out, error)

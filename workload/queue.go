@@ -14,7 +14,7 @@ import (
 	"github.com/distkit/dist/internal/failure/excuse"
 )
 
-// A QueueClient is the adapter for one queue. A failed Dequeue may have consumed a message, so it
+// A QueueClient is the adapter through which the workload uses one queue. A failed Dequeue may have consumed a message, so it
 // can hide a loss. To avoid that, add this method, which is then used instead of Dequeue:
 //
 //	// Receive takes a message without acknowledging it. If there is none, it returns "" well before

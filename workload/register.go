@@ -13,7 +13,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// A RegisterClient is the adapter for a key-value store. It may also implement this method:
+// A RegisterClient is the adapter through which the workload calls your key-value store. It may also implement this method:
 //
 //	// CompareAndSwap sets key to new if its value is old, which is never "".
 //	CompareAndSwap(ctx context.Context, key, old, new string) (swapped bool, err error)

@@ -10,7 +10,7 @@ import (
 	"github.com/distkit/dist/internal/check/oplog"
 )
 
-// A SetClient is the adapter for one grow-only set.
+// A SetClient is the adapter through which the workload uses one grow-only set.
 type SetClient interface {
 	// Add adds an element.
 	Add(ctx context.Context, element string) error

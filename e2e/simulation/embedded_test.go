@@ -54,7 +54,7 @@ func TestFlawedTestsOfEmbeddedNodes(t *testing.T) {
 		"nil-future":            {`a call into node-1 has returned nil, because that is down .* Node.Run`, `!nil pointer`},
 		"old-inbox":             {`not checked: .* node-1 uses a channel of its dead instance`},
 		"never-embedded":        {`not checked: .* a fault hits node-3, which has no server`},
-		"moved-out":             {`not checked: .* a fault hits node-1, whose server now runs as the test`},
+		"moved-out":             {`not checked: .* a fault hits node-1, whose server has been started again by the test.s own code`},
 		"replaced-outside":      {`not checked: .* a fault hits node-1, which has no socket or file open`},
 		"relay-of-test":         {`not checked: .* node-1 sends to node-2 through a connection or a goroutine of the test`},
 		"relay-of-node":         {`not checked: .* node-1 reaches a goroutine of node-3 through a channel`},

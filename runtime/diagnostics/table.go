@@ -1191,7 +1191,7 @@ var table = sync.OnceValue(func() []*row {
 			mistake:  true,
 		}, {
 			code:     EngineMissing,
-			title:    "the Docker or Kubernetes engine cannot be built",
+			title:    "dist's helper program for Docker or Kubernetes cannot be built",
 			problem:  "the engine {path} cannot be built",
 			causes:   []string{"{err}", "see the output of the go command in the evidence"},
 			explain:  "dist starts containers and pods through helper programs, called engines, and builds each when a test first needs it. Each engine is a separate module, so it is not in a vendor directory unless your go.mod requires it. The first build downloads it and its dependencies.",

@@ -61,7 +61,7 @@ var Rows = []struct{ Name, Doc string }{
 	{"off", "mode is off: distributed tests are skipped"},
 	{"short", "-short was given and cluster.short = skip"},
 	{"unknown-program", "neither [program.NAME] nor [attach.NAME] is configured"},
-	{"attached-group", "a group of nodes names an attached cluster, which cannot be part of another cluster"},
+	{"attached-group", "a group of nodes names an external cluster from [attach.NAME], which cannot be part of another cluster"},
 	{"unknown-port", "the test asks for a port that the program, or the attached cluster, does not have"},
 	{"attached-small", "the attached cluster has fewer nodes than the test's minimum"},
 	{"attached", "the cluster is already running, and its addresses are in [attach.NAME]"},

@@ -106,7 +106,7 @@ var (
 var (
 	Request = &Kind{
 		Name:   "request",
-		Missed: "A method of an [adapter](workloads.md#adapters), or a [kind of custom request](workloads.md#custom-workloads), never succeeds. That fails the test if it has had enough calls on the healed cluster. Or no trial sees a history's clients write and read after healing.",
+		Missed: "A method of an [adapter](workloads.md#adapters), or a [kind of custom request](workloads.md#custom-workloads), never succeeds. That fails the test if it has had enough calls on the healed cluster. A search with its own `history` clients has this gap if they never write and read after healing.",
 		Remedy: "fix the request or keep making it, remove the method if it is optional, or return an expected rejection as a result, not an error",
 	}
 	Size = &Kind{

@@ -246,7 +246,7 @@ var Findings = []Finding{
 	},
 	{
 		Code:  Unregistered,
-		Title: "function of a helper package that is not registered",
+		Title: "function outside the test files that lacks dist.Register",
 		Text:  "distgen registers the functions that test files refer to. A non-test package registers its own node functions in an init function, which covers every test binary it is linked into.",
 		Bad:   "func start(context.Context, struct{}) (string, error) { … }\n\nfunc Start(ctx context.Context, n *dist.Node) (string, error) {\n\treturn dist.Call(ctx, n, start, struct{}{})\n}",
 		Good:  "func init() { dist.Register(start) }",

@@ -205,7 +205,7 @@ func NoteTarget(pid int, hasClosure bool) {
 	case testListens && !ownsAny:
 		why = "which has no socket or file open"
 	case hasMovedOut(victim.handle):
-		why = "whose server now runs as the test"
+		why = "whose server has been started again by the test's own code"
 	default:
 		return
 	}
