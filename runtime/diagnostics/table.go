@@ -989,8 +989,8 @@ var table = sync.OnceValue(func() []*row {
 		}, {
 			code:     ClusterVersion,
 			title:    "the cluster's owner runs a different version",
-			problem:  "this version of dist cannot talk to the owner of the cluster",
-			causes:   []string{"{err}", "the owner of the cluster runs another version of dist"},
+			problem:  "this version of dist cannot talk to the process that owns the cluster",
+			causes:   []string{"{err}", "the process that owns the cluster runs another version of dist"},
 			explain:  "A test leases a cluster of `distkit up`, or of the running `distkit test`, over a socket. Both sides must use the same version of the protocol: the distkit command on one side, and the github.com/distkit/dist in the go.mod of the tests on the other.",
 			evidence: "the versions used by the test and by the cluster's owner",
 			remedies: always("use the same version on both sides: go install github.com/distkit/dist/cmd/distkit at the version that go.mod names, or update go.mod", "stop the clusters of the other version: with that version's distkit down, or by killing the owner's process"),
@@ -998,8 +998,8 @@ var table = sync.OnceValue(func() []*row {
 
 		{
 			code:     ClusterRefused,
-			title:    "the owner of the cluster refuses the connection",
-			problem:  "the owner of the cluster refused the connection",
+			title:    "the process that owns the cluster refuses the connection",
+			problem:  "the process that owns the cluster refused the connection",
 			causes:   []string{"{err}", "the owner does not accept the secret in the registry"},
 			explain:  "To lease a cluster of `distkit up`, or of the running `distkit test`, a test needs a secret. The cluster's owner writes this secret into the registry, dist's list of running clusters in the user's cache directory. The registry file has the wrong secret: it belongs to another owner, was changed, or was copied from another machine (by a cache that CI restores, for instance).",
 			evidence: "the registry file (where a cluster's owner records the secret that tests need to connect), and how the owner answered",

@@ -104,7 +104,7 @@ func (l *Lease) Health(ctx context.Context, nodes []int) ([]error, error) {
 }
 
 // ErrOwnerGone marks the error of an operation whose owner has exited or hung up.
-var ErrOwnerGone = errors.New("the owner of the cluster is gone")
+var ErrOwnerGone = errors.New("the process that owns the cluster is gone")
 
 // UntilHealthy calls [Lease.Health] until all nodes are healthy or ctx is done. It returns each node's
 // error. It keeps waiting for a program that the test has stopped and may restart, but not for a node that has crashed or for

@@ -99,7 +99,7 @@ func Dial(ctx context.Context, r Record) (*Client, error) {
 	return c, nil
 }
 
-func talkTo(r Record) string { return "talk to the owner of clusters (" + r.name() + ")" }
+func talkTo(r Record) string { return "talk to the process that owns the clusters (" + r.name() + ")" }
 
 // Done returns a channel that is closed when the owner is gone, or the Client has been closed.
 func (c *Client) Done() <-chan struct{} { return c.conn.Done() }
@@ -126,7 +126,7 @@ func call[Out, In any](ctx context.Context, c *Client, op, method string, in In)
 		return out, err
 	}
 	if len(body) > maxFrame-1<<10 { // with its header it would end the connection, and all leases
-		return out, fmt.Errorf("a request to the owner of clusters (%s) is larger than the limit of %d MiB", c.Record.name(), maxFrame>>20)
+		return out, fmt.Errorf("a request to the process that owns the clusters (%s) is larger than the limit of %d MiB", c.Record.name(), maxFrame>>20)
 	}
 	var late time.Duration
 	if method == methodDo {

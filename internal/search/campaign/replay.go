@@ -170,7 +170,7 @@ func (c *Campaign) explainSaved(ctx context.Context, f *Failure) {
 		if p.Identity.Signature != "" {
 			f.note("the plan was saved for another failure: %s", p.Identity.Title())
 		} else if c.test.Shrink > 0 {
-			f.note("not shrunk, because the plan has no signature: to let dist rewrite it, add %s", identityFields(f.Trial.Failure.Identity))
+			f.note("not shrunk, because the plan does not say which failure it is for: to let dist rewrite it, add %s", identityFields(f.Trial.Failure.Identity))
 		}
 	}
 }

@@ -203,7 +203,7 @@ func readAnswer(conn io.Reader, acks io.Writer) (*answer, error) {
 		case h2.Headers:
 			_, err := dec.Write(f.Body)
 			if err = cmp.Or(err, dec.Close()); err != nil {
-				return nil, fmt.Errorf("it sends headers that cannot be read: %w", err)
+				return nil, fmt.Errorf("the server sends HTTP/2 headers that cannot be decoded: %w", err)
 			}
 		}
 		if (f.Kind == h2.Data || f.Kind == h2.Headers) && f.Stream == callStream && f.Flags&h2.EndStream != 0 {
