@@ -35,7 +35,7 @@ func init() {
 			{Name: "TestFaultsInGroup", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "client", Nodes: 1, Ports: []string{"peer"}}, {Name: "db", Nodes: 2, Ports: []string{"peer"}}}}, Faults: true, Disks: true},
 			{Name: "TestFaultsUnprepared", Requirement: requirement.Requirement{Nodes: 2, Ports: []string{"peer"}}},
 			{Name: "TestNoStepFollowsACrash", Requirement: requirement.Requirement{Nodes: 2}, Faults: true, Disks: true},
-			{Name: "TestFaultsOweUnusedLinks", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"peer"}}, {Name: "api", Nodes: 1, Ports: []string{"peer"}}}}, Faults: true, Disks: true},
+			{Name: "TestUnusedLinksAreGaps", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "db", Nodes: 1, Ports: []string{"peer"}}, {Name: "api", Nodes: 1, Ports: []string{"peer"}}}}, Faults: true, Disks: true},
 			{Name: "TestFaultsNoticeGoexit", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestHistoryEarnsItsPass", Requirement: requirement.Requirement{Nodes: 1}, Faults: true, Disks: true},
 			{Name: "TestTrialsDoNotGrow", Requirement: requirement.Requirement{Groups: []requirement.Group{{Name: "binary", Nodes: 2, Ports: []string{"peer"}}, {Name: "program", Nodes: 1}}}, Faults: true, Disks: true},
