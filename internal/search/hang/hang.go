@@ -143,7 +143,8 @@ func UserLines(goroutines []stack.Goroutine) (lines string) {
 // Tests says where the running tests of a process are, as UserLines does.
 func Tests(all []stack.Goroutine) string {
 	isBystander := func(g stack.Goroutine) bool {
-		return !g.Calls("testing.tRunner") || g.Calls("testing.(*T).Run") || g.Calls("testing.(*T).Parallel") || g.Calls(bubbleRoot)
+		waitsForOthers := g.Calls("testing.runTests") || g.Calls("testing.(*T).Run") || g.Calls("testing.(*T).Parallel") || g.Calls(bubbleRoot)
+		return waitsForOthers || !g.Calls("testing.tRunner")
 	}
 	if lines := UserLines(slices.DeleteFunc(slices.Clone(all), isBystander)); lines != "" {
 		return lines

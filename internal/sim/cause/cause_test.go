@@ -51,17 +51,18 @@ func (c *Cause) shown() (lines []string) {
 
 func TestRows(t *testing.T) {
 	for name, test := range map[string]struct{ events, rows, doubt string }{
-		"a check, and then the act":        {"a load x, a yield, b store y, b store x, a store x, t fail", "1 2 4 5 6", ""},
-		"what comes only after a failure":  {"a send c, a yield, t receive c, t lock m, t fail, a lock m", "1 2 3 4 5 6", ""},
-		"readers do not conflict":          {"a rlock m, a store x, a yield, b rlock m, b load x, t fail", "2 3 5 6", ""},
-		"nor do unlocks and Done":          {"a done w, a unlock m, a store x, a yield, b done w, b unlock m, b load x, t fail", "3 4 7 8", ""},
-		"before the delay, or after it":    {"b store x, a load x, a yield, b close c, a send c, b store x, t fail", "3 4 5 7", ""},
-		"one that waits for the delayed":   {"b receive? c, a yield, t fail, a send c", "1 2 3 4", ""},
-		"what the failing check has read":  {"a yield, b lock m, a lock m, c store x, t load x, t fail", "1 2 3 4 5 6", ""},
-		"a delay in which nothing happens": {"a lock n, a yield, a load x, a yield, b store x, t fail", "3 4 5 6", ""},
-		"no conflict":                      {"a lock m, a yield, b lock n, t fail, a lock m", "2 4 5", "look for an unsynchronized variable"},
-		"no yield":                         {"a store x, t load x, t fail", "1 2 3", "cannot tell which operations matter"},
-		"a single goroutine":               {"t store x, t load x, t fail", "", ""},
+		"a check, and then the act":             {"a load x, a yield, b store y, b store x, a store x, t fail", "1 2 4 5 6", ""},
+		"what comes only after a failure":       {"a send c, a yield, t receive c, t lock m, t fail, a lock m", "1 2 3 4 5 6", ""},
+		"readers do not conflict":               {"a rlock m, a store x, a yield, b rlock m, b load x, t fail", "2 3 5 6", ""},
+		"nor do unlocks and Done":               {"a done w, a unlock m, a store x, a yield, b done w, b unlock m, b load x, t fail", "3 4 7 8", ""},
+		"before the delay, or after it":         {"b store x, a load x, a yield, b close c, a send c, b store x, t fail", "3 4 5 7", ""},
+		"one that waits for the delayed":        {"b receive? c, a yield, t fail, a send c", "1 2 3 4", ""},
+		"what the failing check has read":       {"a yield, b lock m, a lock m, c store x, t load x, t fail", "1 2 3 4 5 6", ""},
+		"a delay in which nothing happens":      {"a lock n, a yield, a load x, a yield, b store x, t fail", "3 4 5 6", ""},
+		"no conflict":                           {"a lock m, a yield, b lock n, t fail, a lock m", "2 4 5", "look for an unsynchronized variable"},
+		"only a delay in which nothing happens": {"a lock n, a yield, a lock m, t fail", "2 3 4", "may only have shifted the clock"},
+		"no yield":                              {"a store x, t load x, t fail", "1 2 3", "cannot tell which operations matter"},
+		"a single goroutine":                    {"t store x, t load x, t fail", "", ""},
 	} {
 		c := newCause(test.events)
 		doubt, _, hasDoubt := strings.Cut(c.text(), ":\n")

@@ -118,7 +118,8 @@ func (l *log) selectRows(c *Cause, most int) (_ []int, doubt string) {
 	}
 	// One during which nothing else has happened has only changed the order of later goroutines, unless it has made a timer late.
 	isIdle := func(y int) bool { return l.next(y) == y+1 && y+1 < l.end }
-	if effective := slices.DeleteFunc(slices.Clone(yields), isIdle); len(effective) > 0 {
+	effective := slices.DeleteFunc(slices.Clone(yields), isIdle)
+	if len(effective) > 0 {
 		yields = effective
 	}
 	// Those that still delay their goroutines come first, and then the latest.
@@ -149,6 +150,8 @@ func (l *log) selectRows(c *Cause, most int) (_ []int, doubt string) {
 		doubt = fmt.Sprintf("it needs %d yields, of which these are the likeliest to show its cause", max(len(yields), len(c.Yields)))
 	case !hasConflict && !l.Stacks[l.Events[first].Stack][0].IsUser():
 		doubt = "the goroutine is delayed between two steps of " + l.Stacks[l.Events[first].Stack][0].Package() + ", whose own operations are not shown"
+	case !hasConflict && len(effective) == 0:
+		doubt = "no other goroutine does anything during the delay, so it may only have shifted the clock, or the order of later goroutines"
 	case !hasConflict && c.NeededDelay() == 0: // otherwise the result names that cause
 		doubt = "during the delay, no other goroutine uses the delayed goroutine's locks, channels or atomics, so look for an unsynchronized variable, a file or a clock read"
 	}

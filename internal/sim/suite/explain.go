@@ -19,6 +19,7 @@ import (
 	"github.com/distkit/dist/internal/text/excerpt"
 	"github.com/distkit/dist/internal/text/plural"
 	"github.com/distkit/dist/internal/text/result"
+	"github.com/distkit/dist/internal/text/transcript"
 )
 
 // This file finds out what a failure needs, and words that. It never changes an outcome, so an error only leaves a report less
@@ -33,6 +34,9 @@ func (s *search) explainNew(ctx context.Context) error {
 		f := s.failures[i]
 		if f.isCertain || !f.Evidence.FailsAnyway() {
 			continue
+		}
+		if f.How.IsHang() {
+			s.pkg.hanging.Store(transcript.Top(f.Test), true)
 		}
 		if f.isCertain = true; !s.rules.IsReplay || f.How.IsHang() { // the result may take long
 			s.announce(f)

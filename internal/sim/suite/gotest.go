@@ -96,6 +96,8 @@ type goTestRun struct {
 	ended chan struct{}
 	err   error // that of a package without a result; set before ended is closed
 
+	running transcript.Running
+
 	mu      sync.Mutex
 	results map[string]chan *transcript.Package // see resultOf
 }
@@ -123,7 +125,7 @@ func (g *goTestRun) read(ctx context.Context, cmd *exec.Cmd, spool *transcript.S
 		err = proctree.Run(ctx, cmd)
 		writer.Close()
 	}()
-	rest = transcript.ReadJSON(output, spool, func(path string, p *transcript.Package) {
+	rest = transcript.ReadJSON(output, spool, &g.running, func(path string, p *transcript.Package) {
 		if ctx.Err() == nil { // a test that was ended has not failed
 			g.resultOf(path) <- p
 		}
@@ -170,6 +172,18 @@ func (g *goTestRun) isRunning() bool {
 	default:
 		return true
 	}
+}
+
+// slowTest is the time after which a test on real Go is named as the one that go test waits for.
+const slowTest = 20 * time.Second
+
+// status says that go test is running, and in which test if that may hang.
+func (g *goTestRun) status() string {
+	text := "go test is still running"
+	if pkg, name, elapsed := g.running.Longest(); elapsed >= slowTest {
+		text += fmt.Sprintf(", and has been in %s of %s for %v", name, pkg, elapsed.Round(time.Second))
+	}
+	return text
 }
 
 // goTest runs a command for one package, and adds its coverage.

@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,10 +23,11 @@ const hangFactor = 10
 
 // waitTimeout returns the virtual time at which a trial is stopped; 0 for never.
 func (s *search) waitTimeout() time.Duration {
-	if s.longestPass == 0 || s.rules.IsReplay || s.Debug {
+	usual := cmp.Or(s.longestPass, s.lengthAlone)
+	if usual == 0 || s.rules.IsReplay || s.Debug {
 		return 0
 	}
-	return hangFactor*s.longestPass + time.Second
+	return hangFactor*usual + time.Second
 }
 
 // earlyHang returns the failure of a trial that has been stopped for that reason, or nil.

@@ -18,8 +18,8 @@ import (
 const (
 	// narrowingCost is for the trials in which a part has to fail by itself, for its replay to run only that.
 	narrowingCost = 2 * time.Second
-	// companyCost is for finding the other tests that it needs, unless twenty trials take longer.
-	companyCost = 5 * time.Second
+	// companyCost is for finding the other tests that it needs. Costly trials get the time for twenty, up to maxCompanyCost.
+	companyCost, maxCompanyCost = 5 * time.Second, time.Minute
 )
 
 // narrow returns a line about the other tests that a failure needs, if there are any.
@@ -132,7 +132,7 @@ func (s *search) fewestOthers(ctx context.Context, f *Failure) (others []string,
 			others = append(others, a.Subtest.Name)
 		}
 	}
-	shared, budget := f.trial.trialConfig, max(companyCost, 20*f.trial.CPU)
+	shared, budget := f.trial.trialConfig, min(max(companyCost, 20*f.trial.CPU), maxCompanyCost)
 	reducing, stop := context.WithCancel(ctx)
 	defer stop()
 	before := s.spent.Load()

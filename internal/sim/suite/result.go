@@ -2,6 +2,7 @@ package suite
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -55,6 +56,7 @@ type Package struct {
 	tests           map[string]*Test // see testOf
 	searches        []*search        // one for each test that may be simulated
 	together        *search          // nil unless some of those have shared trials
+	hanging         sync.Map         // has the name of each top-level test for which a hang has been reported
 	inputs          inputs
 	known           map[string][]known.Entry // by their parts
 	ended           chan struct{}

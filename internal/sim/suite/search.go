@@ -235,6 +235,9 @@ func (s *search) take(ctx context.Context, t *attempt) (err error) {
 // confirm runs a trial again in a new process, as its replay would be, if a restored one has shown anything new. So no verdict rests
 // on restoring.
 func (s *search) confirm(ctx context.Context, t *attempt) (*attempt, error) {
+	if s.hangsAgain(t) != "" {
+		return t, nil
+	}
 	if t.earlyHang() != nil {
 		return s.proveHang(ctx, t)
 	}
@@ -312,7 +315,9 @@ func (s *search) follow(ctx context.Context, t *attempt) (err error) {
 			s.tally(t.top).stopped, s.isOver = t, true
 			return nil
 		}
-		if t, err = s.try(ctx, again); err == nil {
+		spec := s.specOf(again)
+		spec.HangsAt = s.waitTimeout()
+		if t, err = s.trySpec(ctx, again, spec); err == nil {
 			t, err = s.confirm(ctx, t)
 		}
 		if err != nil || s.parks(t) {

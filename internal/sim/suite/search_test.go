@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -259,5 +260,37 @@ func TestStuckGoroutinesOutsideTestsComeLast(t *testing.T) {
 	s.Add(&Package{Simulation: Simulation{Tests: []*Test{{Name: "TestA", Verdict: transcript.Pass, Stuck: stuck}}}})
 	if got := s.Text(""); !strings.HasPrefix(got, "in the test") || !strings.Contains(got, "in the library") {
 		t.Errorf("got %q", got)
+	}
+}
+
+// A hangingSimulator has TestA hang unless that is left out, and counts the trials that are not stopped early.
+type hangingSimulator struct {
+	fakeSimulator
+	omit  []string
+	whole *atomic.Int32
+}
+
+func (s hangingSimulator) RunTests(ctx context.Context, t trial.Spec) (trial.Result, error) {
+	run := trial.Result{Repeat: &t, Transcript: new(transcript.Test)}
+	if !slices.Contains(s.omit, "TestA") {
+		run.Failures = []trial.Failure{{Test: "TestA", How: trial.Hang, IsFatal: true}}
+		if t.HangsAt == 0 {
+			s.whole.Add(1)
+		}
+	}
+	return run, ctx.Err()
+}
+
+func TestReportedHangIsNotProvedAmongOtherTests(t *testing.T) {
+	r, p, whole := newRun(Options{Values: setting.Values{Parallel: 1}, Progress: func(string) {}}), new(Package), new(atomic.Int32)
+	r.simulatorOf = func(_ *Package, c trialConfig) simulator { return hangingSimulator{omit: c.omit, whole: whole} }
+	s := r.newSearch(p, &p.Main)
+	s.alone, s.lengthAlone = map[string]map[string][]Failure{"TestA": nil, "TestB": nil}, time.Second
+	p.hanging.Store("TestA", true)
+	if err := s.advance(t.Context(), togetherSeeds, time.Time{}); err != nil {
+		t.Fatal(err)
+	}
+	if whole.Load() > 0 || s.failures != nil || !s.hasPassed("") {
+		t.Errorf("%d trials have run to the end of the hang, and the failures are %+v", whole.Load(), s.failures)
 	}
 }

@@ -340,7 +340,7 @@ func (r *run) showProgress(ctx context.Context) (done func()) {
 				line += fmt.Sprintf(", %d runs on real Go", n)
 			}
 			if r.testsAllAtOnce() && r.first.isRunning() {
-				line += "; go test is still running"
+				line += "; " + r.first.status()
 			}
 			r.Progress(line)
 		}

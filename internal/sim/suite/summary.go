@@ -88,10 +88,11 @@ func join(groups *[]*Group, like Group, m Member) {
 	if i < 0 {
 		i, *groups = len(*groups), append(*groups, &like)
 	}
+	isSameTest := func(other Member) bool { return other.Package == m.Package && other.Test == m.Test }
 	if g := (*groups)[i]; like.isShrunk && !g.isShrunk {
-		like.Tests = slices.Insert(slices.DeleteFunc(g.Tests, func(other Member) bool { return other == m }), 0, m)
+		like.Tests = slices.Insert(slices.DeleteFunc(g.Tests, isSameTest), 0, m)
 		*g = like
-	} else if len(g.Tests) == 0 || g.Tests[len(g.Tests)-1] != m {
+	} else if len(g.Tests) == 0 || !isSameTest(g.Tests[len(g.Tests)-1]) {
 		g.Tests = append(g.Tests, m)
 	}
 }

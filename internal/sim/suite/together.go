@@ -51,6 +51,10 @@ func (s *search) spoilers(t *attempt) (names []string) {
 	if s.alone == nil {
 		return nil
 	}
+	if name := s.hangsAgain(t); name != "" {
+		s.base = s.base.omitting(name)
+		return []string{name}
+	}
 	// The work of all tests adds up, and may look like a hang. Their virtual time cannot grow so much by that.
 	if crash := t.crash(); crash != nil && crash.How == trial.Hang && !crash.HasCycle && t.Simulation.Length < hangFactor*s.lengthAlone {
 		t.Unsupported, t.Failures = &trial.Unsupported{Text: "the tests do not finish in time when run together\n" + crash.Text}, t.Failures[:len(t.Failures)-1]
@@ -66,6 +70,19 @@ func (s *search) spoilers(t *attempt) (names []string) {
 	}
 	s.base = s.base.omitting(names...) // at no cost of omissions, since one trial finds any number of them
 	return names
+}
+
+// hangsAgain returns the top-level test that hangs in a shared trial, if a hang of it has been reported already. Proving another would
+// take minutes among the tickers that other tests have left.
+func (s *search) hangsAgain(t *attempt) string {
+	if s.alone == nil || t.hang() == nil {
+		return ""
+	}
+	name := transcript.Top(t.hang().Test)
+	if _, ok := s.pkg.hanging.Load(name); !ok || slices.Contains(t.omit, name) {
+		return ""
+	}
+	return name
 }
 
 // failuresAlone returns those of a part in the search of its test. What fails TestMain, such as a leak, may be the doing of any test.

@@ -78,8 +78,8 @@ func ParseJSON(output string) *Package {
 }
 
 // ReadJSON reads what go test -json prints for any number of packages, and passes each on as soon as it has ended. It returns the
-// lines that are no events, as those with which the go command refuses its arguments. The spool may be nil.
-func ReadJSON(r io.Reader, spool *Spool, ended func(path string, p *Package)) (rest string) {
+// lines that are no events, as those with which the go command refuses its arguments. The spool and running may be nil.
+func ReadJSON(r io.Reader, spool *Spool, running *Running, ended func(path string, p *Package)) (rest string) {
 	readers := make(map[string]*packageReader) // by Package
 	outputs := make(map[string]string)         // of builds, by ImportPath, such as "kv_test [kv.test]"
 	failed := make(map[string][]string)        // the ImportPaths that have failed, by their test binary
@@ -104,6 +104,7 @@ func ReadJSON(r io.Reader, spool *Spool, ended func(path string, p *Package)) (r
 			if readers[e.Package] == nil {
 				readers[e.Package] = newPackageReader(spool)
 			}
+			running.add(e)
 			own := readers[e.Package]
 			if own.add(e); own.Verdict == "" {
 				continue

@@ -19,7 +19,7 @@ func read(spool *Spool, events ...any) map[string]*Package {
 		}
 	}
 	all := make(map[string]*Package)
-	ReadJSON(strings.NewReader(text.String()), spool, func(path string, p *Package) { all[path] = p })
+	ReadJSON(strings.NewReader(text.String()), spool, nil, func(path string, p *Package) { all[path] = p })
 	return all
 }
 
