@@ -43,6 +43,9 @@ func RealFailures(ran *transcript.Package, dir string) []trial.Failure {
 	if all = append(all, ends...); all == nil {
 		text := oneLine(ran.Output)
 		all = []trial.Failure{{How: trial.MainExit, Text: "TestMain fails", Message: text, Meaning: released(finding.Gist(text))}}
+		if late, ok := panicOf(ran.Output); ok {
+			all[0].Text = late.Text + ", after the tests had passed"
+		}
 	}
 	for i := range all {
 		all[i].IsReal = true
@@ -172,7 +175,8 @@ func crashOf(ran *transcript.Package, running []*transcript.Test) trial.Failure 
 	if end.How == "" {
 		lines := strings.Split(strings.TrimSpace(cmp.Or(last.Output(), ran.Output)), "\n")
 		end.How, end.Message = trial.Exited, strings.TrimSpace(lines[len(lines)-1])
-		end.Text, end.Released = "the test binary ended: "+excerpt.FirstLine(end.Message), finding.Gist(oneLine(cmp.Or(last.Output(), ran.Output)))
+		end.Text = "the test binary ended: " + cmp.Or(excerpt.FirstLine(end.Message), "it has printed nothing")
+		end.Released = finding.Gist(oneLine(cmp.Or(last.Output(), ran.Output)))
 	}
 	end.Test = last.Name
 	return end

@@ -174,18 +174,6 @@ func (g *goTestRun) isRunning() bool {
 	}
 }
 
-// slowTest is the time after which a test on real Go is named as the one that go test waits for.
-const slowTest = 20 * time.Second
-
-// status says that go test is running, and in which test if that may hang.
-func (g *goTestRun) status() string {
-	text := "go test is still running"
-	if pkg, name, elapsed := g.running.Longest(); elapsed >= slowTest {
-		text += fmt.Sprintf(", and has been in %s of %s for %v", name, pkg, elapsed.Round(time.Second))
-	}
-	return text
-}
-
 // goTest runs a command for one package, and adds its coverage.
 func (r *run) goTest(ctx context.Context, p *Package, c goTestCommand) (*transcript.Package, error) {
 	defer r.takeRealSlot()()

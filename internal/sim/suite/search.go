@@ -278,6 +278,7 @@ func (s *search) execute(ctx context.Context, c trialConfig, spec trial.Spec) (t
 		return trial.Result{}, err
 	}
 	defer s.takeSlot()()
+	defer s.running.Begin(s.pkg.Path, cmp.Or(c.top, "the tests"))()
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	result, err := simulator.RunTests(ctx, spec)

@@ -294,3 +294,22 @@ func TestReportedHangIsNotProvedAmongOtherTests(t *testing.T) {
 		t.Errorf("%d trials have run to the end of the hang, and the failures are %+v", whole.Load(), s.failures)
 	}
 }
+
+func TestProgressNamesASlowTrial(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var last atomic.Value
+		r := newRun(Options{Values: setting.Values{Parallel: 1}, Progress: func(line string) { last.Store(line) }})
+		r.simulatorOf = func(*Package, trialConfig) simulator {
+			return fakeSimulator(func(trial.Spec) (bool, time.Duration) {
+				time.Sleep(2 * time.Minute)
+				return false, 0
+			})
+		}
+		defer r.showProgress(t.Context())()
+		s := r.newSearch(&Package{Path: "kv"}, &Test{Name: "TestA"})
+		s.try(t.Context(), s.base) // the fake has no error
+		if line, _ := last.Load().(string); !strings.Contains(line, "a trial of TestA of kv has been running for 1m") {
+			t.Errorf("the last line is %q", line)
+		}
+	})
+}

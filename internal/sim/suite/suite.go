@@ -114,6 +114,7 @@ type run struct {
 	first       *goTestRun                          // which builds and vets the packages, and usually runs them
 	began       time.Time                           // nothing has run before
 	built       chan struct{}                       // is closed when the build has ended, and first is set
+	running     transcript.Running                  // the tests whose trials are running
 	trimOnce    sync.Once
 	servers     *server.Pool
 	dotenv      dotenvFiles
@@ -340,8 +341,9 @@ func (r *run) showProgress(ctx context.Context) (done func()) {
 				line += fmt.Sprintf(", %d runs on real Go", n)
 			}
 			if r.testsAllAtOnce() && r.first.isRunning() {
-				line += "; " + r.first.status()
+				line += "; go test is still running" + slowest(&r.first.running, ", and has been in %s of %s for %v")
 			}
+			line += slowest(&r.running, "; a trial of %s of %s has been running for %v")
 			r.Progress(line)
 		}
 	})
@@ -349,4 +351,16 @@ func (r *run) showProgress(ctx context.Context) (done func()) {
 		close(ended)
 		wg.Wait()
 	}
+}
+
+// slowTest is the time after which the progress names a test, since the run may be waiting only for that.
+const slowTest = 20 * time.Second
+
+// slowest formats the name, the package and the time of the test that has been running longest; "" unless that is slow.
+func slowest(running *transcript.Running, format string) string {
+	pkg, name, elapsed := running.Longest()
+	if elapsed < slowTest {
+		return ""
+	}
+	return fmt.Sprintf(format, name, pkg, elapsed.Round(time.Second))
 }

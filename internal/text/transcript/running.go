@@ -6,22 +6,42 @@ import (
 	"time"
 )
 
-// Running follows which tests go test has begun and not ended. Its zero value is ready, and it is safe for concurrent use.
+// Running follows which tests have begun and not ended. Its zero value is ready, and it is safe for concurrent use.
 type Running struct {
 	mu    sync.Mutex
-	tests []Event // with which each has begun or continued, the earliest first
+	tests []*runningTest // the earliest first
 }
 
-func (r *Running) add(e Event) {
-	if r == nil || !slices.Contains([]string{"run", "cont", "pause", "pass", "fail", "skip"}, e.Action) {
-		return
-	}
+type runningTest struct {
+	pkg, name string
+	began     time.Time
+}
+
+// Begin adds a run of a test, which lasts until end is called. A test can have several at once.
+func (r *Running) Begin(pkg, name string) (end func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.tests = slices.DeleteFunc(r.tests, func(old Event) bool { return old.Package == e.Package && (old.Test == e.Test || e.Test == "") })
-	if e.Action == "run" || e.Action == "cont" {
-		e.Time = time.Now() // a cached result has no times
-		r.tests = append(r.tests, e)
+	own := &runningTest{pkg, name, time.Now()}
+	r.tests = append(r.tests, own)
+	return func() { r.remove(func(t *runningTest) bool { return t == own }) }
+}
+
+func (r *Running) remove(hasEnded func(*runningTest) bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tests = slices.DeleteFunc(r.tests, hasEnded)
+}
+
+// add follows an event of go test. A nil Running ignores it.
+func (r *Running) add(e Event) {
+	if r == nil {
+		return
+	}
+	switch e.Action {
+	case "run", "cont":
+		r.Begin(e.Package, e.Test)
+	case "pause", "pass", "fail", "skip":
+		r.remove(func(t *runningTest) bool { return t.pkg == e.Package && (t.name == e.Test || e.Test == "") })
 	}
 }
 
@@ -33,5 +53,5 @@ func (r *Running) Longest() (pkg, name string, elapsed time.Duration) {
 		return "", "", 0
 	}
 	first := r.tests[0]
-	return first.Package, first.Test, time.Since(first.Time)
+	return first.pkg, first.name, time.Since(first.began)
 }
