@@ -26,7 +26,7 @@ func TestInProcessReplaysUnderAnotherName(t *testing.T) {
 				r := transcribe(t)
 				sweep(r, tallyService(t, url+"/test_qwzhbd"))
 				r.want(true, `(?s)replaying the command at the same position: (PUT|POST) /test_qwzhbd/<id>.*, 1 failed.*the tally is`)
-				if n := strings.Count(r.log.String(), "in its place"); n != 1 {
+				if n := strings.Count(r.log.String(), "at the same position"); n != 1 {
 					t.Errorf("the note is given %d times", n)
 				}
 			})

@@ -81,7 +81,7 @@ func Bridge() Fault {
 		}
 		s.gather(order, 1)
 		a, b := s.nodes(order[1:1+len(order)/2]), s.nodes(order[1+len(order)/2:])
-		return s.cut(fmt.Sprintf("partition %s from %s, with both sides still connected to the bridge %s", names(a), names(b), names(s.nodes(order[:1]))), bridge(order)), nil
+		return s.cut(fmt.Sprintf("part %s from %s, but for the bridge %s", names(a), names(b), names(s.nodes(order[:1]))), bridge(order)), nil
 	})
 }
 

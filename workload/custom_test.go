@@ -72,7 +72,7 @@ func TestCustom(t *testing.T) {
 		{"Check exits", func(s *counterSpec) { s.Check = func(additions) []workload.Anomaly { runtime.Goexit(); return nil } }, []string{"Spec.Check exited its goroutine"}},
 		{"no operations", finds(workload.Anomaly{Name: "odd"}, workload.Anomaly{Name: "odd"}), []string{"odd (2 found)"}},
 		{"no name", finds(workload.Anomaly{}), []string{"has no Name"}},
-		{"wrong index", finds(workload.Anomaly{Name: "odd", Ops: []int{-1}}), []string{`"odd" has operation -1`}},
+		{"wrong index", finds(workload.Anomaly{Name: "odd", Ops: []int{-1}}), []string{`"odd" refers to operation -1`}},
 	} {
 		t.Run(test.quirk, func(t *testing.T) {
 			t.Parallel()

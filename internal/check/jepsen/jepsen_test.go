@@ -160,7 +160,7 @@ func TestErrors(t *testing.T) {
 		{"queue", edn, "not a history of the workload queue"},
 		{"append", edn, "not a history of the workload append"},
 		{"append", history("0 invoke txn [[:w 1 1]]"), "not a history of the workload append"},
-		{"append", history("0 ok txn []; 0 invoke txn []"), "line 2: this is an invocation, but the completion on line 1 has none"},
+		{"append", history("0 ok txn []; 0 invoke txn []"), "line 2: this is an invocation, but the completion on line 1 has no invocation"},
 		{"set", "{:value " + strings.Repeat("[", 1000), "line 1: values are nested more deeply than the limit of 100"},
 		{"set", strings.Repeat("#_", 1000), "nested more deeply"},
 		{"set", strings.Repeat("#a ", 1000), "nested more deeply"},

@@ -44,7 +44,7 @@ var protocols = map[int]string{
 	20: "5590afdef978b668", // starts with settings, moves, signals, and a number of late nodes
 	21: "fa3fe53418ca8341", // the life of a node
 	22: "9adea284263de5fa", // torn writes
-	23: "6a2ca6fcfc1c11f0", // arguments for a program whose last word is an operand
+	23: "4318ce039eda29bd", // arguments for a program whose last word is an operand
 }
 
 func TestProtocol(t *testing.T) {

@@ -72,7 +72,7 @@ func TestNoEvidence(t *testing.T) {
 		"larger than 8 MiB":      {"null", "null" + strings.Repeat(" ", MaxSize)},
 		"artifacts path outside": {"null", strings.Replace(failure("lost", "", 1), "{", `{"artifacts":"..",`, 1)},
 		`"seed" is missing`:      {"null", `[{"plan":{"version":3}}]`},
-		"other code":             {`"c1"`, `"c2"`},
+		"different revision":     {`"c1"`, `"c2"`},
 		"only 0 of 1 shard":      {`"verdict":"passed"`, `"verdict":"unknown"`},
 		"is unknown":             {`"verdict":"passed"`, `"verdict":"unknown","hung":true`},
 		"is unusable":            {`"verdict":"passed"`, `"verdict":"unusable"`},

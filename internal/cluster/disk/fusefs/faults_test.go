@@ -201,7 +201,7 @@ func TestServerIsGone(t *testing.T) {
 	b := newBench(t)
 	b.run("write", "f x")
 	b.Abort()
-	if _, err := b.PowerOff(0); err == nil || !strings.Contains(err.Error(), "has ended") {
+	if _, err := b.PowerOff(0); err == nil || !strings.Contains(err.Error(), "has exited") {
 		t.Error(err)
 	}
 	b.run("write", "f x") // on a new one

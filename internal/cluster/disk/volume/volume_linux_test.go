@@ -134,7 +134,7 @@ func TestLostServer(t *testing.T) {
 		lose func(fixture)
 		text string
 	}{
-		"abort": {func(f fixture) { f.Abort() }, "has ended"},
+		"abort": {func(f fixture) { f.Abort() }, "has exited"},
 		"panic": {func(f fixture) { f.script(OpAwait, scripted{Panic: "panic: oops"}) }, "panic: oops"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -576,7 +576,7 @@ func TestSwitchIsKilled(t *testing.T) {
 	cmd, _ := command(t, n.Host(0), "wait")
 	unix.Kill(n.pid, unix.SIGKILL)
 	err := n.Set(cutOff(network.Pair{From: 0, To: 1}))
-	if err == nil || !strings.Contains(err.Error(), "has ended") {
+	if err == nil || !strings.Contains(err.Error(), "has exited") {
 		t.Errorf("a cut without a switch: %v", err)
 	}
 	if _, err := n.Host(0).Dial(t.Context(), "tcp", n.Host(0).at()); err == nil {
