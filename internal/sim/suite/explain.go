@@ -173,7 +173,7 @@ func (s *search) explain(ctx context.Context, f *Failure) error {
 // dateCause returns a line if a failure has occurred on one of the other dates, and its seed does not fail on the usual one.
 func (s *search) dateCause(ctx context.Context, f *Failure) []string {
 	c := f.trial.trialConfig
-	if c.date.IsZero() {
+	if c.date.IsZero() || f.trial.isAdHoc { // whose seed may not have the failure on any date
 		return nil
 	}
 	c.date = time.Time{}

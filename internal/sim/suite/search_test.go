@@ -313,3 +313,15 @@ func TestProgressNamesASlowTrial(t *testing.T) {
 		}
 	})
 }
+
+func TestDateIsNotBlamedForAFailureMetWhileShrinking(t *testing.T) {
+	s := searched(t.Context(), Options{}, func(trial.Spec) (bool, time.Duration) { return false, 0 })
+	c := s.base
+	c.date = time.Date(2027, 1, 12, 0, 0, 0, 0, time.UTC)
+	for _, isAdHoc := range []bool{false, true} {
+		f := &Failure{Failure: trial.Failure{Test: "TestA"}, trial: &attempt{trialConfig: c, isAdHoc: isAdHoc}}
+		if got := s.dateCause(t.Context(), f); (got == nil) != isAdHoc {
+			t.Errorf("if shrinking has met it: %t, got %q", isAdHoc, got)
+		}
+	}
+}
