@@ -30,6 +30,29 @@ type Op struct {
 
 // An Isolation is a transaction isolation level. docs/reference/isolation.md lists the anomalies
 // that each level forbids.
+//
+// Some anomalies are cycles of dependencies between transactions. An edge is ww if the second transaction has
+// appended after the first, wr if it has read the first one's append, and rw if it has appended what the first one's
+// read lacks. The anomalies are:
+//
+//   - G0 (write cycle): a cycle of ww edges only.
+//   - G1a (aborted read): a read saw an element from a failed transaction.
+//   - G1b (intermediate read): a read saw another transaction's append to a key, but not its later one.
+//   - G1c (circular information flow): a cycle of ww and wr edges.
+//   - G-single (read skew): a cycle with exactly one rw edge.
+//   - G-nonadjacent: a cycle with several rw edges, no two of them adjacent. Long fork is an example.
+//   - G2-item (write skew): a cycle with two adjacent rw edges.
+//   - G0-realtime to G2-item-realtime: the same cycles with a realtime edge. A stale read is G-single-realtime.
+//   - lost update: two transactions read the same version of a list, and both appended to it.
+//   - dirty update: a committed element follows an element from a failed transaction.
+//   - internal: a read missed its own transaction's append. At SnapshotIsolation and above, this also covers a list
+//     that others changed during the transaction.
+//   - future read: a read saw an element that its own transaction appended later.
+//   - lost append: the final read is missing an element that was committed before it.
+//   - incompatible order: of two reads of a key, neither is a prefix of the other.
+//   - reordered appends: a read saw a transaction's second append to a key without the first one before it.
+//   - duplicate elements: a read saw the same element twice. Check whether your adapter retries writes.
+//   - unwritten element: a read saw an element that had not been appended to that key.
 type Isolation string
 
 // The isolation levels. RepeatableRead follows Adya (1999); PostgreSQL's level of that name is

@@ -1,8 +1,3 @@
-// Package golangci makes distvet a module plugin of golangci-lint. Importing it
-// registers the linter "distvet"; docs/adopting.md has the configuration.
-//
-// The linter's settings are the flags of distvet without their prefix, each true
-// or false: "unused: false" is -dist.unused=false.
 package golangci
 
 import (
