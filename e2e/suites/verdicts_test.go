@@ -231,12 +231,20 @@ func TestFailureOnRealGoGetsAReplay(t *testing.T) {
 
 // The trials may see the directory while go test has it.
 func TestGoTestDisturbsNoTrial(t *testing.T) {
-	s := newModule(t, "greener")
-	r := s.runJSON("", "-for=4s ./scratch", 1)
-	for _, test := range []string{"TestScratch", "TestLeavesFile", "TestEditsFile", "TestReplacesFile", "TestRemovesFile"} {
-		r.expect(test, fatePass)
+	t.Parallel()
+	expectPasses := func(r jsonRun) {
+		for _, test := range []string{"TestScratch", "TestLeavesFile", "TestEditsFile", "TestReplacesFile", "TestRemovesFile"} {
+			r.expect(test, fatePass)
+		}
 	}
-	r.expect("TestFlakeBesideFiles", fateRed, `an update is lost`)
+	t.Run("for", func(t *testing.T) { // on a busy machine, that time may be too short to find the flake
+		expectPasses(newModule(t, "greener").runJSON("", "-for=4s -skip=Flake ./scratch", 0))
+	})
+	t.Run("count", func(t *testing.T) {
+		r := newModule(t, "greener").runJSON("", "-count=20 ./scratch", 1)
+		expectPasses(r)
+		r.expect("TestFlakeBesideFiles", fateRed, `an update is lost`)
+	})
 }
 
 func TestTheMachineIsTheUsers(t *testing.T) {
