@@ -19,7 +19,7 @@ type incarnation struct {
 	isFenced bool
 }
 
-// A IncarnationBody is the Body of an incarnation.
+// An IncarnationBody is the Body of an incarnation.
 type IncarnationBody interface {
 	Body
 	// IsClosing reports whether the test is shutting down the incarnation after its exit. Its changes to files then succeed, and are discarded.

@@ -91,6 +91,11 @@ func subject(l facts.Limit) string {
 
 func (f *Failure) occursIn(t *attempt) bool { return slices.ContainsFunc(t.Failures, f.Is) }
 
+// failuresBefore returns those that the trial has had before one; none if it lacks that.
+func (t *attempt) failuresBefore(f *Failure) []trial.Failure {
+	return t.Failures[:max(slices.IndexFunc(t.Failures, f.Is), 0)]
+}
+
 // moveTo has another trial show the failure, which occurs in that.
 func (f *Failure) moveTo(t *attempt) {
 	i := slices.IndexFunc(t.Failures, func(other trial.Failure) bool { return f.Is(other) && other.Gist() == f.Gist() })

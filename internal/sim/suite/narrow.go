@@ -51,7 +51,7 @@ func (s *search) narrow(ctx context.Context, f *Failure) (company []string, _ er
 
 // failedBefore returns another top-level test that has failed earlier in the failure's trial, or "".
 func (f *Failure) failedBefore() string {
-	for _, other := range f.trial.Failures[:max(slices.IndexFunc(f.trial.Failures, f.Is), 0)] {
+	for _, other := range f.trial.failuresBefore(f) {
 		if top := transcript.Top(other.Test); top != "" && top != transcript.Top(f.Test) {
 			return top
 		}

@@ -55,8 +55,9 @@ func (s *search) spoilers(t *attempt) (names []string) {
 		s.base = s.base.omitting(name)
 		return []string{name}
 	}
-	// The work of all tests adds up, and may look like a hang. Their virtual time cannot grow so much by that.
-	if crash := t.crash(); crash != nil && crash.How == trial.Hang && !crash.HasCycle && t.Simulation.Length < hangFactor*s.lengthAlone {
+	// The work of all tests adds up, and may look like a hang. But their virtual time is then about the sum of what each takes alone.
+	mayOnlyBeSlow := t.Simulation.Length < hangFactor*s.lengthAlone
+	if crash := t.crash(); crash != nil && crash.How == trial.Hang && !crash.HasCycle && mayOnlyBeSlow {
 		t.Unsupported, t.Failures = &trial.Unsupported{Text: "the tests do not finish in time when run together\n" + crash.Text}, t.Failures[:len(t.Failures)-1]
 	}
 	for _, occurred := range t.Failures {

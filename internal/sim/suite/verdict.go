@@ -108,8 +108,7 @@ func (f *Failure) follows(earlier *Failure) bool {
 	if f.How != trial.Check && f.How != trial.Stuck || f.first == nil || f.Test != earlier.Test {
 		return false
 	}
-	before := f.first.Failures[:max(slices.IndexFunc(f.first.Failures, f.Is), 0)]
-	return f.first == earlier.first || slices.ContainsFunc(before, earlier.Is)
+	return f.first == earlier.first || slices.ContainsFunc(f.first.failuresBefore(f), earlier.Is)
 }
 
 // end gives the tests of a package their verdicts, once all has run.
