@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/moby/moby/client"
 
@@ -48,9 +49,15 @@ func TestUp(t *testing.T) {
 		addr = `[\d.]+:8080`
 	}
 	beside(distkit, "ps").Check(t, 0, `plain-\S+: 1 node of plain, up for .*by distkit up`, `node-1 +pid \d+ +http=`+addr)
+	// The daemon hands output on a moment late, and the reset after a test empties the logs.
+	for deadline := time.Now().Add(time.Minute); !strings.Contains(beside(distkit, "logs").Check(t, 0), "node-1 | "); {
+		if time.Now().After(deadline) {
+			t.Fatal("distkit logs shows no line of the node")
+		}
+	}
+	beside(distkit, "logs").Check(t, 0, `node-1 \| .* serves at :8080`)
 	beside(tests, "-test.run=^Test(Starts|Kills)$", "-test.v").Check(t, 0,
 		`(?s)TestStarts.*: reused node-1 .* is up, owned by distkit up; .*TestKills.*: reused node-1 .*node-1 killed .*node-1 restarted`)
-	beside(distkit, "logs").Check(t, 0, `node-1 \| .* serves at :8080`)
 	beside(distkit, "down", "plain").Check(t, 0, `ended plain-`)
 	gone(t, r)
 }
