@@ -44,9 +44,10 @@ type realTest struct {
 	survey  delay.Survey   // the last
 	plans   int
 
-	runs  int
-	ended time.Time     // the last of those
-	last  time.Duration // its length
+	runs     int
+	ended    time.Time     // the last of those
+	last     time.Duration // its length
+	shortest time.Duration // of any run, without its delays; a busy machine makes the others longer
 }
 
 // A realRun is one process of a realTest.
@@ -123,11 +124,26 @@ func (x *realTest) runPlain(ctx context.Context) *realRun {
 }
 
 func (x *realTest) noteLength(run *realRun) *realRun {
-	if run != nil && run.Verdict == transcript.Pass {
-		x.usual = max(x.usual, run.took-run.delays.Total())
+	if run == nil {
+		return nil
+	}
+	length := run.took - run.delays.Total()
+	if x.shortest = min(cmp.Or(x.shortest, length), length); run.Verdict == transcript.Pass {
+		x.usual = max(x.usual, length)
 	}
 	return run
 }
+
+// nextLength returns how long another run will probably take, with the wait before it.
+func (x *realTest) nextLength() time.Duration {
+	if x.isSpaced {
+		return spacing + x.last
+	}
+	return x.last
+}
+
+// isQuick reports whether two runs may begin within the spacing.
+func (x *realTest) isQuick() bool { return x.shortest < 2*spacing }
 
 // sites returns the binary that takes delays; nil if the test is to have none.
 func (x *realTest) sites() *delayable {
@@ -203,7 +219,7 @@ func (x *realTest) measure(ctx context.Context, is symptom, b *baseline, runs in
 
 // firstBaseline returns a baseline that is long enough to begin with. That of a slow test is shorter.
 func (x *realTest) firstBaseline(ctx context.Context, is symptom) (b baseline) {
-	if x.measure(ctx, is, &b, 3); x.last < spacing || b.failed > 0 {
+	if x.measure(ctx, is, &b, 3); x.isQuick() || b.failed > 0 {
 		x.measure(ctx, is, &b, countedRuns)
 	}
 	return b
@@ -212,7 +228,7 @@ func (x *realTest) firstBaseline(ctx context.Context, is symptom) (b baseline) {
 // isOfHaste reports whether a failure occurs only if a run follows another quickly, given the baseline of such runs. If so, all further
 // runs are spaced, and the failure counts if one of those has it.
 func (x *realTest) isOfHaste(ctx context.Context, is symptom, b baseline) bool {
-	if x.isSpaced || b.failed < 2 {
+	if x.isSpaced || !x.isQuick() || b.failed < 2 {
 		return false
 	}
 	x.isSpaced = true

@@ -166,7 +166,7 @@ func (r *run) repeat(ctx context.Context, all []*repeater, deadline time.Time) (
 // nextRepeater returns nil if none can run in the time that is left.
 func nextRepeater(all []*repeater, isBusy map[*Package]bool, left time.Duration) (next *repeater) {
 	for _, x := range all {
-		if !isBusy[x.pkg] && !x.isOver && x.last < left && (next == nil || x.spent < next.spent) {
+		if !isBusy[x.pkg] && !x.isOver && x.nextLength() < left && (next == nil || x.spent < next.spent) {
 			next = x
 		}
 	}
@@ -224,8 +224,7 @@ func (x *repeater) judge(ctx context.Context, run *realRun) (*Failure, baseline)
 	x.expect(f.Failure, run.took)
 	x.deadline = time.Now().Add(longestExplaining)
 	b := x.firstBaseline(ctx, f.Is)
-	isQuick := run.took < 2*spacing+run.delays.Total() // otherwise two runs cannot begin within one second
-	if isQuick && x.isOfHaste(ctx, f.Is, b) || x.isOfSites(ctx, f.Is, run, b) {
+	if x.isOfHaste(ctx, f.Is, b) || x.isOfSites(ctx, f.Is, run, b) {
 		x.limit, x.deadline = 0, time.Time{}
 		return nil, baseline{}
 	}

@@ -72,6 +72,25 @@ func TestRepetitionsKeepWhatATestNeeds(t *testing.T) {
 	}
 }
 
+// The test takes a name from the second in which it begins. The machine stalls in the first run that collides, and in the three after it.
+func TestHasteIsNoFlakeOnABusyMachine(t *testing.T) {
+	const quick = time.Second / 10
+	var taken int64
+	stalled := 0
+	p := repeated(t, map[string]time.Duration{"TestA": quick, "TestB": time.Hour}, func(string, []string) bool {
+		second := time.Now().Unix()
+		collides := second == taken
+		if taken = second; (collides || stalled > 0) && stalled < 4 {
+			stalled++
+			time.Sleep(3 * time.Second)
+		}
+		return !collides
+	})
+	if got := p.real.failures; got != nil || stalled < 4 {
+		t.Errorf("got %+v, after %d stalls", got, stalled)
+	}
+}
+
 func TestRealGoGetsALimitedShare(t *testing.T) {
 	p := &Package{Simulation: Simulation{Tests: make([]*Test, 4)}} // without a search
 	for searches, want := range map[int]float64{36: 0.1, 4: 0.5, 1: maxRealShare} {
