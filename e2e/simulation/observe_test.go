@@ -44,7 +44,29 @@ func TestFlawsThatObservationsShow(t *testing.T) {
 		p.run("^TestFlawed$", "DIST_SIMULATE=all DIST_EXPLORE_SHRINK=0 FLAW="+flaw, 1, want...)
 	}
 	p.run("^TestFlawedSearch$", "FLAW=late-check", 1, `not checked: .*add it before the call of Faults`)
-	p.run("^TestFlawedSearch$", "FLAW=fatal-error", 1, `crashed: .*unlock of unlocked mutex`, `rounds_test.go:\d+`, `!repeatable`)
+}
+
+func TestCrashOfTheTestsProcessFailsItsTrial(t *testing.T) {
+	const test = "^TestClientCrashes$"
+	p := newProject(t, states)
+	for env, reason := range map[string]string{
+		"FLAW=panic":                      `panic: a peer is gone`,
+		"FLAW=exit":                       `exit status 1, after the line: .* a peer is gone`,
+		"FLAW=fatal-error":                `fatal error: sync: unlock of unlocked mutex`,
+		"FLAW=fatal-error IN=observation": `fatal error: sync: unlock of unlocked mutex`,
+	} {
+		failure := `the test's process crashed: ` + reason
+		p.run(test, "DIST_EXPLORE_SHRINK=5m "+env, 1, failure, `rounds_test.go:\d+`, `!could not run`, `!diverged`)
+		p.run(test, env, 1, `the saved plan fails, after 1 try`, failure)
+		file := p.takePlan()
+		if len(file.Steps) != 1 {
+			t.Errorf("%s: the plan has the steps %v, want one kill", env, file.Steps)
+		}
+		file.Known = "the client needs its peer"
+		p.putPlan("TestClientCrashes", file)
+		p.run(test+"/plan", env, 0, `--- SKIP: TestClientCrashes/plan`)
+		p.takePlan()
+	}
 }
 
 // The members drop each other only during a fault, so a check after healing would pass.

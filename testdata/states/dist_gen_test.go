@@ -33,8 +33,9 @@ func init() {
 			{Name: "TestFailureEndsTheSteps", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true},
 			{Name: "TestRoundMayBeSlow", Requirement: requirement.Requirement{Nodes: 3, Embedded: true, Simulate: true}, Simulated: true},
 			{Name: "TestFlawedSearch", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true},
+			{Name: "TestClientCrashes", Requirement: requirement.Requirement{Nodes: 3, Embedded: true}, Faults: true, Disks: true},
 		},
-		Digest: "3d8f78b9ca314279",
+		Digest: "515d31f8acf2603e",
 	})
 	dist.RegisterFunc(start)                                           // undefined? run: go generate
 	runtime.Func("github.com/distkit/dist/testdata/states.view", view) // undefined? run: go generate

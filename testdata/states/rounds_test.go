@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
+	"net"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -213,21 +215,61 @@ func TestRoundMayBeSlow(t *testing.T) {
 	time.Sleep(time.Minute)
 }
 
-// TestFlawedSearch fails in the way that FLAW names.
+// TestFlawedSearch adds its check too late.
 //
 //dist:nodes=3 embedded
 func TestFlawedSearch(t *testing.T) {
-	flaw := os.Getenv("FLAW")
-	if flaw != "late-check" && flaw != "fatal-error" {
-		t.Skip("FLAW is neither late-check nor fatal-error")
+	if os.Getenv("FLAW") != "late-check" {
+		t.Skip("FLAW is not late-check")
 	}
 	explore.Run(t, func(t *explore.T) {
 		c := dist.Require(t)
 		views := embed(t, c)
-		if flaw == "fatal-error" { // as for a map that an observation shares with its node
-			new(sync.Mutex).Unlock()
-		}
 		t.Faults(c, explore.Only("kill"))
 		views.Converges("anything", time.Minute, func(map[*dist.Node]View) error { return nil })
+	})
+}
+
+// crashes has the ways in which a client can end the test's process.
+var crashes = map[string]func(){
+	"panic":       func() { panic("a peer is gone") },
+	"fatal-error": func() { new(sync.Mutex).Unlock() },
+	"exit":        func() { log.Fatal("a peer is gone") },
+}
+
+// TestClientCrashes has a client that crashes, in the way that FLAW names, when it finds a node down. With IN=observation, the
+// function of an observation crashes instead, once a node has been down.
+//
+//dist:nodes=3 embedded
+func TestClientCrashes(t *testing.T) {
+	crash := crashes[os.Getenv("FLAW")]
+	if crash == nil {
+		t.Skip("FLAW names no crash")
+	}
+	explore.Run(t, func(t *explore.T) {
+		c := dist.Require(t)
+		embed(t, c)
+		var wasDown atomic.Bool
+		react := crash
+		if os.Getenv("IN") == "observation" {
+			react = func() { wasDown.Store(true) }
+		}
+		dist.Observe(c, "nothing", func(context.Context, *dist.Node) (int, error) {
+			if wasDown.Load() {
+				crash()
+			}
+			return 0, nil
+		}).Always("anything", func(map[*dist.Node]int) error { return nil })
+		go func() {
+			for t.Context().Err() == nil {
+				if conn, err := net.Dial("tcp", "node-1:7000"); err != nil {
+					react()
+				} else {
+					conn.Close()
+				}
+				time.Sleep(50 * time.Millisecond)
+			}
+		}()
+		t.Faults(c, explore.Only("kill"))
 	})
 }

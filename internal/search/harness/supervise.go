@@ -27,6 +27,10 @@ func (t *Trial) supervise(ctx context.Context, body func(*Trial)) (r trial.Resul
 	defer watch.load.Stop()
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
+	if s := t.test.Simulation; s != nil {
+		s.OnCrash(t.abortForCrash)
+		defer s.OnCrash(nil)
+	}
 	done := t.start(body)
 	cutOff := ctx.Done()
 	alive := time.Now()
@@ -78,6 +82,13 @@ func (t *Trial) abortIfDecided() {
 		t.Log("", fmt.Sprintf("explore: ending the trial early, because of %s: %s", e.Node, e.Summary))
 		t.abort(errDecided)
 	}
+}
+
+// abortForCrash fails the trial for what would have ended the test's process, such as a panic in a goroutine of a client.
+func (t *Trial) abortForCrash(crash string) {
+	const what = "the test's process crashed"
+	t.fail("", what+": "+crash, finding.Finding{Kind: finding.Assertion, Identity: finding.Crash(what, crash)}, nil)
+	t.abort(errCrashed)
 }
 
 // A hangWatch extends a trial's timeout by another period if the machine was overloaded.

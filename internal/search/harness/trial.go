@@ -36,6 +36,9 @@ type Simulation interface {
 	HasForked() bool
 	// NodeStacks returns the goroutine dumps of the running nodes, by their names.
 	NodeStacks() map[string]string
+	// OnCrash keeps the test's process alive. A goroutine that would end it with an error calls f instead, with the reason and its
+	// stack, and never runs again. A nil f undoes that.
+	OnCrash(f func(crash string))
 }
 
 // A Trial is one run of a Test's body. It is safe for concurrent use.
@@ -73,6 +76,7 @@ const (
 // The reasons for which a trial aborts itself.
 var (
 	errHung    = errors.New("the trial timed out")
+	errCrashed = errors.New("the test's process has crashed")
 	errDecided = errors.New("a node has failed the trial")
 )
 

@@ -63,6 +63,7 @@ func (Guest) IsExhausted() bool { return machine.CPU() > maxHangingCPU }
 func (Guest) HasForked() bool   { return machine.HasForked() }
 
 func (Guest) NodeStacks() map[string]string { return machine.NodeStacks() }
+func (Guest) OnCrash(f func(crash string))  { machine.OnCrash = f }
 
 // Install implements simulation.Install.
 func (Guest) Install(s simulation.Session) error {

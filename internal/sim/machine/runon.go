@@ -27,7 +27,7 @@ var (
 
 // beforeExit is called by a goroutine that is about to end its process. It does not return if that is a test that has passed.
 func (b *body) beforeExit(status int) {
-	if status == 2 {
+	if status == crashStatus {
 		withRecorder(func(r *recorder) { r.note(b, record.Event{Op: record.Crash}, ownCallers()) })
 	}
 	if b.process != Test {
@@ -38,6 +38,7 @@ func (b *body) beforeExit(status int) {
 		return
 	}
 	if status != 0 && !isRunningOn {
+		b.survive(status)
 		if noteEnd(); !Job.Records || Job.IsSearch() {
 			return
 		}
