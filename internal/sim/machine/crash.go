@@ -47,8 +47,8 @@ func crashOfTest() string {
 		}
 		dump := strings.Join(lines[i:], "\n")
 		if goroutines := stack.Parse(dump); len(goroutines) > 0 {
-			reason, _, _ := strings.Cut(dump, "\n\ngoroutine ")
-			return reason + "\n\n" + goroutines[0].String()
+			reason, _, _ := strings.Cut(dump, goroutines[0].Lines[0])
+			return reason + goroutines[0].String()
 		}
 	}
 	return ""
