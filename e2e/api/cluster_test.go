@@ -357,6 +357,9 @@ func TestOutcomes(t *testing.T) {
 		t.Errorf("error of all nodes that is not registered: %v", err)
 	}
 	list := []*dist.Node{c.Node(1), c.Node(0)}
+	if got := fmt.Sprint(list); got != "[node-2 node-1]" {
+		t.Errorf("the nodes print as %s", got)
+	}
 	if got, err := dist.CallNodes(t.Context(), list, nameOf, struct{}{}); err != nil || strings.Join(got, " ") != "node-2 node-1" {
 		t.Errorf("CallNodes: %q, %v", got, err)
 	}
