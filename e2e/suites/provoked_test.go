@@ -169,7 +169,7 @@ func TestTrialsThatRandomYieldsLack(t *testing.T) {
 
 func TestCausesAreNamedRightly(t *testing.T) {
 	r := newModule(t, "provoked").runJSON("", "-real=false -count=100 -run='WithoutTime|OneSecond' ./simulated", 1)
-	r.expect("TestOrderWithoutTime", fateRed, `the reader saw both`, `!quick machine`)
+	r.expect("TestOrderWithoutTime", fateRed, `the reader saw both`, `!it needs a delay`)
 	r.expect("TestWithinOneSecond", fateRed, `it depends on the moment within a second: it fails if it starts at 12:00:00\.[6-9]`)
 }
 

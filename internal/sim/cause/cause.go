@@ -77,7 +77,7 @@ func (c *Cause) Lines(rest result.Text) (lines []string) {
 		return lines
 	}
 	if delay := c.NeededDelay(); delay > 0 {
-		lines = append(lines, fmt.Sprintf("it needs a delay of %v: the code probably assumes a quick machine", delay.Round(10*time.Microsecond)))
+		lines = append(lines, fmt.Sprintf("it needs a delay of %v, as on a busy machine", delay.Round(10*time.Microsecond)))
 	}
 	l, w := newLog(c.Record, c.Failure), newWording(c.Record, c.Source)
 	below := w.blocked(l.failedAt())
