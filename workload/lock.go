@@ -17,7 +17,12 @@ import (
 )
 
 // A LockClient is the adapter for named locks, leases or elections. Each attempt has a new owner. An adapter holds
-// at most one lock at a time, and receives all calls about that lock while it holds it, even after errors.
+// at most one lock at a time, and receives all calls about that lock while it holds it, even after errors. It must not
+// mistake a late reply to a failed call for the reply to the next one. If the client library renews in the background,
+// Close has to stop that.
+//
+// To test a leader election, treat leadership as the lock: Acquire campaigns, Renew confirms the leadership, Release
+// resigns, and the term is the fencing token.
 type LockClient interface {
 	// Acquire tries to take a lock for the TTL. If the lock is taken, it returns false well before the deadline of ctx.
 	// token is the fencing token, or 0 if the system has none. The lock must stay held after ctx is done.
@@ -29,7 +34,8 @@ type LockClient interface {
 	Release(ctx context.Context, name, owner string) error
 }
 
-// A Tenure says how long the holder of a lock can count on it.
+// A Tenure says how long the holder of a lock can count on it. For a lock that lasts as long as its connection,
+// pass [Revocable] and a TTL of one second.
 type Tenure string
 
 // The tenures.
@@ -41,14 +47,35 @@ const (
 // Lock starts clients that compete for a few locks. Some holders release at once, some keep renewing, and some
 // stall until after their lease has expired. [Workload.Check] fails if a lock has two holders, if fencing tokens do
 // not increase, if a lock is still taken ttl plus [Liveness] after healing, or if a [Leased] lock is lost before
-// its TTL. docs/reference/locks.md has the rules.
+// its TTL. Names and owners look like "w5f3a09c1-17".
+//
+// # Leases
 //
 // ttl is the time to live that the adapter asks for, from 1 ms to 24 hours. Check waits for 1.25 TTLs to test
 // expiry and renewal. If ttl exceeds both a minute and [Liveness], Check does not wait, and fails with "not checked"
 // unless the history already shows an expiry and a renewal. If -timeout leaves no time for the wait, the test is
 // skipped.
 //
-// Names and owners look like "w5f3a09c1-17".
+// A search tests expiry and renewal in its first trial, in one of every eight trials, and in added trials if they are
+// still missing. So choose a short TTL, which also lets more leases expire during faults.
+//
+// # Anomalies
+//
+// A holder that is paused may lose its lock at any time. The checker therefore relies only on times that delays cannot
+// distort. A lock is granted when Acquire returns, and confirmed when the last successful Acquire or Renew was called.
+// It is promised for almost one TTL after its confirmation, unless it is released earlier.
+//
+//   - two holders: The lock was confirmed to each of two clients after it was granted to the other.
+//   - reused token: Two holders got the same token.
+//   - token regression: The lock was confirmed to a holder after it was granted with a greater token.
+//   - overlapping leases: The lock was promised to two clients at once.
+//   - lost lease: Renew returned false while the lock was promised.
+//   - stuck lock: After healing, the lock is refused for the TTL plus [Liveness].
+//
+// Clock faults change when leases expire, so they excuse the last three anomalies. [Revocable] allows overlapping and
+// lost leases. Without fencing tokens, the checker therefore cannot detect a system that wrongly forgets such locks.
+//
+// To pass, a history needs at least one refused Acquire, one renewal, and one lock that passes to another client.
 func Lock(t testing.TB, c *dist.Cluster, tenure Tenure, ttl time.Duration, dial func(*dist.Node) (LockClient, error), opts ...Option) *Workload {
 	t.Helper()
 	if ttl < time.Millisecond || ttl > 24*time.Hour {

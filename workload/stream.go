@@ -44,7 +44,7 @@ type trimmer interface {
 // An Event is what a watch delivers. Without a Value, it is a delete. With only a Position, it is a progress mark:
 // the promise that the watch has delivered all events up to and including that position.
 type Event struct {
-	Position   uint64 // positive; positions need not be consecutive
+	Position   uint64 // positive, so add 1 to a zero-based offset; positions need not be consecutive
 	Key, Value string
 }
 
@@ -60,11 +60,41 @@ const (
 
 // Stream starts clients that publish events, and three watchers on each node: one reads steadily, one reads slowly,
 // and one keeps restarting at other positions. [Workload.Check] fails if events are lost, skipped, repeated or
-// reordered, if a progress mark is wrong, or if a watch stalls. docs/reference/streams.md has the rules.
+// reordered, if a progress mark is wrong, or if a watch stalls. After healing, it publishes one last event, and every
+// open watch must deliver that or return an error.
 //
-// Keys and values look like "w5f3a09c1-17"; in some runs, values are padded to 8 KiB, or to less if the system
-// refuses that. Events of other workloads are ignored.
-// Only this workload may trim the stream, so turn off the system's own retention.
+// The workload does not cover several events at one position, consumer groups, opaque cursors, or feeds that may repeat
+// events within one watch.
+//
+// # Values and trimming
+//
+// Keys and values look like "w5f3a09c1-17". Events of other workloads are ignored, but the adapter has to filter out
+// any other data.
+//
+// The seed decides how a run trims the stream, and whether it pads values to 8 KiB, so use a search or several seeds.
+// If the system refuses large values, wrap that error in history.ErrNotDone, and they are padded to less. Otherwise the
+// test fails with "not checked".
+//
+// Only this workload may trim the stream, so turn off the system's own retention. If Publish returns no positions,
+// watches begin at the start, so the stream must not have been trimmed before.
+//
+// # Anomalies
+//
+//   - never-written event: No write that had begun has this key and value.
+//   - resurrected event: Its write was rejected with history.ErrNotDone.
+//   - reused position: Two events have one position, as after the loss of a log's tail.
+//   - duplicate event: One write has two positions.
+//   - position regression: A write's position is below one that was known before its call.
+//   - event before start: A watch delivers an event at or before the position that was passed to Watch.
+//   - repeated event: A watch delivers an event twice.
+//   - reordered event: A watch delivers an event after a later one.
+//   - skipped event: A watch passes over an event.
+//   - lost event: A skipped event is also missing from the final read, or no watch ever delivers an acknowledged write.
+//   - skipped delete: A watch passes over nothing but deletes.
+//   - silent trim: A watch passes over trimmed events instead of failing.
+//   - premature mark: A mark covers an event that the watch has not delivered.
+//   - stale mark: A mark is below the position that was passed to Watch, an earlier event or an earlier mark.
+//   - stalled watch: After healing, an open watch is behind, and neither advances nor fails within [Liveness].
 func Stream(t testing.TB, c *dist.Cluster, gaps Gaps, dial func(*dist.Node) (StreamClient, error), opts ...Option) *Workload {
 	t.Helper()
 	g := newStream(gaps)

@@ -28,7 +28,7 @@ const (
 	stuckLock         = "stuck lock"
 )
 
-// Lock checks locks that expire, by the rules in docs/reference/locks.md. Each operation must have one step.
+// Lock checks locks that expire, by the rules of workload.Lock. Each operation must have one step.
 //
 // A hold does not last from Acquire to Release, since a holder may be paused beyond its lease. The rules use only
 // the interval in which the holder must have held the lock. Delays can only shorten that interval.

@@ -40,7 +40,7 @@ const (
 	stalledWatch       = "stalled watch"
 )
 
-// Stream checks a log that clients publish to and watch, by the rules in docs/reference/streams.md. Each
+// Stream checks a log that clients publish to and watch, by the rules of workload.Stream. Each
 // operation must have one step.
 //
 // The final read begins with a Final publish, the sentinel. Every Final watch must reach the sentinel; watches that

@@ -111,7 +111,7 @@ var (
 	}
 	Size = &Kind{
 		Name:   "size",
-		Missed: "Publishing large values to a [stream](streams.md#the-clients) always fails, but not with `history.ErrNotDone`.",
+		Missed: "Publishing large values to a `workload.Stream` always fails, but not with `history.ErrNotDone`.",
 		Remedy: "if the system limits the size of values, have Publish reject larger ones with history.ErrNotDone",
 	}
 	Dial = &Kind{
@@ -121,7 +121,7 @@ var (
 	}
 	Lease = &Kind{
 		Name:   "lease",
-		Missed: "A lock's [expiry, renewal or release](locks.md#leases) is not tested. That fails the test if the TTL is too long for `Check` to wait for.",
+		Missed: "The expiry, renewal or release of a `workload.Lock` is not tested. That fails the test if the TTL is too long for `Check` to wait for.",
 		Remedy: "use a TTL that is much longer than a request takes, and well below -timeout; for one of over a minute, raise workload.Liveness",
 	}
 )
