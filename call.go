@@ -26,10 +26,10 @@ func RegisterFunc(fn func(context.Context) error) { functions.RegisterPlain(fn) 
 // RegisterFuncArg makes fn callable on nodes with [Serve] or [Do]. [Register] says when that is needed.
 func RegisterFuncArg[In any](fn func(context.Context, In) error) { functions.RegisterArg(fn) }
 
-// RegisterErrors makes the errors of Call, CallAll and Do wrap those of errs
-// that errors.Is finds in the function's error on the node. Most errors need no
-// registration: see [Call]. Register an error if errors.As has to find it, if it
-// matches only through an Is method, or if another has the same type and text.
+// RegisterErrors lets some errors keep their identity on their way from a node to the test. If a
+// function fails on a node with an error that matches one of errs, the error of Call, CallAll or Do
+// wraps that one. Most errors need no registration: see [Call]. Register an error if errors.As has
+// to find it, if it matches only through an Is method, or if another has the same type and text.
 //
 // Call RegisterErrors in an init, unconditionally, in the package that declares
 // the errors or in the tests:

@@ -23,9 +23,9 @@ import (
 //     new file is empty. An O_SYNC or O_DSYNC write, or an msync, syncs only its own blocks.
 //   - Changes made by the test itself.
 //   - Directory operations, such as creating and renaming, in order, as on ext4. Syncing any
-//     directory makes all of them durable. Syncing a file does so for those before its own last
-//     change, unless the file has only been overwritten in place. A file renamed before it is
-//     synced can end up empty under its new name.
+//     directory makes all of them durable. Syncing a file also makes the directory operations
+//     durable that came before the file's last change, unless the file has only been overwritten in
+//     place. A file renamed before it is synced can end up empty under its new name.
 //   - The size that ftruncate or fallocate gives a new file before any write or sync, under the
 //     same rules as a directory operation.
 //   - Everything, after sync(2) or syncfs(2).

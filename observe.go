@@ -54,11 +54,11 @@ func (o *Observation[S]) Always(name string, check func(seen map[*Node]S) error)
 	o.add("Always", name, 0, check)
 }
 
-// Converges is like Always, for something that may take a while to become true. check gets each set of nodes that have been up and
-// undisturbed for the given duration, and have reached each other and no other node meanwhile. That may be one side of a
-// partition, or a single node. From then on check has to return nil, until a fault disturbs that set. The test also fails if
-// a member has not answered for that long. An action of a search disturbs all nodes, and so does a fault of a node that is
-// not observed.
+// Converges is like Always, for something that may take a while to become true. check is called for each set of nodes that no
+// fault has disturbed for the given duration, during which they could reach each other, but no other node. That may be one side
+// of a partition, or a single node. From then on check has to return nil, until a fault disturbs that set. The test also fails if
+// a member has not answered for that long. An action of a search disturbs all nodes, and so does a fault of a node that is not
+// observed.
 //
 // A search makes some faults last that long, and waits that long after healing, so call Converges before explore.T.Faults.
 // Any other test has to run long enough after a fault itself, or it fails as "not checked". An overloaded machine gets more

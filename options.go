@@ -58,12 +58,14 @@ func Late() Option { return option(nil, func(r *requirement.Requirement) { r.Lat
 // is then simulated.
 func Embedded() Option { return option(nil, func(r *requirement.Requirement) { r.Embedded = true }) }
 
-// Args adds arguments to those of the nodes' [program.NAME], for this test. They are templates as the
-// args in distributed.toml. The test gets a cluster that was started with the same ones. Where the test
-// has groups, all programs get them, or those of one [Group] alone. If the program is written in Go, flags go before its
-// operands, as in "server [flags] DIR". A bare word among its arguments may be an operand or a subcommand, so dist runs the
-// program with -h. A flag that the help text lists goes before that word, and any other after it. For other commands and for
-// images they go last, or before a final "{{.Dir}}" that follows "-flag=value". [Node.Start] takes Args too.
+// Args adds arguments to those of the nodes' [program.NAME], for this test. They are templates as the args in
+// distributed.toml. The test gets a cluster that was started with the same ones. Where the test has groups, all programs get
+// them, or those of one [Group] alone. [Node.Start] takes Args too.
+//
+// dist puts the new arguments where the program will read them. In a Go program, flags go before the operands, as in
+// "server [flags] DIR". A configured argument that is no flag may also be a subcommand, as in "server start", so dist runs the
+// program with -h. A new flag that the help text lists goes before that argument, and any other goes after it. In programs that
+// are not written in Go, and in images, the new arguments go last, or before a final "{{.Dir}}" that follows "-flag=value".
 func Args(args ...string) Option {
 	return option(nil, func(r *requirement.Requirement) { r.Args = append(r.Args, args...) })
 }

@@ -80,7 +80,8 @@ func (n *Node) settings(opts []Option) (*fault.Settings, error) {
 // through the templates in its program's arguments or from [Self]. dist does not tell running nodes: the system under test
 // has to. Containers and pods cannot move.
 //
-// The server of an embedded node without ports has to choose another address, since it can no longer bind its old ones.
+// If the test declares no ports for an embedded node, its server chooses its own address. It then has to choose a new
+// one, since it can no longer bind the old ones.
 func (n *Node) Move() error {
 	n.held.T().Helper()
 	return n.apply(context.Background(), fault.Move, fault.Args{})

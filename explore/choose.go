@@ -19,9 +19,9 @@ import (
 //	c := dist.Require(t, dist.Args(explore.Choose(t, "-snapshot-every=20", "-snapshot-every=2000")))
 //
 // A plan saves each choice as [fmt.Sprint] prints it, with the source line of its call. Call Choose on the trial's
-// goroutine, and do not let timing decide whether it is called. You can later add and reorder values and calls:
-// a saved plan is replayed several times, and these replays cycle through the values of a call that it has not
-// recorded. The plan fails the test if a value that it recorded is no longer offered.
+// goroutine, and do not let timing decide whether it is called. You can later add and reorder values and calls. If
+// a call is newer than a saved plan, each replay of that plan takes the next of its values. The plan fails the
+// test if a value that it recorded is no longer offered.
 func Choose[V any](t *T, values ...V) V {
 	if len(values) == 0 {
 		t.trial.Refuse("explore.Choose: nothing to choose from: pass at least one value")

@@ -29,10 +29,10 @@ import (
 //   - torn: a power failure that loses only the last sectors (512 bytes) of the last write.
 //   - reorder: a few random states in between: a prefix of the directory changes, a prefix of each
 //     file's appends, and any of its overwritten blocks (4 KiB). The seed is fixed unless DIST_SEED is set.
-//   - subsector: an append is torn near its start or its end, inside a sector. A disk would tear there only
-//     if the values had other sizes, and a store that checks whole sectors may reject such a state. So if
-//     the store survives the tears of that file at sector boundaries, a failure under this model only skips
-//     the test.
+//   - subsector: an append is torn near its start or its end, inside a sector. A disk tears only between
+//     sectors, so this stands for a run with records of other sizes. A store that checks whole sectors may
+//     reject such a state. So if the store survives the tears of that file at sector boundaries, a failure
+//     under this model only skips the test.
 //   - recovery: verify itself is recorded on some of these states, and crashed in the same ways. For that, it
 //     has to pass twice in a row on one directory.
 //
@@ -68,8 +68,8 @@ func Crashes(t testing.TB, n *dist.Node, fill func(context.Context, struct{}) (s
 // DiskErrors checks that a store loses nothing that it acknowledges when one of its file operations fails. It takes the same
 // functions as [Crashes], has the same requirements, and reports in the same way.
 //
-// It records fill once on the node. Then it runs fill again for each kind of write, sync or change of a name, and for each of
-// these errors, which [Only] selects:
+// It records fill once on the node, and then runs it many more times. In each run, one write, sync or change of a name fails.
+// If there are too many of those, it takes a sample that covers all kinds of operation. [Only] selects among these errors:
 //
 //   - eio: the operation fails with EIO. As on Linux, no later sync writes the pages of a failed one.
 //   - full: it fails with ENOSPC, and so do the next two operations that need space.

@@ -71,9 +71,9 @@ func Without(kinds ...string) Option {
 
 // Lease declares how long the system's leases, locks or visibility timeouts last: up to two minutes of real time, or up
 // to a day in a simulation. Many trials then include an outage or a wait longer than d; without Lease, few outages
-// exceed three seconds. A trial that runs workload.Lock with a TTL of up to two minutes does not need Lease. In
-// [Exchanges], retries and held requests outlast d. [Interleavings] only waits longer, by d, before it gives up on
-// a request.
+// exceed three seconds. Without Lease, a trial that runs workload.Lock uses that lock's TTL as d, if it is at most two
+// minutes. In [Exchanges], retries and held requests outlast d. [Interleavings] only waits longer, by d, before it
+// gives up on a request.
 func Lease(d time.Duration) Option {
 	return func(o *options) {
 		o.lease = max(o.lease, d)
@@ -105,10 +105,10 @@ func leaseError(d time.Duration) error {
 // reports a skip instead of a pass. A kind that [Only] or [Also] names has to affect something, and the search adds
 // trials until it has.
 //
-// A step that waits for an event, such as an election, gives up after two seconds. A slow system gets up to ten times as
-// long: three times, for example, if its first successful request or a restart took three seconds. The kind clock-step moves
-// a clock by between one second and one hour, clock-rate runs it at between half and twice its speed, and failpoint panics
-// at any failpoint of the program.
+// A step that waits for an event, such as an election, gives up after two seconds. If the first successful request or a
+// restart has taken more than a second, the step waits twice as long as that took, up to 20 seconds. The kind clock-step
+// moves a clock by between one second and one hour, clock-rate runs it at between half and twice its speed, and failpoint
+// panics at any failpoint of the program.
 //
 // The steps end as soon as the trial has failed. If the trial has called [dist.Observation.Converges], some faults last as
 // long as the system may take to converge, and Faults returns only when the check has run on the healed cluster.

@@ -20,9 +20,9 @@ import (
 //
 // f receives the node as [dist.Node.Try] returns it, and a context that expires after ten seconds, or later
 // if the system is slow. An error means that the outcome is unknown: it does not fail the trial, and the
-// step does not count as a hit. The search's summary counts such errors, and shows the last one.
-// Actions run one at a time. A node that panics fails the trial even if f has started it, and so does a
-// restart as a program that does not exist or does not build.
+// step does not count as a hit. The search's summary counts such errors, and shows the last one. Actions
+// run one at a time. Two things still fail the trial: the panic of a node, even while f is starting it, and
+// restarting a node as a program that does not exist or does not build.
 //
 // An action that has not succeeded yet is tried on each node once a trial's faults have healed. If it never
 // succeeds, the search fails.

@@ -33,10 +33,10 @@ type Service[C any] struct {
 //	shop.Before(addShow).Interleavings(t, book, book, soldOnce)
 //
 // Each sweep calls open once for each copy that it needs, as if those were replicas: two serve the requests, a third serves the
-// checks and is never held or broken, and a new one replaces each that is killed. If open then destroys data, as by
-// emptying tables, the sweep fails with "not checked"; it opens a few more copies to find that out. open has
-// to return within a minute. When a copy ends, so does its ctx. Then its method Close is called, if it has one that takes nothing
-// or a context.
+// checks and is never held or broken, and a new one replaces each that is killed. So open runs in the middle of a sweep too, and
+// must not destroy data, as by emptying tables. The sweep opens a few more copies to test that, and fails with "not checked" if
+// data is lost. open has to return within a minute. When a copy ends, so does its ctx. Then its method Close is called, if it has
+// one that takes nothing or a context.
 //
 // open may also return the same client each time, or store it in a package variable. dist notices that from the traffic, which
 // takes more calls of open, and then treats the service as a single copy, which also serves the checks. A client that open

@@ -16,8 +16,9 @@ import (
 // context is done first, it returns an error that lists the clients' last errors.
 //
 // The function has no timeout of its own. It also fails the test if n is not positive, if the test
-// calls it while no clients are running, or if -timeout is about to expire. In a cleanup, it
-// resumes the clients while it waits, unless they were stopped.
+// calls it while no clients are running, or if -timeout is about to expire. Clients pause when the
+// test function returns. If a cleanup calls the function, they run again while it waits, unless the
+// test has stopped them.
 func (h *History[In, Out]) Await(n int) func(context.Context) error {
 	return func(ctx context.Context) error {
 		h.t.Helper()

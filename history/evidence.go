@@ -22,8 +22,8 @@ import (
 //
 // Clients are served when a write succeeds, or, if they never write, when a read succeeds. So record a refusal that
 // a healthy system may keep giving, such as "sold out", as a result and not as an error. Clients that both write
-// and read have to do both after healing in at least one trial. If they stop doing either, the search is skipped as
-// "not covered".
+// and read have to do both after healing in at least one trial. If they no longer try one of the two, the search is
+// skipped as "not covered".
 func (h *History[In, Out]) Liveness(limit time.Duration) {
 	h.t.Helper()
 	if limit < 0 {

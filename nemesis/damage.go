@@ -36,7 +36,8 @@ func FlipBits(pattern string, n int, v Victims) Fault {
 
 // Truncate is like [FlipBits], but removes the last n bytes of a file. See [dist.Disk.Truncate].
 //
-// Correct Raft can lose acknowledged writes when one member silently loses the tail of its log.
+// Use it only if your system promises to survive that. Raft does not: even a correct one can lose
+// acknowledged writes when one member silently loses the tail of its log.
 func Truncate(pattern string, n int64, v Victims) Fault {
 	what := fmt.Sprintf("remove %s from %q of", plural.Of(int(n), "byte"), pattern)
 	return onNodes(what, v, fault.Op{Kind: fault.Truncate, Args: fault.Args{Files: pattern, Bytes: n}})

@@ -28,7 +28,8 @@ func PowerOff(v Victims) Fault {
 // does not get that far is killed at the end of the round. The fault is undone by a restart, followed by
 // Options.Started. See [dist.Disk.At].
 //
-// The test fails if the trigger never fires and no target performs even within/10 operations in a round.
+// The test fails if the trigger never fires because the parameter within is far too large: in no round
+// has a target performed a tenth as many operations.
 func KillAt(within int, v Victims) Fault { return at("kill", fault.KillAt, within, v) }
 
 // PowerOffAt is like [KillAt], but the node loses power, and with it the data that it has not synced.
@@ -109,8 +110,8 @@ func (s *schedule) outOfReach() error {
 }
 
 // Reorder makes the power failures in f keep some unsynced writes, as in Reorder(PowerOff(Any)). It applies to f's
-// targets, or to all free nodes if f is a custom fault that takes no targets. It rejects a built-in fault without a
-// power failure. See [dist.Disk.Reorder].
+// targets. If f is a custom fault that does not call [Scene.Take], it applies to all nodes that no other fault of
+// the round has taken. It rejects a built-in fault without a power failure. See [dist.Disk.Reorder].
 func Reorder(f Fault) Fault {
 	return builtin(func(s *Scene) (Strike, error) {
 		if s.skips(f) {

@@ -67,8 +67,9 @@ func Majority(s *Scene) ([]*dist.Node, error) {
 func All(s *Scene) ([]*dist.Node, error) { return s.some(len(s.Free())) }
 
 // Who chooses the node that f returns, such as the leader, or no node if another fault in the round
-// already targets it. When a schedule is repeated, f is called in the same rounds, but may return a
-// different node. If f is [dist.Role.Find], Who waits up to 30 seconds for an election.
+// already targets it. When a test runs again with the same seed, f is called in the same rounds,
+// but may return a different node. If f is [dist.Role.Find], Who waits up to 30 seconds for an
+// election.
 func Who(f func(ctx context.Context) (*dist.Node, error)) Victims {
 	return func(s *Scene) ([]*dist.Node, error) {
 		n, err := role.Patiently(s.Context, f)

@@ -174,8 +174,9 @@ func (o *Options) check(faults []Fault) error {
 // The test also fails if a fault cannot be injected or undone, if it never has an effect (see
 // [Failpoint], [KillAt] and [FlipBits]), or if the schedule ends before its first round. Run checks
 // in advance that this package's faults can work on the cluster. An error from During or After
-// fails the test only if the caller discards Run's result. If the caller's source is missing, or
-// calls Run through a variable, the test has to read the error's text or pass it to errors.Is.
+// fails the test only if the caller discards Run's result. Run reads its caller's source to tell
+// that. If the source is missing, or calls Run through a variable, the error fails the test unless
+// the test calls its Error method or passes it to errors.Is.
 //
 // Run always undoes its faults, except permanent ones, before it returns: after an error, after
 // t.Fatal, and when the context is done. If Run is called in its own goroutine, the schedule ends

@@ -34,8 +34,8 @@ type LockClient interface {
 	Release(ctx context.Context, name, owner string) error
 }
 
-// A Tenure says how long the holder of a lock can count on it. For a lock that lasts as long as its connection,
-// pass [Revocable] and a TTL of one second.
+// A Tenure tells [Lock] whether a holder can count on keeping its lock until the TTL ends. For a lock that
+// lasts as long as its connection, pass [Revocable] and a TTL of one second.
 type Tenure string
 
 // The tenures.

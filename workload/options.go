@@ -18,9 +18,10 @@ type options struct {
 
 const maxClients = 1000
 
-// Clients sets the number of clients, from 1 to 1000, assigned to nodes round-robin. A node's 2nd,
-// 5th, 8th, … clients only read, except in [Stream] and [Lock]. The default is three per node and at
-// least 8, plus two standby writers per node that run only while its other writers are blocked.
+// Clients sets the number of clients, from 1 to 1000, assigned to nodes round-robin. Every third
+// client of a node only reads, beginning with its second, except in [Stream] and [Lock]. Without
+// this option, there are three clients per node and at least 8 in all, and each node also has two
+// standby writers, which run only while its other writers are blocked.
 func Clients(n int) Option {
 	return func(o *options) {
 		o.driver.Clients = n
@@ -37,9 +38,9 @@ func Timeout(d time.Duration) Option {
 }
 
 // Liveness sets the timeout of each recovery step in [Workload.Check]: readiness, a write and a
-// read, convergence, and each stall of the final read, which fetches all data after the faults have
-// healed. It also bounds redelivery in a [Queue] and a trial's first write. The default is 30
-// seconds.
+// read, and convergence. The final read, which fetches all data after the faults have healed, may
+// go that long without progress. Liveness also bounds redelivery in a [Queue] and a trial's first
+// write. The default is 30 seconds.
 func Liveness(limit time.Duration) Option {
 	return func(o *options) {
 		o.driver.Liveness = limit

@@ -72,8 +72,8 @@ const (
 // any other data.
 //
 // The seed decides how a run trims the stream, and whether it pads values to 8 KiB, so use a search or several seeds.
-// If the system refuses large values, wrap that error in history.ErrNotDone, and they are padded to less. Otherwise the
-// test fails with "not checked".
+// If the system refuses large values, have the adapter return an error that wraps history.ErrNotDone, and the workload
+// uses smaller ones. Otherwise the test fails with "not checked".
 //
 // Only this workload may trim the stream, so turn off the system's own retention. If Publish returns no positions,
 // watches begin at the start, so the stream must not have been trimmed before.
