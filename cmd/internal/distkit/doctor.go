@@ -392,7 +392,7 @@ func checkProc(c *check) *check {
 		return c.warn("cannot read /proc, so dist cannot find processes that leave their node's process group, or tell who holds an address: %v", err)
 	}
 	if os.Getpid() == 1 || os.Getppid() == 1 {
-		return c.ok("/proc is available; this container's PID 1 is at most one level up, and should reap orphans (docker run --init)")
+		return c.ok("/proc is available; this process or its parent is the container's PID 1, which should reap orphans (docker run --init)")
 	}
 	return c.ok("/proc is available")
 }

@@ -92,7 +92,7 @@ func onlyDistributed(line *testLine, packages []*generator.Package) ([]*testLine
 func selector(line *testLine, flag string) (func(name string) bool, error) {
 	p := line.value(flag)
 	if strings.Contains(p, "/") {
-		return nil, fmt.Errorf("-only with -%s=%s: a pattern for subtests already says which tests to run: leave out -only", flag, p)
+		return nil, fmt.Errorf("-only with -%s=%s: a pattern for subtests cannot be combined with -only: leave out -only", flag, p)
 	}
 	re, err := regexp.Compile(session.Underscored(p))
 	if err != nil {

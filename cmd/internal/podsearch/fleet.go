@@ -86,7 +86,7 @@ func (f *Fleet) Run(ctx context.Context, j Job) ([]*shard.Result, error) {
 	j.Env = placement.PodEnvironment(all, passEnv)
 
 	if f.first.config.Kubernetes.Patch == "" {
-		j.Log.Print("the pods have no FUSE, so no power failures or disk faults: patch in [kubernetes] allows them (docs/reference/pods.md)")
+		j.Log.Print("the pods have no FUSE, so no power failures or disk faults: the key kubernetes.patch can allow them (docs/reference/pods.md)")
 	}
 	defer context.AfterFunc(ctx, func() { j.Log.Print("fetching the last results, and deleting the pods") })()
 

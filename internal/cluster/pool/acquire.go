@@ -58,7 +58,7 @@ func (p *Pool) Up(ctx context.Context, r lease.Request) (lease.Info, error) {
 
 var (
 	errRetired = errors.New("the cluster is gone")
-	errStuck   = errors.New("the holder of the cluster cannot go on while this request waits")
+	errStuck   = errors.New("the test that holds the cluster cannot go on while this request waits")
 	errMoved   = errors.New("another cluster has become free")
 )
 

@@ -131,7 +131,7 @@ func (s *Session) reportRealClusters() {
 		case simulation.IsDecided(test), hasWord && mayLackSearch:
 			continue
 		case hasWord:
-			reason = "the bootstrap lists it as a search: run go generate"
+			reason = "the bootstrap wrongly lists it as a search: run go generate"
 		case runtime.GOOS != "linux":
 			reason = "simulation needs Linux"
 		}

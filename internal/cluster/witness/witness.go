@@ -132,7 +132,7 @@ func (w *Basic) Report(e lease.Ending) []lease.Problem {
 	var details []string
 	k := w.knowledgeOf(e.Exit)
 	if k.noticed {
-		details = append(details, "the test saw this exit as an error, and may have mistaken it for a different error")
+		details = append(details, "the test saw this exit as an error, and may have taken that for an error that it expects")
 	}
 	if k.stopped != "" {
 		details = append(details, "afterwards it was "+k.stopped)

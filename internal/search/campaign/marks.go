@@ -145,7 +145,7 @@ func (c *Campaign) compareWithMarks(f *Failure) {
 		_, wasReplayed := c.replays.byPath[m.Path]
 		switch {
 		case m.Identity.Broad().Covers(id):
-			f.note(`%s differs only in its detail (%s): if that detail is only data that varies between runs, remove its "detail", and delete this plan`, m.Path, m.Identity.Detail)
+			f.note(`%s differs only in its detail (%s): if that detail is only data that varies between runs, remove "detail" from that plan, and delete the new one`, m.Path, m.Identity.Detail)
 		case m.occurred.Load() || !wasReplayed:
 		// The failure's identity may have changed because the check was edited, its function was renamed, or dist was upgraded.
 		case m.Identity.Signature == id.Signature:

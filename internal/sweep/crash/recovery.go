@@ -39,11 +39,11 @@ func (s *sweep) requireRecovery(p *probe, when string, r verifier.Result) {
 	gist := excerpt.FirstLine(r.Symptom)
 	switch {
 	case fullDisk(r.Symptom) != "":
-		s.evidenceItems = append(s.evidenceItems, evidence.Recovery.Unmet("", evidence.Machine, "a recovery was not crashed"+fullDisk(r.Symptom)))
+		s.evidenceItems = append(s.evidenceItems, evidence.Recovery.Unmet("", evidence.Machine, "no crash was injected into a recovery"+fullDisk(r.Symptom)))
 	case s.excuseFor(p) == excuse.SubsectorTear: // no disk may be able to leave that state
 		s.requireSubsector(p, when+": "+gist)
 	default:
-		s.evidenceItems = append(s.evidenceItems, evidence.Recovery.Unmet("", evidence.Always, fmt.Sprintf("a recovery was not crashed: %s fails %s (%s)", s.name(), when, gist)))
+		s.evidenceItems = append(s.evidenceItems, evidence.Recovery.Unmet("", evidence.Always, fmt.Sprintf("no crash was injected into a recovery: %s fails %s (%s)", s.name(), when, gist)))
 	}
 }
 
@@ -106,7 +106,7 @@ func (s *sweep) recordRecoveries(ctx context.Context, probes []*probe, n int) ([
 		case a.Symptom != "":
 			s.requireRecovery(probes[i], "on a state that it has passed before", a.Result)
 		case a.err != nil:
-			s.evidenceItems = append(s.evidenceItems, evidence.Recovery.Unmet("", a.cause(), fmt.Sprintf("a recovery was not crashed: %s cannot be recorded (%v)", s.name(), a.err)))
+			s.evidenceItems = append(s.evidenceItems, evidence.Recovery.Unmet("", a.cause(), fmt.Sprintf("no crash was injected into a recovery: %s cannot be recorded (%v)", s.name(), a.err)))
 		case a.take.Active:
 			takes = append(takes, a.take)
 		}

@@ -35,7 +35,7 @@ func (n notebook) String() string {
 // notes returns those that any sweep may have.
 func (s *sweep) notes() (n notebook) {
 	if s.assertions.blind {
-		n.add("the test had failed before this sweep, so a call of t.Error is not counted")
+		n.add("the test had failed before this sweep, so the sweep cannot tell whether one of its runs has called t.Error")
 	}
 	if servers := strings.Join(s.sharing.Servers, " and "); servers != "" && len(s.Members()) == 1 {
 		n.add("the copies share their client of %s, so they were swept as one process", servers)

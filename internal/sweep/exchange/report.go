@@ -247,7 +247,7 @@ func (r *run) hints() []string {
 	case errors.As(r.failure, new(*deadWorker)):
 		return []string{"if it only takes longer to reconnect, pass explore.Lease"}
 	case r.exited && r.way == tap.Held && s.Lease == 0:
-		return []string{"if a node may exit when it is fenced, pass explore.Lease"}
+		return []string{"if a node is meant to exit when its lease has expired, state that lease with explore.Lease"}
 	case r.lasting:
 		return []string{"if the replay passes, the damage has built up over several faults, as when each leaks a connection"}
 	case stuck && !s.isRepeat:

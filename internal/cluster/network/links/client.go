@@ -86,7 +86,7 @@ func (all dials) claim(p protocol) (ok, doubt bool) {
 	return false, doubt
 }
 
-var errSenderUnclear = fault.Ineffective(errors.New(`links cannot tell who sent the traffic, so the client's traffic may have bypassed its fault: wait for a reply before closing, or set faults = "namespaces" in [network]`))
+var errSenderUnclear = fault.Ineffective(errors.New(`links cannot tell who sent the traffic, so the client's traffic may have bypassed its fault: have the client wait for a reply before it closes its connection, or set faults = "namespaces" in [network]`))
 
 // sender is like whence, for new traffic. Traffic from a socket that is already closed must not escape a fault of the client, nor
 // be hit by such a fault if a node has sent it. So it counts as the client's traffic, unless a node's dial accounts for it, or a
