@@ -56,7 +56,7 @@ func TestCrashOfTheTestsProcessFailsItsTrial(t *testing.T) {
 		"FLAW=fatal-error IN=observation": `fatal error: sync: unlock of unlocked mutex`,
 	} {
 		failure := `the test's process crashed: ` + reason
-		p.run(test, "DIST_EXPLORE_SHRINK=5m "+env, 1, failure, `rounds_test.go:\d+`, `!could not run`, `!diverged`)
+		p.run(test, "DIST_EXPLORE_SHRINK=5m "+env, 1, failure, `rounds_test.go:\d+ \+0x`, `!sim/machine`, `!could not run`, `!diverged`)
 		p.run(test, env, 1, `the saved plan fails, after 1 try`, failure)
 		file := p.takePlan()
 		if len(file.Steps) != 1 {

@@ -27,7 +27,7 @@ func (b *body) survive(status int) {
 	crash := crashOfTest()
 	if status != crashStatus || crash == "" {
 		lines := strings.Split(strings.TrimSpace(string(testLog.Tail(1<<10))), "\n")
-		crash = fmt.Sprintf("exit status %d, after the line: %s\n\n%s", status, lines[len(lines)-1], debug.Stack())
+		crash = fmt.Sprintf("exit status %d, after the line: %s\n\n%s", status, lines[len(lines)-1], stack.Trim(string(debug.Stack())))
 	}
 	OnCrash(crash)
 	select {}
