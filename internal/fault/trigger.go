@@ -213,7 +213,7 @@ func triggerWords(do, done string) func(Op) words {
 
 func checkReorder(a Args) error {
 	if a.Files != "" || a.Reads || a.Writes || a.Syncs {
-		return errors.New("Reorder always applies to the whole disk: call Reorder without Files, Reads, Writes and Syncs")
+		return errors.New("reordering always applies to the whole disk: call Reorder without Files, Reads, Writes and Syncs")
 	}
 	return checkFiles(a)
 }
