@@ -97,6 +97,9 @@ type judge struct {
 func judged(t *testing.T, want string) *judge {
 	j := &judge{T: t}
 	t.Cleanup(func() {
+		if t.Skipped() && strings.Contains(j.logs, "overloaded") { // dist then rightly trusts no timeout
+			return
+		}
 		if !strings.Contains(j.failures, want) || want == "" && j.failures != "" {
 			t.Errorf("the test has failed with %q, want %q", j.failures, want)
 		}
