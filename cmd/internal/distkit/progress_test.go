@@ -187,6 +187,8 @@ func TestTerminal(t *testing.T) {
 	}
 	rest := regexp.MustCompile("\x1bD\x1b\\[A|\x1b7[^\x1b]*\x1b\\[(1;19r|20;1H\x1b\\[2K[^\x1b]*(\x1b\\[r)?)\x1b8").ReplaceAllString(all, "")
 	rest = strings.Replace(rest, "^Z", "", 1) // the terminal's echo
+	// On a busy machine, the build takes long enough to report its progress.
+	rest = regexp.MustCompile(`^(distkit test: [^\n]*elapsed: [^\n]*\n)+`).ReplaceAllString(rest, "")
 	if strings.Contains(rest, "\x1b") || !regexp.MustCompile(`(?s)^=== RUN   TestHold\r\n.*holding\r\n--- PASS: TestHold .*\r\nPASS\r\nok  \texample.com/m\t[\d.]+s\r\ndist: 1 test on clusters: [^\n]*\r\n$`).MatchString(rest) {
 		t.Errorf("without the status line: %q", rest)
 	}
